@@ -26,7 +26,7 @@ export const lostTableMutants: readonly Mutant[] = [
   {
     fault: 'a PostgreSQL database keeps its identity when its journal is created again',
     package: 'postgres',
-    code: 'journal.replacement === null',
+    code: 'replacement === null',
     replacement: 'true',
     caughtBy: dropped('PostgreSQL', refused),
   },

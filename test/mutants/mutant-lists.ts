@@ -8,6 +8,7 @@ import { formatMutants } from './format-mutants.ts'
 import { guardMutants } from './guard-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
 import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
+import { changedStoreMutants } from './changed-store-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { mysqlClientMutants } from './mysql-client-mutants.ts'
@@ -50,6 +51,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   snapshots: snapshotMutants,
   tables: [
     ...lostTableMutants,
+    ...changedStoreMutants,
     ...outboxTableMutants,
     ...mysqlOutboxMutants,
     ...postgresSnapshotMutants,

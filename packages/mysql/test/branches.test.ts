@@ -373,12 +373,66 @@ describe.each([
         if (kind === 'prepared') await own.resource.finish(note, 'aborted')
         return kind
       }
-      expect((await prepare()) === 'prepared').toBe(name === 'read_only')
+      expect(await prepare()).toBe('refused')
       await own.pool.query(/run (SET GLOBAL .*)\.$/.exec(findings[0]?.cure ?? '')?.[1] ?? 'select none')
       expect((await own.resource.examine?.())?.findings).toEqual([])
       expect(await prepare()).toBe('prepared')
     },
   )
+
+  test.each(['read_only', kind === 'MySQL' ? 'transaction_read_only' : 'tx_read_only'])(
+    'a write that the server refuses for %s is retryable, its session is closed, and a prepared branch is finished later',
+    async (name) => {
+      const grants = `create user if not exists clerk@localhost; grant all on \`own%\`.* to clerk@localhost;
+        ${kind === 'MySQL' ? 'grant xa_recover_admin on *.* to clerk@localhost' : 'do 0'}`
+      await using own = await Started.on({}, {}, grants)
+      const resource = mysql({ uri: `${server.url.replace('root@', 'clerk@')}/own_${databases}` })
+      const admin = await createConnection({ uri: server.url })
+      onTestFinished(async () => {
+        await admin.query(`set global ${name} = OFF`)
+        await Promise.all([admin.end(), resource.stop()])
+      })
+      await resource.start(payments)
+      const [earlier, note] = [await resource.open({ lockTimeoutMs }), makeNote()]
+      await earlier.session.sql.query(`insert into entry values ('b', 'before')`)
+      expect(await earlier.prepare(note)).toMatchObject({ kind: 'prepared' })
+      await admin.query(`set global ${name} = ON`)
+
+      const branch = await resource.open({ lockTimeoutMs })
+      const [[session]] = await branch.session.sql.query<RowDataPacket[]>('select connection_id() as id')
+      await branch.rollback() // its next branch has the new default
+      const next = await resource.open({ lockTimeoutMs })
+      const failure = await next.session.sql.query(insert).catch((error: unknown) => resource.explain(error))
+      expect(failure).toMatchObject({ retryable: true, message: expect.stringContaining('database is read-only') })
+      await next.rollback()
+      const listed = 'select id from information_schema.processlist where id = ?'
+      await expect.poll(async () => (await admin.query(listed, [session?.['id']]))[0]).toEqual([])
+      expect((await resource.examine?.())?.findings).toMatchObject([{ severity: 'error' }])
+
+      const finished = await resource.finish(note, 'committed')
+      await admin.query(`set global ${name} = OFF`)
+      if (finished !== 'done') await expect.poll(() => resource.finish(note, 'committed')).toBe('done')
+      expect(await own.value('b')).toBe('before')
+    },
+  )
+
+  test.runIf(kind === 'MariaDB')('phase two leaves its server once a new connection finds the store on another', async () => {
+    await using own = await Started.on()
+    const sessions = async () =>
+      (await own.pool.query('select id from information_schema.processlist where db = database() and id <> connection_id()'))[0]
+    await own.resource.identify?.()
+    await expect.poll(sessions).toHaveLength(2)
+    await own.pool.query('set global server_id = @@server_id + 1') // as a replica has
+    await own.resource.identify?.()
+    await expect.poll(sessions).toEqual([])
+  })
+
+  test('the condition warns about readers of the binary log if the log is on', async () => {
+    await using own = await Started.on()
+    const [[log]] = await own.pool.query<RowDataPacket[]>('select @@log_bin as isOn')
+    const { findings, advice = '' } = (await own.resource.examine?.()) ?? {}
+    expect([findings, advice.includes('binary log')]).toEqual([[], log?.['isOn'] === 1])
+  })
 
   test('another instance ends a branch whose session lives, and the first one has room again', async () => {
     await using own = await Started.on({}, { capacity: 1 })

@@ -7,6 +7,8 @@ export class Wire implements AsyncDisposable {
   #cutAfter: string | undefined
   /** What replaces a text in the next message that has it. */
   readonly #replacements = new Map<string, string>()
+  /** What replaces a text in every message. */
+  #redirected: readonly [string, string] | undefined
   #endedWith: string | undefined
   #isSilent = false
   #turns = 0
@@ -37,6 +39,8 @@ export class Wire implements AsyncDisposable {
           bytes.write(replacement.padEnd(text.length), bytes.indexOf(text))
           this.#replacements.delete(text)
         }
+        const [from, to] = this.#redirected ?? []
+        if (from && to && bytes.includes(from)) bytes.write(to, bytes.indexOf(from))
         server.write(bytes)
       })
       server.on('data', (bytes) => {
@@ -78,6 +82,12 @@ export class Wire implements AsyncDisposable {
   /** Ends the connection as a server does that shuts down, in one packet with its reply to the next message with this text. */
   endWithAnswerTo(text: string): void {
     this.#endedWith = text
+  }
+
+  /** Ends all connections, and leads new ones to the database `to`, whose name is as long as `from`. */
+  redirect(from: string, to: string): void {
+    this.#redirected = [from, to]
+    for (const client of this.#clients) client.destroy()
   }
 
   /** Forwards nothing that the server sends from now on, as if its host had vanished. */

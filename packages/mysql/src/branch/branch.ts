@@ -39,6 +39,7 @@ import { branchPrefix, callPrefix, insertRow, newBranchName } from '../journal/j
 import { deleteGapGuard, type GapGuard, gapGuardOf } from '../outbox/gap-guard.ts'
 import { deleteCall, insertCalls } from '../outbox/jobs.ts'
 import { takeCalls } from '../outbox/relay.ts'
+import { findReadOnly } from '../server/read-only.ts'
 import { gateTimeoutS } from '../snapshots/gate.ts'
 import { MysqlSnapshot, type SnapshotContext } from '../snapshots/snapshot.ts'
 import { operations } from '../tracing.ts'
@@ -124,6 +125,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
   constructor(connection: Connection, context: BranchContext) {
     this.#connection = connection
     this.#context = context
+    connection.isDeclaredReadOnly = context.readOnly
     this.#xa = newBranchName((context.isCall ? callPrefix : branchPrefix)(context.participant))
     this.#begun = this.#begin()
     this.#begun.catch(() => undefined) // the end looks at it
@@ -147,6 +149,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
   }
 
   snapshot(): BranchSnapshot {
+    this.#connection.isDeclaredReadOnly = true
     return new MysqlSnapshot(this.#connection, this.#sql, this.#xa, this.#context)
   }
 
@@ -337,7 +340,9 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     if (written instanceof Error) return this.#afterRow(written, note.id)
     if (written !== 1) {
       const hasWaited = mode === 'lone' && timers.nowMs() - sentAtMs > (gateTimeoutS * 1_000) / 2
-      return this.#refuseWith(hasWaited ? gateStayedClosed : stoppedFlushing)
+      const readOnly = await attempt(findReadOnly(connection))
+      if (readOnly instanceof Error) return this.#refuse(readOnly)
+      return this.#refuseWith(readOnly ?? (hasWaited ? gateStayedClosed : stoppedFlushing))
     }
     const refusal = await this.#writeCalls(note.calls, { group: groupOf(note.id), trace: note.trace })
     if (refusal !== undefined) return refusal

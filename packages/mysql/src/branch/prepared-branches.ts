@@ -60,6 +60,8 @@ export class PreparedBranches {
     const tied = this.#tied.get(xa)
     if (tied?.isEnding) return false
     const command = `xa ${end} '${xa}'`
+    // After a switchover the outcome belongs on the new primary.
+    if (tied !== undefined && tied.connection.history !== connection.history) tied.connection.destroy()
     if (tied !== undefined && !tied.connection.lost) {
       await this.#endTied(xa, tied, command, operations[end])
       return true
@@ -81,9 +83,8 @@ export class PreparedBranches {
       await within(endTimeoutMs, connection, () => connection.query(command, [], operation))
     } catch (error) {
       tied.isEnding = false
-      // An operator has ended it manually. After any other error it is still tied to its session.
-      if (errorNumber(error) !== errorNumbers.unknownBranch) throw error
-      connection.destroy()
+      // An operator has ended it manually, or the server is read-only and the retry may reach another. After any other error it is still tied to its session.
+      if (errorNumber(error) === errorNumbers.unknownBranch || connection.foundReadOnly) connection.destroy()
       throw error
     }
     connection.reset()

@@ -28,7 +28,7 @@ import { version } from '../version.ts'
 import type { ClientFactory } from './client-factory.ts'
 import { checkReserve, exceededLimit, isOutOfConnections } from './reserved-connections.ts'
 import { resetConnection } from './reset-connection.ts'
-import { errorNumber, isQueryTimeout, isServerError, missingTableOf } from './server-error.ts'
+import { errorNumber, isQueryTimeout, isServerError, missingTableOf, noteIfReadOnly } from './server-error.ts'
 import { type InitialState, readInitialState } from './session-state.ts'
 
 export interface ConnectionSettings {
@@ -121,6 +121,10 @@ export class Connection implements PooledConnection {
   readonly listenersOf: ListenersOf
   /** Whether the application has sent a statement since the last reset that may have called a routine or changed the session. */
   hasSentCommands = false
+  /** Whether the present branch was opened as read-only. */
+  isDeclaredReadOnly = false
+  /** Whether the session has found the database read-only. It is then not reused. */
+  foundReadOnly = false
   readonly #client: Client
   readonly #setup: Setup
   readonly #tracing: StatementTracing
@@ -250,7 +254,7 @@ export class Connection implements PooledConnection {
 
   /** Whether the session can be reused. Only valid while nothing runs. */
   get idle(): boolean {
-    return !this.#lost && this.#running === 0
+    return !this.#lost && !this.foundReadOnly && this.#running === 0
   }
 
   /** Statements without a result. */
@@ -323,6 +327,7 @@ export class Connection implements PooledConnection {
     try {
       return await sendCall(this.#client, call)
     } catch (error) {
+      if (noteIfReadOnly(error, this.isDeclaredReadOnly)) this.foundReadOnly = true
       // After a timeout the statement may still succeed, so its branch must not commit.
       if (isOfConnection(error) || isQueryTimeout(error)) this.destroy()
       else if (!isServerError(error)) throw error // a value that the driver cannot send: nothing has left

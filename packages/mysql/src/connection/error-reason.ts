@@ -10,9 +10,11 @@ import {
   reason,
   ScarceConnectionsError,
 } from '@verdict/sql'
+import { databaseReadOnly } from '../server/read-only.ts'
 import {
   errorNumber,
   errorNumbers,
+  isOfReadOnlyDatabase,
   isQueryTimeout,
   isServerError,
   missingTableOf,
@@ -40,7 +42,7 @@ const transientErrors: ReadonlySet<number> = new Set([
 export function isTransient(error: Error): boolean {
   if (error instanceof ResourceUnfitError) return false
   const number = errorNumber(error)
-  return number === undefined || transientErrors.has(number)
+  return number === undefined || transientErrors.has(number) || isOfReadOnlyDatabase(error)
 }
 
 /** Causes that an operator can remove, by the number of the error. */
@@ -89,6 +91,7 @@ export function reasonOf(error: Error): Reason {
     const text = `The connection to the database was lost, or could not be opened: ${messageOf(error)}.`
     return reason(reasonCodes.resourceRefused, text, true)
   }
+  if (isOfReadOnlyDatabase(error)) return databaseReadOnly
   const table = missingTableOf(error)
   if (table !== undefined) return reason(reasonCodes.resourceRefused, missingTable(table), false)
   switch (error.errno) {

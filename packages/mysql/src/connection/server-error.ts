@@ -37,6 +37,10 @@ export const errorNumbers = {
   readOnlyVariable: 1238,
   /** The modes of the next transaction were set inside of one. */
   transactionInProgress: 1568,
+  /** An option of the server forbids the statement. The message names the option. */
+  forbiddenByOption: 1290,
+  readOnlyTransaction: 1792,
+  readOnlyMode: 1836,
   diskFull: 1021,
   shuttingDown: 1053,
 } as const
@@ -54,6 +58,27 @@ export function isServerError(error: unknown): error is ServerError {
 /** The number of an error from the server. Undefined for any other error, as for a lost connection. */
 export function errorNumber(error: unknown): number | undefined {
   return isServerError(error) ? error.errno : undefined
+}
+
+const ofReadOnlyDatabase = new WeakSet<Error>()
+
+/**
+ * Finds out whether a statement has failed because the database is read-only, and remembers that for `isOfReadOnlyDatabase`.
+ * @param isDeclaredReadOnly whether the transaction was meant to be read-only, so that a write in it is the caller's mistake
+ */
+export function noteIfReadOnly(error: unknown, isDeclaredReadOnly: boolean): boolean {
+  if (!isServerError(error)) return false
+  const { errno, message } = error
+  const isReadOnly =
+    errno === errorNumbers.readOnlyMode ||
+    (errno === errorNumbers.forbiddenByOption && /read.only/.test(message)) ||
+    (errno === errorNumbers.readOnlyTransaction && !isDeclaredReadOnly)
+  if (isReadOnly) ofReadOnlyDatabase.add(error)
+  return isReadOnly
+}
+
+export function isOfReadOnlyDatabase(error: unknown): boolean {
+  return error instanceof Error && ofReadOnlyDatabase.has(error)
 }
 
 /** Whether the driver has given up a statement because of its option `timeout`. */

@@ -4,6 +4,7 @@ import type { BranchNote, Mode } from '@verdict/participant'
 import type { Digest, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import { isFlushing } from '../server/flush-settings.ts'
+import { isWritable } from '../server/read-only.ts'
 import { passGate } from '../snapshots/gate.ts'
 import { operations } from '../tracing.ts'
 
@@ -44,7 +45,7 @@ export interface JournalRow {
 
 /**
  * Writes the row of a branch in its own transaction. For a one-phase commit the same statement passes the gate of snapshots. Returns how many rows were
- * written: none on a server that no longer flushes its commits, or if the gate stayed closed.
+ * written: none on a server that is read-only or no longer flushes its commits, or if the gate stayed closed.
  */
 export function insertRow(
   connection: Connection,
@@ -56,7 +57,7 @@ export function insertRow(
   const values = [id, participant, mode, digest, token, xa, connection.history, json(encoded), json(trace)]
   return connection.change(
     `insert into ${connection.database}.verdict_branch (id, participant, state, mode, digest, token, xa, history, results, trace)
-      select ?, ?, 'committed', ?, ?, ?, ?, ?, ?, ? from dual where (not ? or ${isFlushing})${mode === 'lone' ? ` and ${passGate(gate)}` : ''}`,
+      select ?, ?, 'committed', ?, ?, ?, ?, ?, ?, ? from dual where ${isWritable(connection.kind)} and (not ? or ${isFlushing})${mode === 'lone' ? ` and ${passGate(gate)}` : ''}`,
     [...values, connection.isDurable],
     operations.insertRow,
   )

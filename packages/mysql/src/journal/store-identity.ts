@@ -13,3 +13,9 @@ export async function readIdentity(connection: Connection): Promise<StoreIdentit
   const store = await readStore(connection)
   return store && identityOf(connection, store.id)
 }
+
+/** Reads the `place` of the store that a new session has reached. */
+export async function readPlace(connection: Connection): Promise<string | undefined> {
+  const [store] = await connection.query<{ id: string }>(`select id from ${connection.database}.verdict_store limit 1`)
+  return store?.id
+}

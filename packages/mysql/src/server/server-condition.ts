@@ -1,4 +1,4 @@
-import type { StoreCondition, TransactionId } from '@verdict/protocol'
+import type { StoreCondition, StoreFinding, TransactionId } from '@verdict/protocol'
 import {
   type AllowedDurability,
   countByGroup,
@@ -12,9 +12,15 @@ import { readLimit } from '../connection/reserved-connections.ts'
 import { findMissing } from '../journal/migrate.ts'
 import { seeUncommitted } from '../journal/row-lookup.ts'
 import { findMissingIndex } from '../outbox/queue-index.ts'
-import { obstacleIn, readVariables, weaknessesIn } from './server-settings.ts'
+import { changing } from './flush-settings.ts'
+import { readOnlyDefault } from './read-only.ts'
+import type { ServerKind } from './server-kind.ts'
+import { obstacleIn, readVariables, type Variables, weaknessesIn } from './server-settings.ts'
 
 const maxOld = 1_000
+
+const binaryLogAdvice =
+  'The binary log has the rows of prepared transactions, so change data capture may publish transactions that abort: docs/start/requirements.md#readers-of-the-binary-log.'
 
 /**
  * Looks for what an operator should change about a server. Only reads, in a few milliseconds.
@@ -34,12 +40,29 @@ export async function examineServer(
     findings: [
       ...findingsOfLoss(missing),
       ...findingsOfSettings(obstacle, weaknessesIn(kind, variables, durability), durability),
+      ...(obstacle ? [] : findingsOfReadOnly(kind, variables)),
       ...findScarceConnections([limit]),
       ...(missing.includes('verdict_call') ? [] : await findMissingIndex(connection)),
     ],
     connectionsLeft: Math.max(0, limit.most - limit.taken),
     ...(old.length > 0 && { old }),
+    ...(variables.get('log_bin') === 'ON' && { advice: binaryLogAdvice }),
   }
+}
+
+/** The read-only settings that do not keep a service from starting. */
+function findingsOfReadOnly(kind: ServerKind, variables: Variables): readonly StoreFinding[] {
+  const cures = {
+    innodb_read_only: 'Connect to the primary, or restart the server without this setting.',
+    [readOnlyDefault(kind)]: changing(kind, readOnlyDefault(kind), 'OFF'),
+  }
+  return Object.entries(cures)
+    .filter(([name]) => variables.get(name) === 'ON')
+    .map(([name, cure]) => ({
+      severity: 'error',
+      what: `The database is read-only (${name} is ON), so transactions that write in it abort, and deferred calls wait.`,
+      cure,
+    }))
 }
 
 /** Branches of all participants that have been prepared in this database for a minute, the oldest first. */

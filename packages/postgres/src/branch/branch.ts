@@ -45,6 +45,7 @@ import { isServerError, lossBehind, sqlState } from '../connection/server-error.
 import { type BranchStart, beginBranch, type RowKind, rowOf } from '../journal/journal.ts'
 import { deleteCall, insertCalls } from '../outbox/jobs.ts'
 import { takeCalls } from '../outbox/relay.ts'
+import { databaseReadOnly } from '../server/read-only.ts'
 import { needsTwoPhases } from '../server/unprepared.ts'
 import { PostgresSnapshot } from '../snapshots/snapshot.ts'
 import { operations } from '../tracing.ts'
@@ -302,7 +303,12 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
     success: K,
   ): Promise<Ended<K>> {
     const { participant, lockTimeoutMs } = this.#context
-    const written = rowOf(participant, note, this.#connection, { kind, rowTimeoutMs, lockTimeoutMs })
+    const written = rowOf(participant, note, this.#connection, {
+      kind,
+      wrote: this.#sql.wrote,
+      rowTimeoutMs,
+      lockTimeoutMs,
+    })
     const inserting = attempt(this.#connection.run(written, operations.insertRow))
     const expired = this.#connection.keepsSnapshot ? await this.#endIfExpired(inserting, note.id) : undefined
     if (expired !== undefined) return expired
@@ -360,6 +366,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
         return { kind: (await this.#context.isPrepared(id)) ? 'exists' : 'busy' }
       case sqlStates.notNullViolation:
         if (lossBehind(error) !== undefined) return refused(reasonOf(error))
+        this.#connection.foundReadOnly = isServerError(error) && error.column === 'participant'
         return refused(findings[(isServerError(error) && error.column) || 'state'] ?? endedByOperation)
       case sqlStates.readOnlyTransaction:
         return refused(endedByOperation)
@@ -482,7 +489,11 @@ const stoppedFlushing = reason(
 )
 
 /** The reason for each column in which the row lacks a value (see `insertRow`). */
-const findings: Readonly<Record<string, Reason>> = { xid: writtenElsewhere, mode: stoppedFlushing }
+const findings: Readonly<Record<string, Reason>> = {
+  participant: databaseReadOnly,
+  xid: writtenElsewhere,
+  mode: stoppedFlushing,
+}
 
 function refused(why: Reason): Refused {
   return { kind: 'refused', reason: why }

@@ -132,6 +132,9 @@ export function faultInAddress(original: Address, address: Address): string | un
   return unreadable(connectionString)
 }
 
+/** A URL with a list of hosts, as libpq accepts it. A comma before an `@` belongs to the password. */
+const severalHosts = /^[a-z]+:\/\/(?:[^/?#]*@)?[^/?#@]*,[^/?#@]*(?:[/?][^@]*)?$/i
+
 /** Checks a connection string. Returns what is wrong with it, or undefined. */
 function unreadable(connectionString: string | undefined): string | undefined {
   if (
@@ -140,6 +143,8 @@ function unreadable(connectionString: string | undefined): string | undefined {
     !/^([a-z][\w+.-]*:\/\/|socket:|\/|[^=:]*\?)/i.test(connectionString)
   )
     return 'connectionString is not a URL: expected postgres://user:password@host:port/database.'
+  if (severalHosts.test(connectionString ?? ''))
+    return 'connectionString names several hosts, but the driver pg connects to one host only. Use one address that follows the primary, such as a DNS name or a TCP proxy.'
   return isBrokenUrl(connectionString ?? '')
     ? `connectionString cannot be read. If its password contains a character that is special in URLs, ${urlEncoding}.`
     : undefined

@@ -74,10 +74,15 @@ const keepAliveDelayMs = 10_000 // detects a peer that vanished while the connec
 
 const positionUnavailable = '55000' // SQLSTATE: the server does not report its position in the log, which is true of every standby
 
-/** Applies the settings of a session, and reads its properties. Returns no row, and changes nothing, if the session is not the client's own. */
+/**
+ * Applies the settings of a session, and reads its properties. Returns no row, and changes nothing, if the session is not the client's own. The first
+ * column is computed before the settings replace its value.
+ */
 function greeting(timeline: string): string {
   return `
-  select (select count(set_config(key, value, false)) from jsonb_each_text($1::jsonb)),
+  select (select setting::boolean from pg_settings where name = 'default_transaction_read_only' and source in ('client', 'session')) as "readOnlyOfPool",
+    system_identifier || '/' || (select oid from pg_database where datname = current_database()) as place,
+    (select count(set_config(key, value, false)) from jsonb_each_text($1::jsonb)),
     set_config('synchronous_commit', case when $2 and current_setting('synchronous_commit') <> 'remote_apply' then 'on'
       else current_setting('synchronous_commit') end, false) as "synchronousCommit",
     current_setting('fsync') as fsync, current_setting('full_page_writes') as "fullPageWrites", system_identifier::text as system,
@@ -95,6 +100,8 @@ const timelineOfControl = `lpad(upper(to_hex(greatest(
       (select timeline_id from pg_control_checkpoint())))), 8, '0')`
 
 interface Greeting {
+  readonly readOnlyOfPool: boolean | null
+  readonly place: string
   readonly system: string
   readonly timeline: string
   readonly neonTimeline: string | null
@@ -139,6 +146,12 @@ export function connectorOf(settings: ConnectionSettings): Connector<Connection>
  */
 export class Connection implements PooledConnection {
   readonly history: ServerTimeline
+  /** Identifies the database, as in `StoreIdentity`. */
+  readonly place: string
+  /** The value that the options or hooks of the service's pool give to `default_transaction_read_only`. Null if they leave it to the server. */
+  readonly readOnlyOfPool: boolean | null
+  /** Whether the session has found the database read-only. It is then not reused. */
+  foundReadOnly = false
   /** Process id of the session at the server. */
   readonly pid: number
   readonly role: string
@@ -191,6 +204,8 @@ export class Connection implements PooledConnection {
       statusOf: sqlState,
     })
     this.history = serverTimeline(greeted.system, greeted.timeline, greeted.neonTimeline)
+    this.place = greeted.place
+    this.readOnlyOfPool = greeted.readOnlyOfPool
     this.pid = greeted.pid
     this.role = greeted.role
     this.roleSetting = greeted.roleSetting
@@ -383,7 +398,7 @@ export class Connection implements PooledConnection {
   /** Whether the session can be reused: it is alive, in no transaction, and lacks no commit on a standby. Only valid while nothing runs. */
   get idle(): boolean {
     const isSound = !this.#lost && !this.#isUnusable && !this.#hasMoved && !this.#unconfirmed
-    return isSound && this.#running === 0 && this.#status === 'I'
+    return isSound && !this.foundReadOnly && this.#running === 0 && this.#status === 'I'
   }
 
   /** Statements without a result. */

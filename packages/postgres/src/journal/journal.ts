@@ -11,6 +11,7 @@ import {
 import { expectedJournal } from '@verdict/sql'
 import type { Connection, Statement } from '../connection/connection.ts'
 import { callsInsertion, valuesOfCalls } from '../outbox/jobs.ts'
+import { isReadOnlyNow } from '../server/read-only.ts'
 
 /** The properties of a branch's local transaction. */
 export interface BranchStart {
@@ -30,7 +31,8 @@ export function beginBranch(
 ): readonly string[] {
   const tag = `'${role.replaceAll("'", "''")}'`
   return [
-    // By name, since the default of role or server may have changed since the session was opened.
+    // In a read-only database too, because a branch that only reads may need a row. The row refuses a branch that has written there.
+    // The level is given by name, since the default of role or server may have changed since the session was opened.
     `begin isolation level ${isolation} ${readOnly ? 'read only' : 'read write'}`,
     `set local lock_timeout = ${lockTimeoutMs}`,
     ...(silenceMs === undefined ? [] : [`set local idle_in_transaction_session_timeout = ${silenceMs}`]),
@@ -51,12 +53,14 @@ function digestIn(expected: string): string {
 // The row waits only briefly for another one of its id, while deferred constraints, which run after it, wait as long as any statement.
 // Hence the two lock time-outs: before it (`where`), and after it (`returning`).
 // NOT NULL columns turn problems into errors, so that PREPARE or COMMIT, sent right behind, cannot succeed. The problems: no tag (`state`),
-// nothing written (`xid`), unless the row alone is enough, and a server that no longer flushes (`mode`).
+// nothing written (`xid`), unless the row alone is enough, a server that no longer flushes (`mode`), and a branch that has written in a
+// read-only database (`participant`, which is computed before `xid` assigns a transaction id). A branch that has only read may have a row there.
 // The session waits for its flush, and is notified if the wait for a standby is cancelled, whatever operation, role or server have set
 // meanwhile.
 const insertRow = `
   insert into verdict.branch (participant, id, digest, token, results, trace, mode, state, xid)
-  select $1::text, $2::text, ${digestIn('$14')}, $4::text, $5::bytea[], $6::jsonb,
+  select case when not (($15::boolean or pg_current_xact_id_if_assigned() is not null) and ${isReadOnlyNow('$16')}) then $1::text end,
+    $2::text, ${digestIn('$14')}, $4::text, $5::bytea[], $6::jsonb,
     case when not $13::boolean or (current_setting('fsync') = 'on' and current_setting('full_page_writes') = 'on') then $10::text end,
     case when current_setting('verdict.branch', true) = current_user then 'committed' end,
     case when $11::boolean then pg_current_xact_id_if_assigned() else pg_current_xact_id() end
@@ -68,8 +72,8 @@ const insertRow = `
 // the id out, which have calls of the same keys. A call that is missing ends in a division by zero, so that PREPARE or COMMIT cannot succeed.
 const insertRowWithCalls = `
   with branch as (${insertRow}),
-    written as (${callsInsertion(15, 'branch')} returning 1)
-  select 1 / (count(*) = cardinality($17::text[]))::integer from written`
+    written as (${callsInsertion(17, 'branch')} returning 1)
+  select 1 / (count(*) = cardinality($19::text[]))::integer from written`
 
 /** The kind of row that a branch writes for itself. */
 export interface RowKind {
@@ -80,6 +84,8 @@ export interface RowKind {
 
 export interface RowOptions {
   readonly kind: RowKind
+  /** Whether a statement has reported changed rows, which may be in a foreign table. */
+  readonly wrote: boolean
   /** Limit on the wait for another row of the same id. */
   readonly rowTimeoutMs: number
   /** Limit on every other wait for a lock. */
@@ -106,7 +112,7 @@ export function rowOf(
   const floor = keepsSnapshot ? 'elsewhere' : ''
   const waits = [`${options.rowTimeoutMs}ms`, synchronousCommit, `${options.lockTimeoutMs}ms`]
   const how = [...waits, mode, writes, floor, needsFlush, expectedJournal(connection, id) ?? null]
-  const values = [participant, ...what, ...how]
+  const values = [participant, ...what, ...how, options.wrote || calls.length > 0, connection.readOnlyOfPool]
   if (calls.length === 0) return { name: 'verdict_row', text: insertRow, values }
   const deferred = valuesOfCalls(participant, calls, { group: groupOf(id), trace })
   return { name: 'verdict_row_calls', text: insertRowWithCalls, values: [...values, ...deferred] }

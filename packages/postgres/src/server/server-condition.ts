@@ -130,7 +130,7 @@ export function conditionOf(
 const standby: StoreFinding = {
   severity: 'error',
   what: 'The server is a standby, on which nothing can be written.',
-  cure: 'Connect the service to the primary, for example with target_session_attrs=read-write.',
+  cure: 'Connect the service to the primary, through one address that follows it after a failover, such as a DNS name or a TCP proxy.',
 }
 
 function findingOfReadOnly({ source, role, database }: ReadOnlyDefault): StoreFinding {
@@ -146,7 +146,7 @@ function findingOfReadOnly({ source, role, database }: ReadOnlyDefault): StoreFi
   const cure = cures[source] ?? 'remove the setting from the options of the connection or of the server.'
   return {
     severity: 'error',
-    what: "The database is read-only (default_transaction_read_only is on), so the service's own connections cannot write. Verdict's transactions override this setting, and still write.",
+    what: 'The database is read-only (default_transaction_read_only is on), so transactions that write in it abort, and deferred calls wait.',
     cure: `Find out why the database was made read-only: some providers do that when the disk is full. To allow writes again, ${cure}`,
   }
 }

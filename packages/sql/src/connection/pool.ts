@@ -13,6 +13,10 @@ export interface PooledConnection {
   readonly lost: boolean
   /** Whether it can be used again: it is alive, in no transaction, and has no commit that may be missing on a standby. */
   readonly idle: boolean
+  /** Identifies its server. A replica that takes over has another value. */
+  readonly history?: string
+  /** Whether it has found the database read-only. It is then not `idle`. */
+  readonly foundReadOnly?: boolean
   /** Whether the server has no further connection for others. */
   isLast(): Promise<boolean>
   /** Closes it at once. Running statements fail. */
@@ -59,6 +63,8 @@ export class Pool<Connection extends PooledConnection> {
   readonly #all = new Set<Connection>()
   /** The last one was used last, and is used next. */
   readonly #idle: Idle<Connection>[] = []
+  /** Leased connections that are closed when they are released. */
+  readonly #retired = new WeakSet<Connection>()
   readonly #waiting: (() => void)[] = []
   #leased = 0
   #connecting = 0
@@ -122,7 +128,7 @@ export class Pool<Connection extends PooledConnection> {
 
   /** Takes a connection back. One in a transaction is closed, since its next user would be inside that transaction. */
   release(connection: Connection): void {
-    if (connection.idle && !this.#stopped) this.#idle.push({ connection, sweeps: 0 })
+    if (connection.idle && !this.#stopped && !this.#retired.has(connection)) this.#idle.push({ connection, sweeps: 0 })
     else this.#drop(connection)
     this.#gated.shift()?.resolve()
     this.#planSweep()
@@ -137,6 +143,15 @@ export class Pool<Connection extends PooledConnection> {
     } finally {
       this.release(connection)
     }
+  }
+
+  /** Ends the idle connections, and each leased one when it is released. Later users get new connections, which go where the address leads then. */
+  renew(): void {
+    for (const { connection } of this.#idle.splice(0)) {
+      this.#all.delete(connection)
+      void connection.end()
+    }
+    for (const connection of this.#all) this.#retired.add(connection)
   }
 
   /** Ends all connections, leased ones too, whose statements then fail. */

@@ -45,9 +45,12 @@ export class SessionPools<Connection extends PooledConnection> {
   readonly #lookups: Pool<Connection>
   /** Whether a query of `explain` is running. Only one runs at a time, since votes have priority. */
   #isExplaining = false
+  /** The server that the latest connection has reached. */
+  #history: string | undefined
 
   constructor(options: SessionPoolOptions<Connection>) {
-    const { branches, phaseTwo, capacity, idleMs } = options
+    const { capacity, idleMs } = options
+    const [branches, phaseTwo] = [this.#following(options.branches), this.#following(options.phaseTwo)]
     this.#options = options
     this.#branches = new Pool(branches, { limit: capacity, idleMs })
     this.#phaseTwo = new Pool(phaseTwo, { limit: phaseTwoConnections, minimum: 1, idleMs })
@@ -79,6 +82,31 @@ export class SessionPools<Connection extends PooledConnection> {
   /** Takes the session of a branch back. */
   release(connection: Connection): void {
     this.#branches.release(connection)
+    if (connection.foundReadOnly) this.renewBranches()
+  }
+
+  /**
+   * Closes the sessions of branches, because the database is read-only and its address may have moved. Phase two keeps its sessions, so it can still finish
+   * prepared branches if the address has moved to another store.
+   */
+  renewBranches(): void {
+    this.#branches.renew()
+  }
+
+  /** Notes the server at which a new connection has found the store. After a switchover all sessions are closed, because the old server misses newer branches. */
+  noteServer({ history }: Connection): void {
+    const hasMoved = this.#history !== undefined && history !== this.#history
+    this.#history = history
+    if (hasMoved) for (const pool of [this.#branches, this.#phaseTwo, this.#lookups]) pool.renew()
+  }
+
+  #following(connector: Connector<Connection>): Connector<Connection> {
+    const open = async (isSpare: boolean): Promise<Connection> => {
+      const connection = await connector.open(isSpare)
+      this.noteServer(connection)
+      return connection
+    }
+    return { ...connector, open }
   }
 
   /** Ends a branch, or cleans up, which uses one session at a time: the others remain for ending branches. */

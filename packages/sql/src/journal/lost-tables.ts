@@ -1,4 +1,4 @@
-import { groupOf, parseGroupId, type StoreFinding, type TransactionId } from '@verdict/protocol'
+import { type GroupId, groupOf, parseGroupId, type StoreFinding, type TransactionId } from '@verdict/protocol'
 import { testGroupPrefix, warnOnce } from '@verdict/protocol/internal'
 import type { Connector, PooledConnection } from '../connection/pool.ts'
 
@@ -68,5 +68,10 @@ export function onJournal<Connection extends PooledConnection>(
  * suites empty or recreate all tables between tests while the service keeps running.
  */
 export function expectedJournal(connection: object, id: TransactionId): string | undefined {
-  return parseGroupId(groupOf(id)).incarnation.startsWith(testGroupPrefix) ? undefined : journals.get(connection)
+  return isTestGroup(groupOf(id)) ? undefined : journals.get(connection)
+}
+
+/** Whether `startInProcess` has created the group. */
+export function isTestGroup(group: GroupId): boolean {
+  return parseGroupId(group).incarnation.startsWith(testGroupPrefix)
 }

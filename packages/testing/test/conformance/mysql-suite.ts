@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { type MysqlSession, mysql } from '@verdict/mysql'
+import { type MysqlSession, mysql, schemaSql } from '@verdict/mysql'
 import type { Resource } from '@verdict/participant'
 import { checkRule, type ResourceHarness, rulesFor } from '@verdict/testing'
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
@@ -11,6 +11,7 @@ import { describeCrashKit } from '../crash-kit/mysql-bank.ts'
 import { describeTested } from './tested-resources.ts'
 
 const database = 'conformance'
+const createEntry = 'create table entry (name varchar(99) primary key, value text not null)'
 let server: MysqlServer
 
 /** Runs a statement outside all branches. */
@@ -101,12 +102,18 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
         return instance()
       },
       setDefaultIsolation: async (level) => void (await query('', `set global transaction isolation level ${level}`)),
+      setReadOnly: async (isReadOnly) => void (await query('', `set global read_only = ${Number(isReadOnly)}`)),
+      async setReplaced(isReplaced) {
+        const identity = `insert into verdict_store (only_row, id, version) values (1, 'other', 1)`
+        if (isReplaced) await query('', `create database replacement; use replacement; ${createEntry}; ${schemaSql()} ${identity}`)
+        wire.redirect(database, isReplaced ? 'replacement' : database)
+      },
       async dispose() {
         await Promise.all(instances.map((resource) => resource.stop()))
         await wire[Symbol.asyncDispose]()
         await query(
           '',
-          'set global innodb_flush_log_at_trx_commit = 1; set global transaction isolation level repeatable read',
+          'set global innodb_flush_log_at_trx_commit = 1, global read_only = 0; set global transaction isolation level repeatable read',
         )
         await rollBackPrepared()
         await emptyTables()
@@ -137,7 +144,7 @@ export function describeMysql(name: 'mysql' | 'mariadb', programs: MysqlPrograms
       if (programs === undefined) return
       server = await startMysql(programs)
       await query('', `create database ${database}`)
-      await query(database, 'create table entry (name varchar(99) primary key, value text not null)')
+      await query(database, createEntry)
     })
     afterAll(() => server?.stop())
     describeTested(name, harness, { describe, test })

@@ -1,5 +1,5 @@
 import type { Resource } from '@verdict/participant'
-import { type PostgresSession, postgres } from '@verdict/postgres'
+import { type PostgresSession, postgres, schemaSql } from '@verdict/postgres'
 import type { ResourceHarness } from '@verdict/testing'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -10,6 +10,7 @@ import { Wire } from '../../../postgres/test/wire.ts'
 import { describeTested } from './tested-resources.ts'
 
 const database = 'conformance'
+const createEntry = 'create table entry (key text primary key, value text not null)'
 let server: PostgresServer
 /** The connection of the harness, which is opened again after a crash. */
 let admin: pg.Pool
@@ -132,6 +133,16 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
         await query('vacuum analyze verdict.call')
         await query(`alter database ${database} set default_transaction_isolation = '${level}'`)
       },
+      setReadOnly: async (isReadOnly) => void (await query(`alter database ${database} set default_transaction_read_only = ${isReadOnly}`)),
+      async setReplaced(isReplaced) {
+        if (isReplaced) {
+          await queryOnce(server, 'create database replacement')
+          const other = new pg.Client({ connectionString: urlOf(server.url, 'replacement') })
+          await other.connect()
+          await other.query(`${schemaSql()} ${createEntry}`).finally(() => other.end())
+        }
+        wire.redirect(database, isReplaced ? 'replacement' : database)
+      },
       async dispose() {
         await Promise.all(instances.map((resource) => resource.stop()))
         await listener.end()
@@ -149,10 +160,10 @@ export function describePostgres(through?: PgBouncerProgram): void {
     server = await startPostgres()
     await queryOnce(server, `create database ${database}`)
     // Some rules change these defaults of the database, and the connection outlives a rule.
-    const options = '-c default_transaction_isolation=read\\ committed -c synchronous_commit=on'
+    const options = '-c default_transaction_isolation=read\\ committed -c synchronous_commit=on -c default_transaction_read_only=off'
     admin = new pg.Pool({ connectionString: urlOf(server.url, database), max: 1, options })
     admin.on('error', () => {}) // some rules kill the server
-    await query('create table entry (key text primary key, value text not null)')
+    await query(createEntry)
   })
   afterAll(async () => {
     await admin.end()

@@ -1,0 +1,55 @@
+import { conformance, type Mutant, test } from './mutant.ts'
+
+const refusesWrites = 'a read-only store refuses writing branches with a retryable reason, and still serves readers'
+const hiddenWrite = test(
+  'postgres/read-only-database',
+  'a read-only database refuses a write that a function hides, and closes the sessions of branches',
+)
+
+/** The rules for a database that becomes read-only, and for an address that moves. */
+export const changedStoreMutants: readonly Mutant[] = [
+  {
+    fault: 'a function writes in a read-only PostgreSQL database',
+    package: 'postgres',
+    code: '$15::boolean or pg_current_xact_id_if_assigned() is not null',
+    replacement: '$15::boolean',
+    caughtBy: [hiddenWrite],
+  },
+  {
+    fault: 'a privileged user writes on a read-only MySQL server',
+    package: 'mysql',
+    code: "concat(@@read_only) in ('0', 'OFF') and ",
+    replacement: '',
+    caughtBy: [conformance('mariadb', refusesWrites)],
+  },
+  {
+    fault: 'branches keep their sessions to a read-only database',
+    package: 'sql',
+    code: 'if (connection.foundReadOnly) this.renewBranches()',
+    replacement: '',
+    caughtBy: [hiddenWrite],
+  },
+  {
+    fault: 'a job is claimed in a read-only database',
+    package: 'sql',
+    code: '(await find()) === undefined',
+    replacement: 'true',
+    caughtBy: [conformance('postgres', 'a read-only store lets no deferred call be claimed, and counts no attempt')],
+  },
+  {
+    fault: 'an instance uses another store to which its address has moved',
+    package: 'sql',
+    code: 'place !== this.place && !this.#isUnderTest',
+    replacement: 'false',
+    caughtBy: [conformance('postgres', 'an instance does not use another store to which its address has moved')],
+  },
+  {
+    fault: 'phase two stays on the old primary after a switchover',
+    package: 'sql',
+    code: 'this.#history !== undefined && history !== this.#history',
+    replacement: 'false',
+    caughtBy: [
+      test('mysql/branches', 'on MariaDB > phase two leaves its server once a new connection finds the store on another'),
+    ],
+  },
+]
