@@ -49,7 +49,10 @@ export const changedStoreMutants: readonly Mutant[] = [
     code: 'this.#history !== undefined && history !== this.#history',
     replacement: 'false',
     caughtBy: [
-      test('mysql/branches', 'on MariaDB > phase two leaves its server once a new connection finds the store on another'),
+      test(
+        'mysql/branches',
+        'on MariaDB > phase two leaves its server once a new connection finds the store on another',
+      ),
     ],
   },
 ]

@@ -416,16 +416,23 @@ describe.each([
     },
   )
 
-  test.runIf(kind === 'MariaDB')('phase two leaves its server once a new connection finds the store on another', async () => {
-    await using own = await Started.on()
-    const sessions = async () =>
-      (await own.pool.query('select id from information_schema.processlist where db = database() and id <> connection_id()'))[0]
-    await own.resource.identify?.()
-    await expect.poll(sessions).toHaveLength(2)
-    await own.pool.query('set global server_id = @@server_id + 1') // as a replica has
-    await own.resource.identify?.()
-    await expect.poll(sessions).toEqual([])
-  })
+  test.runIf(kind === 'MariaDB')(
+    'phase two leaves its server once a new connection finds the store on another',
+    async () => {
+      await using own = await Started.on()
+      const sessions = async () =>
+        (
+          await own.pool.query(
+            'select id from information_schema.processlist where db = database() and id <> connection_id()',
+          )
+        )[0]
+      await own.resource.identify?.()
+      await expect.poll(sessions).toHaveLength(2)
+      await own.pool.query('set global server_id = @@server_id + 1') // as a replica has
+      await own.resource.identify?.()
+      await expect.poll(sessions).toEqual([])
+    },
+  )
 
   test('the condition warns about readers of the binary log if the log is on', async () => {
     await using own = await Started.on()

@@ -266,11 +266,14 @@ export function describeClients(kind: 'MySQL' | 'MariaDB', serverUrl: () => stri
 
     test.each([
       ['repeatable read', expect.stringContaining('use READ COMMITTED')],
-      ['read committed', undefined],
-    ])('the condition of a pool at %s has advice only about REPEATABLE READ', async (poolLevel, advice) => {
-      const { resource } = await open({ poolLevel })
-      expect((await resource.examine?.())?.advice).toEqual(advice)
-    })
+      ['read committed', expect.not.stringContaining('READ COMMITTED')],
+    ])(
+      'the condition of a pool at %s has advice about its level only at REPEATABLE READ',
+      async (poolLevel, advice) => {
+        const { resource } = await open({ poolLevel })
+        expect((await resource.examine?.())?.advice ?? '').toEqual(advice)
+      },
+    )
 
     test.each(['destroy', 'close', 'end'])('a setting does not outlast %s unnoticed', async (method) => {
       const { client, db, commit } = await open()

@@ -11,7 +11,9 @@ let admin: pg.Client
 
 beforeAll(async () => {
   testDb = await TestDatabase.make()
-  await testDb.sql(`create function charge() returns void language sql as $$ update account set cents = 0 where id = 'a9' $$`)
+  await testDb.sql(
+    `create function charge() returns void language sql as $$ update account set cents = 0 where id = 'a9' $$`,
+  )
   admin = new pg.Client({ connectionString: testDb.server.url, options: `-c ${setting}=off` })
   await admin.connect()
 })
@@ -43,7 +45,10 @@ test.each([
   const resource = await startOn(config, hook)
   const branch = await testDb.debited(resource, 'a1')
   const [ofDatabase, ofRole] = values.split(' ')
-  if (values) await admin.query(`alter database postgres set ${setting} = '${ofDatabase}'; alter role postgres set ${setting} = '${ofRole}'`)
+  if (values)
+    await admin.query(
+      `alter database postgres set ${setting} = '${ofDatabase}'; alter role postgres set ${setting} = '${ofRole}'`,
+    )
   expect(await branch.commit(commitNote())).toMatchObject(isReadOnly ? refused : { kind: 'committed' })
 })
 

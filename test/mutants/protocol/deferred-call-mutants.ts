@@ -39,7 +39,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     rule: 'R29',
     fault: 'PostgreSQL commits a branch though not all of its calls were written',
     package: 'postgres',
-    code: 'select 1 / (count(*) = cardinality($17::text[]))::integer from written',
+    code: 'select 1 / (count(*) = cardinality($19::text[]))::integer from written',
     replacement: 'select 1 / (count(*) >= 0)::integer from written',
     caughtBy: [test('postgres/deferred-calls', 'refuses the branch that defers them')],
   },

@@ -8,7 +8,7 @@ import { throwStoreError } from './store-error.ts'
 const checkTimeoutMs = 5_000 // as for connecting
 
 const otherStore =
-  "The address now leads to another store than the one that this instance started on: it has moved to a copy, or Verdict's tables were emptied or replaced. The instance does not use that store, because it cannot tell there which transactions have committed. Point the address back, or see docs/operate/changing-a-database.md. Restart all instances of the service if the change was intended."
+  "The address now leads to another store than the one that this instance started on: it has moved to a copy, or Verdict's tables were emptied or replaced. The instance does not use that store, because it cannot tell there which transactions have committed. Point the address back, or see docs/operate/runbooks/other-store.md. Restart all instances of the service if the change was intended."
 
 /** Keeps an instance on the store that it started on. In another store, a missing row or prepared branch would be taken for proof of an outcome (rule R9). */
 export class OwnStore {

@@ -1,4 +1,4 @@
-import { type GroupId, groupOf, parseGroupId, type StoreFinding, type TransactionId } from '@verdict/protocol'
+import { type GroupId, groupOf, type StoreFinding, type TransactionId } from '@verdict/protocol'
 import { testGroupPrefix, warnOnce } from '@verdict/protocol/internal'
 import type { Connector, PooledConnection } from '../connection/pool.ts'
 
@@ -73,5 +73,5 @@ export function expectedJournal(connection: object, id: TransactionId): string |
 
 /** Whether `startInProcess` has created the group. */
 export function isTestGroup(group: GroupId): boolean {
-  return parseGroupId(group).incarnation.startsWith(testGroupPrefix)
+  return group.includes(`_${testGroupPrefix}`) // its only underscore comes before the incarnation
 }

@@ -105,7 +105,8 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
       setReadOnly: async (isReadOnly) => void (await query('', `set global read_only = ${Number(isReadOnly)}`)),
       async setReplaced(isReplaced) {
         const identity = `insert into verdict_store (only_row, id, version) values (1, 'other', 1)`
-        if (isReplaced) await query('', `create database replacement; use replacement; ${createEntry}; ${schemaSql()} ${identity}`)
+        if (isReplaced)
+          await query('', `create database replacement; use replacement; ${createEntry}; ${schemaSql()} ${identity}`)
         wire.redirect(database, isReplaced ? 'replacement' : database)
       },
       async dispose() {

@@ -133,7 +133,8 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
         await query('vacuum analyze verdict.call')
         await query(`alter database ${database} set default_transaction_isolation = '${level}'`)
       },
-      setReadOnly: async (isReadOnly) => void (await query(`alter database ${database} set default_transaction_read_only = ${isReadOnly}`)),
+      setReadOnly: async (isReadOnly) =>
+        void (await query(`alter database ${database} set default_transaction_read_only = ${isReadOnly}`)),
       async setReplaced(isReplaced) {
         if (isReplaced) {
           await queryOnce(server, 'create database replacement')
@@ -160,7 +161,8 @@ export function describePostgres(through?: PgBouncerProgram): void {
     server = await startPostgres()
     await queryOnce(server, `create database ${database}`)
     // Some rules change these defaults of the database, and the connection outlives a rule.
-    const options = '-c default_transaction_isolation=read\\ committed -c synchronous_commit=on -c default_transaction_read_only=off'
+    const options =
+      '-c default_transaction_isolation=read\\ committed -c synchronous_commit=on -c default_transaction_read_only=off'
     admin = new pg.Pool({ connectionString: urlOf(server.url, database), max: 1, options })
     admin.on('error', () => {}) // some rules kill the server
     await query(createEntry)
