@@ -26,6 +26,10 @@ export interface PostgresOptions {
   readonly launcher?: readonly string[]
   /** A network, such as `10.0.0.0/8`, from which all clients may connect too. */
   readonly openTo?: string
+  /** The folder with the server's programs. Default: `postgresPrograms()`. */
+  readonly programs?: string
+  /** Makes the data folder at this path, for example from a base backup. Default: the data of a new, empty server. */
+  readonly makeData?: (data: string) => Promise<void>
 }
 
 /** A dedicated PostgreSQL server on 127.0.0.1, with a separate data folder. */
@@ -33,6 +37,8 @@ export interface PostgresServer extends AsyncDisposable {
   /** For `pg`: user `postgres`, database `postgres`, no password. */
   readonly url: string
   readonly port: number
+  /** The data folder, for programs such as `pg_ctl`. */
+  readonly data: string
   /** The process id of the server's first process, while it runs. */
   readonly pid: number | undefined
   /**
@@ -99,7 +105,7 @@ function executable(name: string): string {
 }
 
 /** The account that a server started by root runs as; undefined when we are not root. */
-function unprivilegedAccount(): Account | undefined {
+export function unprivilegedAccount(): Account | undefined {
   if (process.getuid?.() !== 0) return undefined
   const id = (flag: string): number => Number(execFileSync('id', [flag, 'nobody'], { encoding: 'utf8' }))
   return { uid: id('-u'), gid: id('-g') }
@@ -156,7 +162,7 @@ class Server implements PostgresServer {
     this.#openTo = options.openTo
     this.#launcher = account === undefined || launcher.length === 0 ? [] : [...launcher, ...become(account)]
     this.#spawning = { cwd: this.#folder, stdio: ['ignore', 'ignore', 'pipe'], ...account }
-    const programs = postgresPrograms()
+    const programs = options.programs ?? postgresPrograms()
     const copied = join(this.#folder, 'native')
     const copy = account !== undefined && !isReachable(programs)
     if (copy) cpSync(dirname(programs), copied, { recursive: true, verbatimSymlinks: true })
@@ -167,7 +173,7 @@ class Server implements PostgresServer {
   static async start(options: PostgresOptions): Promise<Server> {
     const server = new Server(options)
     try {
-      await server.#initialise()
+      await server.#initialise(options.makeData)
       await server.#startOnFreePort()
       return server
     } catch (error) {
@@ -178,6 +184,10 @@ class Server implements PostgresServer {
 
   get port(): number {
     return this.#port
+  }
+
+  get data(): string {
+    return this.#data
   }
 
   get pid(): number | undefined {
@@ -217,8 +227,8 @@ class Server implements PostgresServer {
     await this.stop()
   }
 
-  async #initialise(): Promise<void> {
-    await makeDataFolder(this.#data, this.#programs, this.#account)
+  async #initialise(makeData: PostgresOptions['makeData']): Promise<void> {
+    await (makeData?.(this.#data) ?? makeDataFolder(this.#data, this.#programs, this.#account))
     if (this.#openTo !== undefined)
       appendFileSync(join(this.#data, 'pg_hba.conf'), `host all all ${this.#openTo} trust\n`)
   }

@@ -8,11 +8,16 @@ const manual = globSync('**/*.md', { cwd: folder })
   .map((page) => readFileSync(join(folder, page), 'utf8'))
   .join('\n')
 
-/** The commands that a page in docs/operate shows under `<!-- name -->`, each as its words, with this id substituted for `ID`. */
-export function documentedCommands(name: string, id = 'ID'): string[][] {
+/** The text of the shell code that a page in docs/operate shows under `<!-- name -->`. */
+export function documentedScript(name: string): string {
   const block = new RegExp(`<!-- ${name} -->\n\`\`\`sh\n([^]*?)\`\`\``).exec(manual)?.[1]
   if (block === undefined) throw new Error(`No page in docs/operate has a code block that is marked as ${name}.`)
   return block
+}
+
+/** The commands that a page in docs/operate shows under `<!-- name -->`, each as its words, with this id substituted for `ID`. */
+export function documentedCommands(name: string, id = 'ID'): string[][] {
+  return documentedScript(name)
     .trimEnd()
     .split('\n')
     .map((line) => [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, bare]) => quoted ?? bare ?? ''))

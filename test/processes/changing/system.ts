@@ -1,0 +1,247 @@
+import { execFile } from 'node:child_process'
+import { chownSync, mkdtempDisposableSync, mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { connect, type Verdict } from '@verdict/client'
+import { expect } from 'vitest'
+import { startNats } from '../../../infra/servers/nats.ts'
+import {
+  type PostgresOptions,
+  type PostgresServer,
+  postgresPrograms,
+  startPostgres,
+  unprivilegedAccount,
+} from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
+import { Service } from '../../../infra/shop/service-process.ts'
+import { ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { documentedCommands, documentedScript } from '../end-to-end/documented-commands.ts'
+import { schema } from '../end-to-end/rolling/bank.ts'
+import { until } from '../end-to-end/until.ts'
+import { Address } from './address.ts'
+import { Load } from './load.ts'
+
+export const names = ['orders', 'payments'] as const
+export type Name = (typeof names)[number]
+
+const scriptTimeoutMs = 120_000 // pg_upgrade needs a few seconds on an idle machine
+const checkMs = 10_000 // for which an operator repeats a check that prints `f`
+
+/** Logical replication needs a key in `entry`. While `closed` has a row, a branch that takes cents cannot be prepared. A recovery empties that table. */
+const tables = `${schema}
+  alter table entry add id serial primary key;
+  insert into account select n, 0 from generate_series(0, 9) n;
+  create unlogged table closed ();
+  create function wait_while_closed() returns trigger language plpgsql as $$
+    begin
+      while exists (select from closed) loop perform pg_sleep(0.02); end loop;
+      return null;
+    end $$;
+  create constraint trigger slow_vote after insert on entry initially deferred for each row when (new.cents < 0) execute function wait_while_closed();
+`
+
+/** A command or a check of the page has failed, or a service has refused to start. The operator does not continue. */
+export class Stopped extends Error {}
+
+/** A participant with one instance, and the server that it used at first. */
+interface Bank {
+  readonly service: Service
+  readonly address: Address
+  readonly old: PostgresServer
+}
+
+interface Status {
+  readonly replicas: readonly { readonly unsettled: number; readonly underway: number }[]
+}
+
+/** The URL of a bank's database on a server. */
+export const at = ({ port }: { readonly port: number }, name: Name) => ({
+  url: `postgres://postgres@127.0.0.1:${port}/${name}`,
+})
+
+/** NATS, one replica, and two banks that each have their own PostgreSQL server. All are processes, and the client runs in this one. */
+export class System implements AsyncDisposable {
+  readonly load: Load = new Load()
+  /** The variables that the page's commands use. */
+  readonly variables: Record<string, string> = {}
+  readonly #stack = new AsyncDisposableStack()
+  readonly #root = this.#stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-changing-'))).path
+  readonly groupFolder: string = join(this.#root, 'group')
+  readonly backupFolder: string = join(this.#root, 'backup')
+  readonly #banks = new Map<Name, Bank>()
+  #natsUrl = ''
+  #replica: ReplicaProcess | undefined
+  #client: Verdict | undefined
+
+  /** Starts everything, and returns when transfers commit. */
+  async start(settings: (name: Name) => Readonly<Record<string, string>> = () => ({})): Promise<void> {
+    giveToServer(this.#root)
+    this.#natsUrl = this.#stack.use(await startNats()).url
+    await this.verdict('group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', this.groupFolder)
+    await Promise.all([this.startReplica(), ...names.map((name) => this.#addBank(name, settings(name)))])
+    await Promise.all(names.map((name) => this.startService(name)))
+    await this.startLoad()
+    await this.load.seeSeveral('committed')
+  }
+
+  bank(name: Name): Bank {
+    const bank = this.#banks.get(name)
+    if (bank === undefined) throw new Error('The system has not been started.')
+    return bank
+  }
+
+  get client(): Verdict {
+    if (this.#client === undefined) throw new Error('The load has not been started.')
+    return this.#client
+  }
+
+  /** Makes a folder in which a database server may write. */
+  newFolder(): string {
+    return giveToServer(mkdtempSync(join(this.#root, 'folder-')))
+  }
+
+  async startServer(options: PostgresOptions = {}): Promise<PostgresServer> {
+    const settings = { shared_buffers: '16MB', ...options.settings }
+    const server = await startPostgres({ folder: this.newFolder(), ...options, settings })
+    this.#stack.defer(() => server.kill().then(() => server.stop()))
+    return server
+  }
+
+  async startReplica(): Promise<void> {
+    const replica = new ReplicaProcess({ ...this.#environment, VERDICT_REPLICA: 'n1' })
+    this.#stack.defer(() => replica.discard())
+    this.#replica = replica
+    await replica.start()
+  }
+
+  async stopReplica(): Promise<void> {
+    await this.#replica?.end('SIGTERM')
+  }
+
+  /** Starts a bank's instance, unless it is running. @throws Stopped with its output if it ends instead. */
+  async startService(name: Name): Promise<void> {
+    const { service } = this.bank(name)
+    if (service.running) return
+    await service.start().catch((error: unknown) => {
+      throw new Stopped(String(error))
+    })
+  }
+
+  async startLoad(): Promise<void> {
+    this.#client = await connect({ servers: this.#natsUrl, owner: 'shop' })
+    this.load.start(this.#client)
+  }
+
+  async stopLoad(): Promise<void> {
+    await this.load.stop()
+    await this.#client?.close()
+    this.#client = undefined
+  }
+
+  /** Runs shell code as the user of the database servers, and returns its output. @throws Stopped if it fails. */
+  async shell(script: string, variables: Readonly<Record<string, string>> = {}): Promise<string> {
+    const env = { PATH: `${postgresPrograms()}:/usr/bin:/bin`, ...this.variables, ...variables }
+    const options = { env, cwd: this.#root, timeout: scriptTimeoutMs, ...unprivilegedAccount() }
+    try {
+      return (await promisify(execFile)('sh', ['-ec', script], options)).stdout
+    } catch (error) {
+      throw new Stopped(`${String(error)}\n${(error as { readonly stdout?: string }).stdout}`)
+    }
+  }
+
+  /** Runs the commands under a marker of the manual. @throws Stopped if one fails. */
+  async follow(marker: string, variables: Readonly<Record<string, string>> = {}): Promise<void> {
+    const script = documentedScript(marker)
+    if (!script.startsWith('verdict ')) return void (await this.shell(script, variables))
+    const local = (word: string): string =>
+      word.replace(/^\/backup\/[^/]+/, this.backupFolder).replace('/var/lib/verdict', this.groupFolder)
+    for (const [, ...words] of documentedCommands(marker)) await this.verdict(...words.map(local))
+  }
+
+  /** Repeats the commands under a marker until they all print `t`. @throws Stopped if they do not. */
+  async check(marker: string): Promise<void> {
+    const passes = async (): Promise<boolean> => /^(t\n)+$/.test(await this.shell(documentedScript(marker)))
+    await until(passes, checkMs).catch((error: unknown) => {
+      throw error instanceof Stopped ? error : new Stopped(`${marker} prints f`)
+    })
+  }
+
+  /** Runs the command line tool, and returns its output. @throws Stopped if it fails. */
+  async verdict(...words: string[]): Promise<string> {
+    const { code, out, err } = await verdictUnder(this.#environment, ...words)
+    if (code !== 0) throw new Stopped(`verdict ${words.join(' ')} ended with ${code}: ${out}${err}`)
+    return out
+  }
+
+  /**
+   * Runs `meanwhile` while `payments` has a branch in doubt, because it has voted for a transfer and `orders` is kept from voting. The transfer
+   * commits afterwards.
+   */
+  async whileInDoubt(meanwhile: () => unknown): Promise<void> {
+    const orders = at(this.bank('orders').address, 'orders')
+    const payments = at(this.bank('payments').address, 'payments')
+    await this.load.stop()
+    await until(async () => (await query(payments, 'select from pg_prepared_xacts')).length === 0)
+    await query(orders, 'insert into closed default values')
+    const transfer = this.load.transfer(this.client, 'orders', 9, 60_000)
+    await until(async () => (await query(payments, 'select from pg_prepared_xacts')).length > 0)
+    // The instance replies to this after it has sent its vote.
+    await until(async () => /^payments +\w+ +1 +\w+ +\d+ +1 /m.test(await this.verdict('status')))
+    await meanwhile()
+    await query(orders, 'delete from closed')
+    expect(await transfer).toMatchObject({ outcome: 'committed' })
+    this.load.start(this.client)
+  }
+
+  /** Pauses the load, and runs `meanwhile` when every transfer has been acknowledged by both banks. */
+  async whileSettled(meanwhile: () => unknown): Promise<void> {
+    await this.load.stop()
+    await until(async () => {
+      const { replicas } = JSON.parse(await this.verdict('status', '--json')) as Status
+      return replicas.every(({ unsettled, underway }) => unsettled === 0 && underway === 0)
+    })
+    await meanwhile()
+    this.load.start(this.client)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stopLoad()
+    await this.#stack.disposeAsync()
+  }
+
+  get #environment(): Record<string, string> {
+    const urls = [...this.#banks].map(([name, { address }]) => [
+      `${name.toUpperCase()}_DATABASE_URL`,
+      at(address, name).url,
+    ])
+    return {
+      PATH: postgresPrograms(),
+      VERDICT_NATS_URL: this.#natsUrl,
+      VERDICT_DATA_FOLDER: join(this.groupFolder, 'n1'),
+      VERDICT_GROUP_FILE: join(this.groupFolder, 'manifest.json'),
+      ...Object.fromEntries(urls),
+    }
+  }
+
+  async #addBank(name: Name, settings: Readonly<Record<string, string>>): Promise<void> {
+    const old = await this.startServer({ settings })
+    await query(old, `create database ${name}`)
+    await query(at(old, name), tables)
+    const address = this.#stack.use(await Address.of(old))
+    const service = new Service({
+      name,
+      program: 'test/processes/end-to-end/rolling/serve.ts',
+      environment: { VERDICT_NATS_URL: this.#natsUrl, BANK: name, DATABASE_URL: at(address, name).url },
+      logFolder: this.#root,
+    })
+    this.#stack.defer(() => service.kill().then(() => service.stop()))
+    this.#banks.set(name, { service, address, old })
+  }
+}
+
+function giveToServer(folder: string): string {
+  const account = unprivilegedAccount()
+  if (account !== undefined) chownSync(folder, account.uid, account.gid)
+  return folder
+}
