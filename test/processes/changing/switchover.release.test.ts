@@ -11,7 +11,13 @@ table('a switchover', switchover, [
     title: 'is stopped by its check if the standby is behind',
     instead: {
       stop: (system, stop) => leaveStandbyBehind(system).then(stop),
-      check: (system, check) => check().finally(() => system.bank('payments').old.restart()),
+      async check(system, check) {
+        try {
+          await check()
+        } finally {
+          await system.bank('payments').old.restart()
+        }
+      },
     },
     stopsWith: /prints f/,
   },
