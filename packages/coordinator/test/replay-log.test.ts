@@ -27,7 +27,7 @@ async function storeWith(last: number, applied: number, kind: Entry['kind'] = 'c
   const options = { path: folder.path, group: 'main', replica, members: [replica] }
   await initLmdbStore(options)
   const store = await openLmdbStore(options)
-  onTestFinished(() => store.close().then(folder.remove))
+  onTestFinished(() => store.close().then(() => folder.remove()))
   const command = kind === 'members' ? encodeMembership({ voters: [replica], learners: [] }) : advance
   const entries = Array.from({ length: last }, (_, at) => ({ term, index: (at + 1) as LogIndex, kind, command }))
   const state = { hardState: { term, votedFor: undefined }, appliedIndex: applied as LogIndex }

@@ -414,7 +414,7 @@ test('a checkout that still waits for a listener refuses the branch, because its
   const listening = Promise.withResolvers<void>()
   const committing = inBranch(resource, async ({ db }) => {
     await db.query('update account set cents = 99')
-    pool.on('acquire', () => listening.promise)
+    pool.on('acquire', (): unknown => listening.promise)
     void db.connect()
   })
   await expect(committing).rejects.toThrow('was waiting for a connection of the pool')

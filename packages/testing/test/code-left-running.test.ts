@@ -68,7 +68,10 @@ test('the timer of an operation that has only read can write after its branch ha
 
 test.each([
   ['in one phase', readAndWrite],
-  ['by the log', () => client.transaction((tx) => Promise.all([tx.id, tx.on('prices').read(), tx.on('stock').take()]))],
+  [
+    'by the log',
+    () => client.transaction(async (tx) => [tx.id, await Promise.all([tx.on('prices').read(), tx.on('stock').take()])]),
+  ],
   ['by itself', () => client.transaction((tx) => tx.on('prices').read())],
 ])('with strict, the timer of an operation that has only read can write after a commit %s', async (_, commit) => {
   store.isStrict = true

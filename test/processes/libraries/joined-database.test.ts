@@ -89,9 +89,9 @@ const aborted = (message: RegExp) => ({
   reason: { message: expect.stringMatching(message) },
 })
 
-test('a strict pool refuses code that a read-only branch has left running', async () => {
+test('a strict pool runs code that a read-only branch has left running only after a commit', async () => {
   const pool = poolTo(urlOf('reports'))
-  const ended = Promise.withResolvers<void>()
+  let ended = Promise.withResolvers<void>()
   let late: Promise<unknown> | undefined
   async function read(): Promise<void> {
     await pool.query('select 1')
@@ -99,13 +99,24 @@ test('a strict pool refuses code that a read-only branch has left running', asyn
   }
   const reader = defineParticipant({ name: 'reader', resource: postgres(pool, { strict: true }), operations: { read } })
   await using _serving = await reader.serve({ world: verdict.world })
-  await client.transaction(async (tx) => {
-    await tx.on<typeof reader>('reader').read()
-    await save('a')
-  })
+  const readAndSave = (): Promise<void> =>
+    client.transaction(async (tx) => {
+      await tx.on<typeof reader>('reader').read()
+      await save('a')
+    })
+  await save('a')
+  await expect(readAndSave()).rejects.toMatchObject(aborted(/duplicate key/))
   ended.resolve()
   await expect(late).rejects.toThrow(/reader\.read left running/)
-  expect(await notes(urlOf('reports'))).not.toContain('late')
+  expect(await notes(urlOf('reports'))).toBe('')
+
+  await testDb.sql('truncate note')
+  ended = Promise.withResolvers<void>()
+  await readAndSave()
+  ended.resolve()
+  await late
+  expect(await notes(urlOf('reports'))).toBe('late')
+  await testDb.sql('truncate note', urlOf('reports'))
 })
 
 test('a pool is refused in a transaction of another version of Verdict', async () => {

@@ -150,7 +150,9 @@ async function backUp(context: CommandContext, options: BackupOptions): Promise<
     })
     const failed = new AbortController()
     const signal = AbortSignal.any([ended, failed.signal])
-    const stop = (error: unknown): undefined => void failed.abort(error)
+    function stop(error: unknown): undefined {
+      failed.abort(error)
+    }
     const [lastDecision = null, dumps = []] = await Promise.all([
       advanceSavedGroup(replica, join(draft, groupFolder), snapshot.position, signal).catch(stop),
       dumpAll(sources, snapshot.marks, draft, signal).catch(stop),

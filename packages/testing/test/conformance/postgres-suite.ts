@@ -140,7 +140,11 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
           await queryOnce(server, 'create database replacement')
           const other = new pg.Client({ connectionString: urlOf(server.url, 'replacement') })
           await other.connect()
-          await other.query(`${schemaSql()} ${createEntry}`).finally(() => other.end())
+          try {
+            await other.query(`${schemaSql()} ${createEntry}`)
+          } finally {
+            await other.end()
+          }
         }
         wire.redirect(database, isReplaced ? 'replacement' : database)
       },
