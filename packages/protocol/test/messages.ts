@@ -915,22 +915,34 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
   surveyed: fc.record({ type: of('surveyed'), places: fc.array(keys, { maxLength: 3 }) }),
   dismiss: fc.record({ type: of('dismiss'), place: keys, token: counts, by: operator.by, because }),
   dismissed: fc.record({ type: of('dismissed'), wasThere: fc.boolean() }),
-  hold: fc.record({ type: of('hold'), id: ids, participants: fc.array(participants, { minLength: 1, maxLength: 3 }) }),
+  hold: some(
+    {
+      type: of('hold'),
+      id: ids,
+      participants: fc.array(participants, { minLength: 1, maxLength: 3 }),
+      maxPauseMs: counts,
+    },
+    'maxPauseMs',
+  ),
   held: fc.record({
     type: of('held'),
     id: ids,
     answer: fc.oneof(fc.record({ kind: of('held'), token: tokens() }), fc.record({ kind: of('queued'), why: because })),
   }),
   lift: some({ type: of('lift'), id: ids, token: tokens(), prepared: few(ids) }, 'token'),
-  lifted: fc.record({
-    type: of('lifted'),
-    id: ids,
-    answer: fc.oneof(
-      fc.record({ kind: of('confirmed'), heldMs: counts }),
-      fc.record({ kind: of('ended') }),
-      fc.record({ kind: of('unapplied'), transaction: ids }),
-    ),
-  }),
+  lifted: some(
+    {
+      type: of('lifted'),
+      id: ids,
+      answer: fc.oneof(
+        fc.record({ kind: of('confirmed'), heldMs: counts }),
+        fc.record({ kind: of('ended') }),
+        fc.record({ kind: of('unapplied'), transaction: ids }),
+      ),
+      position: fc.record({ index: counts, term: counts }),
+    },
+    'position',
+  ),
   failure: fc.record({ type: of('failure'), code: of('malformed-message'), message: fc.string() }),
   prepare: also(
     fc.oneof(

@@ -61,7 +61,8 @@ class Scene {
     const leaders = this.simulation.process('groups', ({ bus }) => {
       bus.subscribe(on.recall('*'), ({ payload }) => {
         const { message } = decodePacket(payload)
-        if (message.type !== 'recall') return
+        // A group does not reply to the periodic check of a store that it accepts.
+        if (message.type !== 'recall' || message.onlyIfRefused) return
         this.requests += 1
         for (const group of this.groups) {
           const reply = encodePacket({ request: 0, message: { type: 'recalled', group } })
