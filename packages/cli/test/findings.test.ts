@@ -71,7 +71,7 @@ Free up space on the disk of its database. Nothing else is needed.`,
 Safe, as long as the service does not run on that database.
 Every transaction with payments is blocked, unless other instances of the service are running.
 None. Verdict cannot tell which of the two databases is the right one.
-Correct the address, or mount the missing volume. If the service has moved permanently, record the move:
+Correct the address, or mount the missing volume. If you have already done so, this finding ends within 10 min. If the service has moved permanently, record the move:
 $ verdict store moved payments --by NAME --because TEXT`,
   '200,000 in doubt': `act: The payments service does not answer. 200,000 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
@@ -149,6 +149,20 @@ test.each<[string, (ageMs: number) => Partial<StatusReport>, RegExp]>([
   expect(young.level).toBe('wait')
   expect(findingsAfter(urgentBranchMs + 1)).toMatchObject([
     { key: young.key, level: 'act', action: expect.stringMatching(action) },
+  ])
+})
+
+test.each([
+  ['db1', 'It is connected to db1.'],
+  ['db2', 'It is connected to db1. The group has recorded db2.'],
+])('a start on a left store, with %s recorded, names the stores and warns of missing commits', (known, text) => {
+  const refusedStores = [{ participant: payments, known, found: 'db1', leftMark: 'mark1', ageMs: 0 }]
+  expect(diagnose(reporting(situations.well, { refusedStores }))).toMatchObject([
+    {
+      quote: { text },
+      action: expect.stringMatching(/ends within 10 min.*lacks whatever payments has committed.*copy back/),
+      command: { text: 'verdict store back payments --to mark1 --by NAME --because TEXT' },
+    },
   ])
 })
 

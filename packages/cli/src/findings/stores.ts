@@ -3,6 +3,9 @@ import { count, type Finding, type SuggestedCommand } from './finding.ts'
 
 const runbook = { manual: 'docs/operate/runbooks/other-store.md' }
 
+/** The leader keeps a refused start for this long, even if the service has since started on the right database. */
+const lingers = 'If you have already done so, this finding ends within 10 min.'
+
 function movedCommand(participant: string): SuggestedCommand {
   return {
     text: `verdict store moved ${participant} --by NAME --because TEXT`,
@@ -15,12 +18,21 @@ function movedCommand(participant: string): SuggestedCommand {
 
 function leftAdvice(participant: string, mark?: string): Pick<Finding, 'action' | 'command'> {
   return {
-    action: `Stop the instances on this database, and start ${participant} with the address of its new database. If this database is the right one, take the move back:`,
+    action:
+      `Stop the instances on this database, and start ${participant} with the address of its new database. ` +
+      (mark === undefined ? '' : `${lingers} `) +
+      `This database lacks whatever ${participant} has committed elsewhere since the move. ` +
+      `If the move was a mistake, copy back any such changes, and take the move back:`,
     command: {
       text: `verdict store back ${participant}${mark === undefined ? '' : ` --to ${mark}`} --by NAME --because TEXT`,
       effect: `Lets ${participant} use the database that it has left, and no other. It copies no data. Without \`--yes\` it only shows the databases.`,
     },
   }
+}
+
+/** The group records the store that was left until the service starts on another one. */
+function describeLeft(found: string, known: string): string {
+  return `It is connected to ${found}.${known === found ? '' : ` The group has recorded ${known}.`}`
 }
 
 /** Services whose instances do not start, because the group refuses their store. */
@@ -31,15 +43,14 @@ export function refusedStores({ refusedStores: stores = [] }: StatusReport): rea
     level: 'act',
     summary: `The ${participant} service does not start, because it is connected to ${leftMark ? 'a database that was declared as left' : 'a different database than before'}.`,
     sinceMs: ageMs,
-    quote: { by: participant, text: leftMark ? `left: ${found}.` : `before: ${known}. Now: ${found}.` },
+    quote: { by: participant, text: leftMark ? describeLeft(found, known) : `before: ${known}. Now: ${found}.` },
     data: 'Safe, as long as the service does not run on that database.',
     blocked: `Every transaction with ${participant} is blocked, unless other instances of the service are running.`,
     recovery: 'None. Verdict cannot tell which of the two databases is the right one.',
     ...(leftMark
       ? leftAdvice(participant, leftMark)
       : {
-          action:
-            'Correct the address, or mount the missing volume. If the service has moved permanently, record the move:',
+          action: `Correct the address, or mount the missing volume. ${lingers} If the service has moved permanently, record the move:`,
           command: movedCommand(participant),
         }),
     ...runbook,
