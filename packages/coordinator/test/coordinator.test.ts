@@ -24,7 +24,7 @@ import { activity, decision, group, id, inboxToken, instance, owner, p, particip
 class ScriptedRaft extends ScriptedReplica implements Replica<Applied> {
   stops = 0
 
-  status(): RaftStatus {
+  override status(): RaftStatus {
     const index = 7 as RaftStatus['lastIndex']
     return {
       role: 'follower',

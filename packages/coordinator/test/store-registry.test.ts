@@ -133,6 +133,18 @@ test('R9: a refused store is shown until its instance is accepted, or has not co
   expect(refusedStores.list()).toEqual([])
 })
 
+test('R9: a start that another instance has refused is shown, and never records its store', async () => {
+  const harness = LeaderHarness.leading()
+  const refusedByPeer = { onlyAsks: true, onlyIfRefused: true } as const
+  await recall(harness, west, refusedByPeer)
+  expect(harness.proposals('stand')).toEqual([])
+  await recall(harness, east)
+  await recall(harness, west, { onlyAsks: true })
+  expect(harness.leader.refusedStores.list()).toEqual([])
+  await recall(harness, west, refusedByPeer)
+  expect(harness.leader.refusedStores.list()).toMatchObject([{ known: east.text, found: west.text }])
+})
+
 test('R9: the periodic check of a running instance gets a reply only if its store is refused', async () => {
   const harness = LeaderHarness.leading()
   const periodic = { isRunning: true, onlyIfRefused: true } as const

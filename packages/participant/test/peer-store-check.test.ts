@@ -1,4 +1,4 @@
-import { isToken, type Standing } from '@verdict/protocol'
+import { decodePacket, isToken, type Message, namespace, type Standing, subjects } from '@verdict/protocol'
 import { Simulation } from '@verdict/runtime/simulated'
 import { describe, expect, test } from 'vitest'
 import { makeInstanceId, usedOtherStore } from '../src/core/instance-id.ts'
@@ -21,7 +21,9 @@ class Fleet {
     const start = resource.start.bind(resource)
     resource.start = async (context) => ({
       ...(await start(context)),
-      ...(place !== undefined && { store: { place, text: `the store at ${place}`, ...(owner && { owner }) } }),
+      ...(place !== undefined && {
+        store: { place, lineage: place, text: `the store at ${place}`, ...(owner && { owner }) },
+      }),
     })
     const participant = defineParticipant({ name: 'payments', resource, operations: {} })
     const process = this.#simulation.process(name, async (world) => {
@@ -31,6 +33,16 @@ class Fleet {
         .catch(({ code, message }) => this.errors.push(`${name}: ${code}: ${message}`))
     })
     process.start()
+  }
+
+  /** Records what the instances send to the groups. */
+  watchGroups(): Message[] {
+    const messages: Message[] = []
+    const groups = this.#simulation.process('groups', ({ bus }) => {
+      bus.subscribe(subjects(namespace()).recall('*'), ({ payload }) => messages.push(decodePacket(payload).message))
+    })
+    groups.start()
+    return messages
   }
 
   get serving(): string[] {
@@ -61,6 +73,17 @@ describe('R9: all instances of a participant use one store', () => {
     expect(fleet.errors).toEqual([
       expect.stringMatching(/^third: other-store: .*the store at east, but this instance uses the store at west/),
     ])
+  })
+
+  test('a refused instance reports its store to the groups, without asking them to record it', async () => {
+    const fleet = new Fleet()
+    const messages = fleet.watchGroups()
+    fleet.start('first', 'east')
+    await fleet.pass()
+    fleet.start('second', 'west')
+    await fleet.pass()
+    const ofWest = messages.filter((message) => message.type === 'recall' && message.store.text.endsWith('west'))
+    expect(ofWest).toMatchObject([{ onlyAsks: true, onlyIfRefused: true }])
   })
 
   test('of two instances on different stores that start at once, one keeps running', async () => {

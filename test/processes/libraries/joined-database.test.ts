@@ -99,7 +99,7 @@ test('a strict pool runs code that a read-only branch has left running only afte
   }
   const reader = defineParticipant({ name: 'reader', resource: postgres(pool, { strict: true }), operations: { read } })
   await using _serving = await reader.serve({ world: verdict.world })
-  const readAndSave = (): Promise<void> =>
+  const readAndSave = () =>
     client.transaction(async (tx) => {
       await tx.on<typeof reader>('reader').read()
       await save('a')

@@ -14,25 +14,26 @@ export function recallStore(
   { instance, store, onlyAsks: isQueryOnly, isRunning, onlyIfRefused }: Recall,
   refusedStores: RefusedStores,
 ): void {
+  const other = (): KnownStore | undefined => otherStoreOf(space, participant, store.mark)
+  const noteRefusal = ({ text }: KnownStore): void => {
+    const wasLeft = hasLeftStore(space, participant, store.mark)
+    refusedStores.refused(participant, { known: text, found: store.text, ...(wasLeft && { leftMark: store.mark }) })
+  }
   if (isQueryOnly) {
     afterLeadershipCheck(() => {
+      const found = onlyIfRefused && other()
+      if (found) noteRefusal(found)
       const isRemembered = storeOf(space, participant)?.mark === store.mark
       publisher.recalled(participant, instance, { type: 'recalled', group, ...(isRemembered && { isRemembered }) })
     })
     return
   }
-  const other = (): KnownStore | undefined => otherStoreOf(space, participant, store.mark)
   const answer = (): void => {
     const found = other()
     const wasLeft = hasLeftStore(space, participant, store.mark)
     const conflict = found && { other: { mark: found.mark, text: found.text }, ...(wasLeft && { wasLeft }) }
     if (found === undefined) refusedStores.accepted(participant, store.text)
-    else if (!isRunning)
-      refusedStores.refused(participant, {
-        known: found.text,
-        found: store.text,
-        ...(wasLeft && { leftMark: store.mark }),
-      })
+    else if (!isRunning) noteRefusal(found)
     publisher.recalled(participant, instance, { type: 'recalled', group, detectsDeadlocks: true, ...conflict })
   }
   const isNewStore = storeOf(space, participant)?.mark !== store.mark && other() === undefined

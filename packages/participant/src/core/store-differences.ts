@@ -55,7 +55,7 @@ export function differenceFromGroup(
     return {
       code: 'store-left',
       isReplaced: other.mark !== mark,
-      message: `${participant} uses ${text}, which was declared as left with verdict store moved. Start it on its new store. If this store is the right one, take the move back: verdict store back ${participant} --to ${mark} --group ${name} ${decision}`,
+      message: `${participant} uses ${text}, which was declared as left with verdict store moved. Start it on its new store. This store lacks whatever was committed elsewhere since the move. If the move was a mistake, take it back: verdict store back ${participant} --to ${mark} --group ${name} --by NAME --because TEXT`,
     }
   const found =
     other.text === text

@@ -117,6 +117,9 @@ export class StoreCheck {
       if (check.#recall !== undefined) await check.#requestAndWait(check.#groups, check.#recall, 'recalled')
       return check
     } catch (error) {
+      // Otherwise only the log of this process would show the refusal. The group must not record the store.
+      if (check.#peerDifference !== undefined && check.#recall !== undefined)
+        check.#request(check.#groups, { ...check.#recall, onlyAsks: true, onlyIfRefused: true })
       check.stop()
       throw error
     }

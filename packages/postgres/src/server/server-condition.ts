@@ -147,7 +147,7 @@ function findingOfReadOnly({ source, role, database }: ReadOnlyDefault): StoreFi
   return {
     severity: 'error',
     what: 'The database is read-only (default_transaction_read_only is on), so transactions that write in it abort, and deferred calls wait.',
-    cure: `Find out why the database was made read-only: some providers do that when the disk is full. To allow writes again, ${cure}`,
+    cure: `If you are switching to another database, leave this one read-only. Otherwise find out why it is: some providers do that when the disk is full. To allow writes again, run SET default_transaction_read_only = off, and then ${cure}`,
   }
 }
 

@@ -49,7 +49,8 @@ export interface Recall {
    */
   readonly isRunning?: true
   /**
-   * The instance needs no reply if the group accepts the store, so its periodic check does not wake an idle group.
+   * The instance needs no reply if the group accepts the store, so its periodic check does not wake an idle group. Together with `onlyAsks` it
+   * reports a start that another instance has refused, so that the leader can show it.
    * @since 0.5
    */
   readonly onlyIfRefused?: true
