@@ -12,13 +12,19 @@ const slow = [
   'test/processes/**/*.release.test.ts',
   'packages/testing/test/conformance/mysql.test.ts',
   'packages/testing/test/crash-kit/postgres.test.ts',
-  'test/processes/console/faults.test.ts',
-  'test/processes/end-to-end/{chaos,crashes,demo}.test.ts',
-  'test/processes/members/group-restore.test.ts',
+  'services/{loyalty,orders}/test/crash.test.ts',
+  'test/lab/{compare/compare,locks/locks}.test.ts',
+  'test/processes/console/{faults,night}.test.ts',
+  'test/processes/end-to-end/{chaos,collectors,crashes,demo,demo-traces,messages,mysql-deadlocks,nest-migration}.test.ts',
+  'test/processes/end-to-end/{operators,raft,raft-thin-link,rolling,settings,small-broker,starting}.test.ts',
+  'test/processes/libraries/crashes.test.ts',
+  'test/processes/members/{group-restore,group-save,members}.test.ts',
+  'test/processes/telemetry/pictures.test.ts',
 ]
 
 /** The test files that an npm script must not run. */
 export function testsLeftOut(command: string): string[] {
+  if (command === 'mutants') return []
   if (command !== 'test:slow') return slow
   const kept = globSync(slow, { cwd: root })
   const all = globSync(['{packages,services}/*/test/**/*.test.ts', 'test/**/*.test.ts'], {

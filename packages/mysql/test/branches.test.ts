@@ -335,7 +335,11 @@ describe.each([
     ...(kind === 'MySQL' ? [['xa_detach_on_prepare', 'OFF']] : []),
   ])('a server with %s = %s is refused, with the statement that fixes it', async (name, value) => {
     await using own = await Started.on()
-    expect(await own.resource.examine?.()).toEqual({ findings: [], connectionsLeft: expect.any(Number) })
+    expect(await own.resource.examine?.()).toEqual({
+      findings: [],
+      connectionsLeft: expect.any(Number),
+      advice: expect.stringMatching(/^The binary log has/),
+    })
     await own.pool.query(`set global ${name} = ${value}`)
     expect(await own.resource.examine?.()).toMatchObject({
       findings: [{ severity: 'error', what: expect.stringMatching(`^${name} is ${value}`), cure: expect.any(String) }],
