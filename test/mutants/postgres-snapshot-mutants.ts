@@ -46,6 +46,12 @@ export const postgresSnapshotMutants: readonly Mutant[] = [
     'a snapshot refuses a table that has changed its shape: truncate entry, then a read of plain',
   ),
   mutant(
+    'a new partition hides rows of the default partition on PostgreSQL',
+    ' or pg_relation_size(partdefid) > 0',
+    '',
+    'a snapshot refuses a table that has changed its shape: delete from rest; create table own partition of mixed for values in (1), then a read of mixed where id = 1',
+  ),
+  mutant(
     'a report can catch the error about a changed table on PostgreSQL',
     'if (this.#changedTable !== undefined) return reason(',
     'if (false) return reason(',

@@ -312,7 +312,8 @@ async function afterMigration(migration: string): Promise<Branch['session']['sql
     create table entry as select 1 as id, 10 as cents; create table spare as select 3 as id, 10 as cents;
     create view plain as table entry; create materialized view stored as table entry;
     create table parted (id int, cents int) partition by list (id); create table part1 partition of parted for values in (1);
-    create table part2 partition of parted for values in (2); insert into parted values (1, 4), (2, 6);
+    create table part2 partition of parted for values in (2); create table others partition of parted default; insert into parted values (1, 4), (2, 6);
+    create table mixed (like entry) partition by list (id); create table rest partition of mixed default; insert into mixed table entry;
     create table base (cents int); create table heir () inherits (base); insert into heir values (10);
     grant usage on schema ${schema} to clerk; grant select on all tables in schema ${schema} to clerk;
     alter default privileges in schema ${schema} grant select on tables to clerk`)
@@ -335,6 +336,8 @@ test.each([
   ['drop table part1; create table part1 partition of parted for values in (1)', 'parted', 'parted lost a partition'],
   ['drop table part1; create table part1 partition of parted for values in (1)', 'part1', 'part1 was created'],
   ['alter table parted attach partition spare for values in (3)', 'parted', 'spare was attached'],
+  ['delete from rest; create table own partition of mixed for values in (1)', 'mixed where id = 1', 'own was created'],
+  ['truncate rest; create table own partition of mixed for values in (1)', 'mixed where id = 1', 'own was created'],
   ['alter table heir no inherit base', 'base', 'base lost a partition'],
   ['drop table spare; create table spare as table entry', 'spare', 'spare was created or replaced'],
   ['alter table entry rename to old; alter table spare rename to entry', 'entry', 'spare was renamed'],

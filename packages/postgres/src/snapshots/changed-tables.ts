@@ -14,12 +14,19 @@ function isOutdated(row: string): string {
   return `case when ${row}.xmax <> '0' then pg_xact_status((${id})::text::xid8) = 'committed' end`
 }
 
+/** SQL: whether the table had a default partition that may have rows in the snapshot. Vacuum cannot shrink a file with such rows, but TRUNCATE replaces it. */
+function hasFilledDefault(table: string): string {
+  return `exists (select from pg_partitioned_table join pg_class as rest on rest.oid = partdefid where partrelid = ${table}
+    and (rest.relkind <> 'r' or rest.relfilenode <> pg_relation_filenode(partdefid) or pg_relation_size(partdefid) > 0))`
+}
+
 /**
  * SQL: says how one of these relations has changed since the snapshot, as in `public.entry was truncated or rewritten`. It is null if none has.
  * @param relations a query for their oids
  */
 function describeChange(relations: string): string {
-  // A new partition that is empty adds no rows. If it has replaced another one, that shows at its parent.
+  // A new partition that is empty adds no rows. If it has replaced another one, that shows at its parent. It can hide rows of the default
+  // partition, because the planner no longer looks there for its keys.
   return `(
     with used(id) as materialized (${relations})
     select coalesce(nspname || '.' || relname, id::regclass::text) || ' ' || change
@@ -30,7 +37,7 @@ function describeChange(relations: string): string {
     lateral (select case
       when old.oid is null then case
         when (pg_identify_object('pg_class'::regclass, id, 0)).type not in ('table', 'view', 'materialized view') then null
-        when parent in (table used) and pg_relation_size(id) = 0 then null
+        when parent in (table used) and pg_relation_size(id) = 0 and not ${hasFilledDefault('parent')} then null
         else 'was created or replaced' end
       when relkind not in ('r', 'p', 'v', 'm') then null
       when ${currentNames('id')} is distinct from array[nspname, relname]::text[] then 'was renamed or dropped'
