@@ -16,6 +16,18 @@ export const changedStoreMutants: readonly Mutant[] = [
     caughtBy: [hiddenWrite],
   },
   {
+    fault: 'READ WRITE overrides a database that was made read-only',
+    package: 'postgres',
+    code: 'this.#context.mayOverrideReadOnly && ',
+    replacement: '',
+    caughtBy: [
+      test(
+        'postgres/read-only-database',
+        'READ WRITE overrides only the default of a role or pool: a read-only database',
+      ),
+    ],
+  },
+  {
     fault: 'a privileged user writes on a read-only MySQL server',
     package: 'mysql',
     code: "concat(@@read_only) in ('0', 'OFF') and ",

@@ -52,6 +52,26 @@ test.each([
   expect(await branch.commit(commitNote())).toMatchObject(isReadOnly ? refused : { kind: 'committed' })
 })
 
+test.each([
+  ['a role that was read-only at the start', 'role', 'before', ['begin read write'], true],
+  ['that role, by SET TRANSACTION', 'role', 'before', ['begin', 'set transaction read write'], true],
+  ['that role, unless it is left out', 'role', 'before', ['begin'], false],
+  ['a role that becomes read-only later', 'role', 'after', ['begin read write'], false],
+  ['a read-only database', 'database', 'before', ['begin read write'], false],
+])('READ WRITE overrides only the default of a role or pool: %s', async (_, scope, when, begin, writes) => {
+  const makeReadOnly = () => admin.query(`alter ${scope} postgres set ${setting} = on`)
+  if (when === 'before') await makeReadOnly()
+  const resource = postgres({ connectionString: testDb.server.url, db: (pool) => pool })
+  onTestFinished(() => resource.stop())
+  await resource.start({ participant: payments })
+  if (when === 'after') await makeReadOnly()
+  const branch = await resource.open({ lockTimeoutMs: 1_000 })
+  const client = await branch.session.db.connect()
+  for (const text of [...begin, `update account set cents = 0 where id = 'a5'`, 'commit']) await client.query(text)
+  client.release()
+  expect(await branch.commit(commitNote())).toMatchObject(writes ? { kind: 'committed' } : refused)
+})
+
 test('a read-only database refuses a write that a function hides, and closes the sessions of branches', async () => {
   const resource = await startOn({})
   const [branch, other] = [await opened(resource), await opened(resource)]

@@ -72,6 +72,11 @@ export interface BranchContext extends BranchStart {
   readonly isAmbient: boolean
   /** False with the option `preparedTransactions: false`. */
   readonly mayPrepare: boolean
+  /**
+   * Whether the service's pool or role was already read-only by default when the instance started. Only then does READ WRITE override the setting, because
+   * code that always names that mode must still stop before a switchover.
+   */
+  readonly mayOverrideReadOnly: boolean
   readonly locks: LockInspector
   /** Shows the deadlock detector whether a statement is running. */
   readonly activity: SessionActivity | undefined
@@ -306,6 +311,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
     const written = rowOf(participant, note, this.#connection, {
       kind,
       wrote: this.#sql.wrote,
+      overridesReadOnly: this.#context.mayOverrideReadOnly && this.#sql.hasAskedToWrite,
       rowTimeoutMs,
       lockTimeoutMs,
     })

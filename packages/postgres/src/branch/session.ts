@@ -157,6 +157,11 @@ export class BranchSession implements Sql, ClientSession {
     return this.#wrote
   }
 
+  /** Whether the code has begun an inner transaction with the mode READ WRITE. */
+  get hasAskedToWrite(): boolean {
+    return this.#inner.hasAskedToWrite
+  }
+
   /** Verdict itself has changed rows in the transaction. */
   noteWritten(): void {
     this.#wrote = true

@@ -59,6 +59,8 @@ export class Subtransactions {
   readonly #closed = new WeakSet<object>()
   /** The modes of transactions that have not worked yet. SET TRANSACTION may still change them. */
   readonly #modes = new WeakMap<Savepoint, TransactionModes>()
+  /** Whether a transaction has worked with the explicit mode READ WRITE. */
+  hasAskedToWrite = false
 
   constructor(outer: OuterTransaction, shared: SharedSession, savepoints: Savepoints, state: SessionState) {
     this.#state = state
@@ -154,6 +156,7 @@ export class Subtransactions {
     if (transaction === undefined || modes === undefined) return
     if (modes.level === undefined) this.#request(defaultLevel)
     this.#modes.delete(transaction)
+    this.hasAskedToWrite ||= modes.isReadOnly === false
     if (modes.isReadOnly ?? this.#state.isReadOnlyFor(client)) this.#sendUnawaited(this.readOnlyCommands())
   }
 

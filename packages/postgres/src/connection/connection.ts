@@ -76,11 +76,13 @@ const positionUnavailable = '55000' // SQLSTATE: the server does not report its 
 
 /**
  * Applies the settings of a session, and reads its properties. Returns no row, and changes nothing, if the session is not the client's own. The first
- * column is computed before the settings replace its value.
+ * two columns are computed before the settings replace their values.
  */
 function greeting(timeline: string): string {
   return `
   select (select setting::boolean from pg_settings where name = 'default_transaction_read_only' and source in ('client', 'session')) as "readOnlyOfPool",
+    exists (select from pg_settings where name = 'default_transaction_read_only' and setting = 'on'
+      and source in ('client', 'session', 'user', 'database user')) as "hasOwnReadOnlyDefault",
     system_identifier || '/' || (select oid from pg_database where datname = current_database()) as place,
     (select count(set_config(key, value, false)) from jsonb_each_text($1::jsonb)),
     set_config('synchronous_commit', case when $2 and current_setting('synchronous_commit') <> 'remote_apply' then 'on'
@@ -101,6 +103,7 @@ const timelineOfControl = `lpad(upper(to_hex(greatest(
 
 interface Greeting {
   readonly readOnlyOfPool: boolean | null
+  readonly hasOwnReadOnlyDefault: boolean
   readonly place: string
   readonly system: string
   readonly timeline: string
@@ -150,6 +153,8 @@ export class Connection implements PooledConnection {
   readonly place: string
   /** The value that the options or hooks of the service's pool give to `default_transaction_read_only`. Null if they leave it to the server. */
   readonly readOnlyOfPool: boolean | null
+  /** Whether the service's pool or role has turned `default_transaction_read_only` on, as opposed to the database or the server. */
+  readonly hasOwnReadOnlyDefault: boolean
   /** Whether the session has found the database read-only. It is then not reused. */
   foundReadOnly = false
   /** Process id of the session at the server. */
@@ -206,6 +211,7 @@ export class Connection implements PooledConnection {
     this.history = serverTimeline(greeted.system, greeted.timeline, greeted.neonTimeline)
     this.place = greeted.place
     this.readOnlyOfPool = greeted.readOnlyOfPool
+    this.hasOwnReadOnlyDefault = greeted.hasOwnReadOnlyDefault
     this.pid = greeted.pid
     this.role = greeted.role
     this.roleSetting = greeted.roleSetting

@@ -86,6 +86,8 @@ export interface RowOptions {
   readonly kind: RowKind
   /** Whether a statement has reported changed rows, which may be in a foreign table. */
   readonly wrote: boolean
+  /** Whether the branch may write despite `default_transaction_read_only`. It may not store deferred calls, because they would wait forever. */
+  readonly overridesReadOnly: boolean
   /** Limit on the wait for another row of the same id. */
   readonly rowTimeoutMs: number
   /** Limit on every other wait for a lock. */
@@ -112,7 +114,8 @@ export function rowOf(
   const floor = keepsSnapshot ? 'elsewhere' : ''
   const waits = [`${options.rowTimeoutMs}ms`, synchronousCommit, `${options.lockTimeoutMs}ms`]
   const how = [...waits, mode, writes, floor, needsFlush, expectedJournal(connection, id) ?? null]
-  const values = [participant, ...what, ...how, options.wrote || calls.length > 0, connection.readOnlyOfPool]
+  const isReadOnly = options.overridesReadOnly && calls.length === 0 ? false : connection.readOnlyOfPool
+  const values = [participant, ...what, ...how, options.wrote || calls.length > 0, isReadOnly]
   if (calls.length === 0) return { name: 'verdict_row', text: insertRow, values }
   const deferred = valuesOfCalls(participant, calls, { group: groupOf(id), trace })
   return { name: 'verdict_row_calls', text: insertRowWithCalls, values: [...values, ...deferred] }
