@@ -2,6 +2,7 @@
 
 /** Exported names, by package. */
 export const essentialNames: Readonly<Record<string, readonly string[]>> = {
+  service: ['startService', 'RunningService'],
   client: [
     ...['connect', 'Verdict', 'Transaction', 'Contract', 'afterCommit', 'outside'],
     ...['TransactionAborted', 'InDoubt', 'isTransactionAborted', 'isInDoubt'],
@@ -18,6 +19,7 @@ export const essentialNames: Readonly<Record<string, readonly string[]>> = {
 
 /** Options, by the type that heads their table. The options of other types are not divided. */
 export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
+  ServiceOptions: ['name', 'database', 'http', 'routes', 'callers', 'calls', 'migrate', 'paused'],
   ConnectOptions: ['owner', 'servers', 'credentials', 'tls'],
   TransactionOptions: ['id', 'budgetMs', 'retry', 'about', 'signal'],
   ServeOptions: ['servers', 'credentials', 'tls', 'migrate', 'onEvent', 'settings'],

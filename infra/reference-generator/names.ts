@@ -9,6 +9,7 @@ import { cell, code, link, table } from './markdown.ts'
 
 /** The packages whose types are explained. */
 const packages = [
+  'service',
   'client',
   'participant',
   'postgres',
@@ -40,7 +41,7 @@ const maxTypeLength = 60
 export function writeEssentials(_: readonly string[], context: Context): string {
   const rows = Object.entries(essentialNames).flatMap(([home, names]) => {
     const exported = context.declarations.exportsOf(indexOf(home))
-    const entry = code(['client', 'participant'].includes(home) ? 'verdict' : `verdict/${home}`)
+    const entry = code(['service', 'client', 'participant'].includes(home) ? 'verdict' : `verdict/${home}`)
     return names.map((name) => {
       const declared = exported.find((one) => one.name === name)
       if (declared === undefined) throw new Error(`${home} does not export ${name}`)

@@ -156,6 +156,7 @@ test('the runbook of each alert exists and names the alert', () => {
 const withoutAlert = [
   'docs/operate/backup-and-restore.md',
   'docs/operate/monitoring.md',
+  'docs/operate/releases.md',
   'docs/operate/runbooks/nats-unreachable.md',
   'docs/operate/runbooks/not-decided.md',
   'docs/operate/runbooks/other-store.md',

@@ -21,7 +21,8 @@ function exportsOf(path: string): readonly string[] {
   return [...listed, ...starred]
 }
 
-// `verdict` itself only combines `verdict/client` and `verdict/participant`.
+// `verdict` itself combines `verdict/client` and `verdict/participant` with the package `service`, which has no entry of its own.
+const service = { entry: 'verdict', path: join(root, 'packages/service/src/index.ts') }
 const entries = Object.entries(manifest.exports).flatMap(([entry, target]) =>
   typeof target === 'object' && '@verdict/source' in target && entry !== '.' && !entry.endsWith('/internal')
     ? [{ entry: `verdict${entry.slice(1)}`, path: join(root, target['@verdict/source']) }]
@@ -30,7 +31,9 @@ const entries = Object.entries(manifest.exports).flatMap(([entry, target]) =>
 
 // A released name can never be removed. Add a name to the list only if users need it, and otherwise export it from `internal.ts`.
 test('the public names are those in public-names.txt', () => {
-  const exported = entries.flatMap(({ entry, path }) => exportsOf(path).map((name) => `${entry}: ${name}`))
+  const exported = [service, ...entries].flatMap(({ entry, path }) =>
+    exportsOf(path).map((name) => `${entry}: ${name}`),
+  )
   const listed = readFileSync(join(import.meta.dirname, 'public-names.txt'), 'utf8')
     .trim()
     .split('\n')

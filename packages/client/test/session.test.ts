@@ -58,7 +58,12 @@ function fakeGroup(clock: Clock = systemClock) {
   }
   const world = { clock, random: systemRandom, bus: { flush: () => Promise.resolve() } }
   const context = { world, inbox, subjects: { group: () => 'group' }, owner: 'shop' } as unknown as ClientContext
-  const group = { requireFormat: () => Promise.resolve(), id: 'main', isMember: () => true } as unknown as Group
+  const group = {
+    isConnected: true,
+    requireFormat: () => Promise.resolve(),
+    id: 'main',
+    isMember: () => true,
+  } as unknown as Group
   return { state, context, group }
 }
 

@@ -1,2 +1,3 @@
 export * from '@verdict/client'
+export * from '@verdict/service'
 export * from './participant.ts'

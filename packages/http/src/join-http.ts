@@ -1,7 +1,7 @@
 import http from 'node:http'
 import https from 'node:https'
 import { faultInOptions, kindOf, type OptionNames } from '@verdict/protocol'
-import { declarations, guardRequests, joinedHttp, warnOfHttpRequests } from '@verdict/protocol/internal'
+import { declarations, guardRequests, joinedHttp, optionalParts, warnOfHttpRequests } from '@verdict/protocol/internal'
 import { joinAgent } from './node-http.ts'
 import { declareServices, readBaseUrl } from './services.ts'
 import { joinGlobalDispatcher } from './undici.ts'
@@ -52,6 +52,8 @@ export function joinHttp(
   guardRequests()
   warnOfHttpRequests()
 }
+
+optionalParts.http ??= joinHttp
 
 function faultInServices(services: unknown): string | undefined {
   if (typeof services === 'object' && services !== null && !(Symbol.iterator in services) && !(services instanceof URL))

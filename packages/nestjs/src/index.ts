@@ -7,4 +7,5 @@ export type {
   VerdictModuleFactoryOptions,
   VerdictModuleOptions,
   VerdictOptionsFactory,
+  VerdictServiceOptions,
 } from './options.ts'

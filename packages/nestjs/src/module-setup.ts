@@ -1,7 +1,9 @@
 import type { Server } from 'node:http'
 import type { InjectionToken, ModuleMetadata, Provider } from '@nestjs/common'
 import { defineParticipant, type Resource } from '@verdict/participant'
+import { checkServiceOptions, defineService } from '@verdict/service/internal'
 import type {
+  AnyModuleOptions,
   Dependency,
   ParticipantOrDatabase,
   ParticipantProvider,
@@ -9,6 +11,7 @@ import type {
   VerdictModuleFactoryOptions,
   VerdictModuleOptions,
   VerdictOptionsFactory,
+  VerdictServiceOptions,
 } from './options.ts'
 import type { Servable } from './startup.ts'
 
@@ -24,11 +27,11 @@ interface Factory<Result, Token> {
 export interface ModuleSetup {
   readonly imports?: ModuleMetadata['imports']
   readonly providers?: readonly Provider[]
-  readonly options: Factory<VerdictModuleOptions, Dependency>
+  readonly options: Factory<AnyModuleOptions, Dependency>
   readonly participant?: Factory<ParticipantOrDatabase, InjectionToken> | undefined
 }
 
-export function constantSetup(options: VerdictModuleOptions): ModuleSetup {
+export function constantSetup(options: AnyModuleOptions): ModuleSetup {
   return { options: { inject: [], useFactory: () => options } }
 }
 
@@ -47,7 +50,9 @@ export function asyncSetup(asyncOptions: VerdictModuleAsyncOptions<Tokens> | Ver
   const [misplaced] = Object.keys(others)
   if (misplaced !== undefined) {
     throw new TypeError(
-      `VerdictModule.forRootAsync was given ${misplaced} but no owner. Either add owner beside it, or return all options from the factory.`,
+      'name' in others
+        ? 'VerdictModule.forRootAsync was given name beside its factory. Return all options of the service from useFactory.'
+        : `VerdictModule.forRootAsync was given ${misplaced} but no owner. Either add owner beside it, or return all options from the factory.`,
     )
   }
   if ([useFactory, useClass, useExisting].filter((one) => one !== undefined).length !== 1) {
@@ -72,13 +77,14 @@ function factoryOf({ inject = [], useFactory }: ParticipantProvider<Tokens>): Mo
  * Runs the options factory and checks its result.
  * @throws TypeError
  */
-export async function createOptions(setup: ModuleSetup, injected: readonly unknown[]): Promise<VerdictModuleOptions> {
+export async function createOptions(setup: ModuleSetup, injected: readonly unknown[]): Promise<AnyModuleOptions> {
   const options = await setup.options.useFactory(...injected)
   if (Object(options) !== options || isServable(options) || isResource(options)) {
     throw new TypeError(
       "VerdictModule got no options. Its factory must return an object such as { owner: 'orders', participant }. If useFactory returns the participant itself, put owner beside useFactory.",
     )
   }
+  if (isService(options)) return checkService(setup, options)
   if (options.participant !== undefined && setup.participant !== undefined) {
     throw new TypeError(
       'VerdictModule was given a participant both in its options and by a factory. Remove one of them.',
@@ -96,6 +102,50 @@ export async function createOptions(setup: ModuleSetup, injected: readonly unkno
   return options
 }
 
+/** A released program may pass an object that has a `name` for another purpose, but always has `owner`. */
+export function isService(options: AnyModuleOptions): options is VerdictServiceOptions {
+  return 'name' in options && !('owner' in options)
+}
+
+/** @throws TypeError, ClientError */
+function checkService(setup: ModuleSetup, options: VerdictServiceOptions): VerdictServiceOptions {
+  checkServiceOptions(options)
+  const own = ['http', 'signals'].find((name) => name in options)
+  if (own !== undefined)
+    throw new TypeError(
+      `VerdictModule was given ${own}, which Nest provides. Remove it, and list the routes in routes.`,
+    )
+  if (setup.participant === undefined) {
+    if (options.database === undefined) defineService(options) // throws for options that need a database
+    return options
+  }
+  const duplicate = ['database', 'routes', 'callers', 'around', 'operations', 'schedules'].find(
+    (name) => name in options,
+  )
+  if (duplicate === undefined) return options
+  throw new TypeError(
+    `VerdictModule was given both ${duplicate} and a participant. Pass ${duplicate} to defineParticipant.`,
+  )
+}
+
+/** Returns the participant of a service: the result of the participant's factory, or one that the options describe. */
+async function createService(
+  setup: ModuleSetup,
+  options: VerdictServiceOptions,
+  injected: readonly unknown[],
+  server: Server | undefined,
+): Promise<Servable> {
+  const { routes, ...others } = options
+  const result =
+    setup.participant === undefined
+      ? defineService(server && routes ? { ...options, http: server } : others)
+      : await setup.participant.useFactory(...injected)
+  if (isServable(result) && result.name === options.name) return result
+  throw new TypeError(
+    `The participant of VerdictModule must be the result of defineParticipant, with the name ${options.name}.`,
+  )
+}
+
 /**
  * Runs the participant's factory, if there is one. A database becomes a participant with the name of the owner.
  * @param server the application's HTTP server, for the option `http`
@@ -103,10 +153,11 @@ export async function createOptions(setup: ModuleSetup, injected: readonly unkno
  */
 export async function createParticipant(
   setup: ModuleSetup,
-  options: VerdictModuleOptions,
+  options: AnyModuleOptions,
   injected: readonly unknown[],
   server?: Server,
 ): Promise<Servable> {
+  if (isService(options)) return await createService(setup, options, injected, server)
   const result = setup.participant === undefined ? options.participant : await setup.participant.useFactory(...injected)
   if (isResource(result)) {
     const { owner: name, callers, around, http } = options

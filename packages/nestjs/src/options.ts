@@ -9,6 +9,8 @@ import type {
   Resource,
   ServeOptions,
 } from '@verdict/participant'
+import type { ServiceOptions } from '@verdict/service'
+import type { ServiceOperations } from '@verdict/service/internal'
 import type { Servable } from './startup.ts'
 
 /** An element of `inject`. */
@@ -26,7 +28,19 @@ type Injected<Tokens extends readonly Dependency[]> = {
 /** A participant, or a database for a participant without operations. */
 export type ParticipantOrDatabase = Servable | Resource<object>
 
-/** The options of `VerdictModule.forRoot`. The options factory of `forRootAsync` returns the same options. */
+/**
+ * The options of `VerdictModule` for a service, which are those of `startService`. The module passes the application's server itself, and Nest handles
+ * the signals.
+ * @since 0.5
+ */
+export interface VerdictServiceOptions
+  extends Omit<ServiceOptions, 'http' | 'signals' | 'world'>,
+    Partial<ServiceOperations<object, Record<string, never>>> {}
+
+/** Options with `name` describe a service, and options with `owner` describe its parts. */
+export type AnyModuleOptions = VerdictServiceOptions | VerdictModuleOptions
+
+/** The options of `VerdictModule.forRoot` with `owner`, which configure the client and the participant separately. The options factory of `forRootAsync` returns the same options. */
 export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'world'>, Pick<ServeOptions, 'settings'> {
   /**
    * The participant that the application serves: the result of `defineParticipant`, or a database such as `postgres(source)`, which takes part under the
@@ -104,7 +118,7 @@ export interface VerdictModuleAsyncOptions<Tokens extends readonly InjectionToke
 /** The interface of a provider that you pass as `useClass` or `useExisting` to `VerdictModule.forRootAsync`. */
 export interface VerdictOptionsFactory {
   /** Returns the options of the module. */
-  createVerdictOptions(): VerdictModuleOptions | Promise<VerdictModuleOptions>
+  createVerdictOptions(): AnyModuleOptions | Promise<AnyModuleOptions>
 }
 
 /** The form of `VerdictModule.forRootAsync` in which providers supply the options. It takes exactly one of `useFactory`, `useClass` and `useExisting`. */
@@ -126,7 +140,7 @@ export interface VerdictModuleFactoryOptions<
    * Returns the options.
    * @default none
    */
-  readonly useFactory?: (...injected: Injected<Tokens>) => VerdictModuleOptions | Promise<VerdictModuleOptions>
+  readonly useFactory?: (...injected: Injected<Tokens>) => AnyModuleOptions | Promise<AnyModuleOptions>
   /**
    * A class that Nest instantiates. Its method `createVerdictOptions` returns the options.
    * @default none

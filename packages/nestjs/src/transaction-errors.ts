@@ -1,6 +1,6 @@
 import * as nest from '@nestjs/common'
 import type { ApplicationConfig } from '@nestjs/core'
-import { isInDoubt, isTransactionAborted, type TransactionAborted } from '@verdict/client'
+import { ClientError, isInDoubt, isTransactionAborted, type TransactionAborted } from '@verdict/client'
 import { catchError, type Observable, throwError } from 'rxjs'
 import { caughtClasses } from './caught-classes.ts'
 
@@ -72,6 +72,8 @@ function alsoAs(exception: nest.HttpException, error: Error): nest.HttpException
  * the error, with its `answer` as the body.
  */
 function exceptionOf(error: unknown): unknown {
+  if (error instanceof ClientError && error.status !== undefined)
+    return new nest.ServiceUnavailableException({ statusCode: error.status, ...error.answer }, { cause: error })
   if (isTransactionAborted(error)) {
     const { cause, retryable, reason } = error
     const isOwn = cause !== undefined && (!retryable || reason.operation === '(http)')

@@ -1,4 +1,5 @@
 import { syncBuiltinESMExports } from 'node:module'
+import { sharedValue } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
 import { OpenRequests } from './open-requests.ts'
@@ -20,6 +21,20 @@ const othersMs = 10_000
  * npm repeats a signal that its child already got.
  */
 const repeatedMs = 1_000
+
+/** What the shutdown needs from the result of `startService`. */
+interface Service {
+  pause(): void
+  stop(): Promise<void>
+}
+
+const services = sharedValue('services to shut down', () => new Set<Service>())
+
+/** Pauses the service at the signal, and stops it once the HTTP requests are answered. Returns a function that cancels this. */
+export function stopAtShutdown(service: Service): () => void {
+  services.add(service)
+  return () => void services.delete(service)
+}
 
 /**
  * Shuts the process down in order: it answers its HTTP requests, which may still need the instances, then stops the instances, then sends the last telemetry.
@@ -54,7 +69,9 @@ class GracefulShutdown {
     this.#progress = 'underway'
     const releaseExit = holdExit()
     try {
+      for (const service of services) service.pause()
       await this.#requests.end()
+      await Promise.allSettled([...services].map((service) => service.stop()))
       await stopInstances()
     } finally {
       await flushTelemetry()

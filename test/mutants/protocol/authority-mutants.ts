@@ -70,8 +70,8 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     rule: 'R15',
     fault: 'a client believes a group that was set up anew under the old name',
     package: 'client',
-    code: `by.kind === 'replica' && by.group === this.id`,
-    replacement: `by.kind === 'replica' && parseGroupId(by.group).name === parseGroupId(this.id).name`,
+    code: `by.kind === 'replica' && by.group === this.#id`,
+    replacement: `by.kind === 'replica' && parseGroupId(by.group).name === this.name`,
     caughtBy: [attack('answers', 'R15: a reply counts only if it comes from the recipient of the request')],
   },
   {

@@ -380,7 +380,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R9',
     fault: 'a running instance does not check its address',
     package: 'participant',
-    code: 'if (!isInTest) void this.#address.run().then(() => this.#watcher?.changed())',
+    code: 'if (!isInTest) void this.#checkAddress()',
     replacement: '',
     caughtBy: [attack('stores', 'refuses branches at once, until the address is back')],
   },

@@ -86,22 +86,45 @@ const explanations: Readonly<Partial<Record<string, (participant: string) => Exp
   }),
 }
 
+/** Pauses that a deployment causes. They need no operator while another instance works. */
+const plannedPauses: Readonly<Record<string, Explanation>> = {
+  paused: {
+    cause: 'the application has paused it',
+    action: 'Call `resume()`, or start an instance without the option `paused`.',
+    manual: 'docs/operate/releases.md',
+  },
+  'not-listening': {
+    cause: 'its HTTP server does not listen yet',
+    action: 'If the service has finished starting, pass its server as the option `http`.',
+    manual: 'docs/operate/releases.md',
+  },
+  closing: {
+    cause: 'it is shutting down',
+    action: 'Start another instance.',
+    manual: 'docs/operate/releases.md',
+  },
+}
+
 /** The running instances of one service that take no new work, with one finding for each kind of reason. */
 export function pausedInstances(participant: string, instances: readonly RunningInstance[]): readonly Finding[] {
   const pauses = instances.flatMap(({ pause, process, instance }) =>
     pause ? [{ ...pause, by: process ?? instance }] : [],
   )
-  return [...new Map(pauses.map((pause) => [pause.code, pause])).values()].map(({ code, message, by }) => {
+  const isPlanned = (code: string): boolean => Object.hasOwn(plannedPauses, code)
+  const reported = pauses.filter(({ code }) => !isPlanned(code) || pauses.length === instances.length)
+  return [...new Map(reported.map((pause) => [pause.code, pause])).values()].map(({ code, message, by }) => {
     const { length } = pauses.filter((pause) => pause.code === code)
     const explain = Object.hasOwn(explanations, code) ? explanations[code] : undefined
-    const { cause, ...advice }: Explanation = explain?.(participant) ?? { action: 'Follow the advice in the message.' }
+    const planned = isPlanned(code) ? plannedPauses[code] : undefined
+    const { cause, ...advice }: Explanation = planned ??
+      explain?.(participant) ?? { action: 'Follow the advice in the message.' }
     const subject =
       length === instances.length
         ? `The ${participant} service takes`
         : `${count(length, 'instance')} of ${participant} ${length === 1 ? 'takes' : 'take'}`
     return {
       key: `paused ${participant} ${code}`,
-      level: 'act',
+      level: code === 'not-listening' || code === 'closing' ? 'wait' : 'act',
       summary: `${subject} no new work${cause === undefined ? '' : `, because ${cause}`}.`,
       quote: { by: `${participant} (${by})`, text: message },
       blocked:

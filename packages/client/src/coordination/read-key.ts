@@ -23,6 +23,7 @@ export async function requestKey(
   key: Key,
   { known, deadlineMs, signal }: KeyRequest,
 ): Promise<Viewed | undefined> {
+  if (!group.isConnected && !(await group.waitUntilConnected(signal, deadlineMs))) return undefined
   await group.requireFormat()
   const response = await requestFromLeader(context, group, {
     message: { type: 'view', place: key, ...(known !== undefined && { known }) },

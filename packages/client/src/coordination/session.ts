@@ -83,6 +83,7 @@ export class Session {
 
   /** Creates a session as soon as the group replies. */
   static async create(context: ClientContext, group: Group, ttlMs: number, signal: AbortSignal): Promise<Session> {
+    if (!group.isConnected && !(await group.waitUntilConnected(signal))) throw signal.reason
     await group.requireFormat()
     const process = context.world.process?.slice(0, maxWhatLength)
     for (;;) {

@@ -22,7 +22,7 @@ import {
 } from '@verdict/protocol'
 import type { LocalInstance } from '@verdict/protocol/internal'
 import type { Timer, World } from '@verdict/runtime'
-import { pause } from '../abort-signal.ts'
+import { anySignal, pause } from '../abort-signal.ts'
 import { ClientError } from '../core/errors.ts'
 import type { Offers } from '../core/instance-choice.ts'
 import { persistentTiming } from '../core/resend.ts'
@@ -84,35 +84,66 @@ export interface ClientContext {
 
 /** The group that decides a client's transactions: its id, which is learnt once, and its epoch, which is updated with each reply. */
 export class Group {
-  readonly id: GroupId
+  readonly name: GroupName
+  /** Called when the group is needed before `connect` has resolved. */
+  onNeeded: (() => void) | undefined
   readonly #context: ClientContext
-  #epoch: Epoch
-  #learntAtMs: number
-  #retentionMs: number
-  #format: number
+  /** Aborted once the id is known. */
+  readonly #connected = new AbortController()
+  #id: GroupId | undefined
+  #epoch = 0 as Epoch
+  #learntAtMs = Number.NEGATIVE_INFINITY
+  #retentionMs = Number.POSITIVE_INFINITY
+  #format = 1
   #pendingWelcome: Promise<unknown> | undefined
   #refresh: Timer | undefined
   /** Another group with the same name that has replied. */
   #sameNamedGroup: GroupId | undefined
 
+  constructor(context: ClientContext, name: GroupName) {
+    this.#context = context
+    this.name = name
+  }
+
   /**
    * Requests the id of the group until its leader replies.
    * @throws the reason of `signal`, if that ends the waiting
    */
-  static async connect(context: ClientContext, name: GroupName, signal: AbortSignal | undefined): Promise<Group> {
-    const response = await requestWelcome(context, name, () => true, Infinity, signal)
-    if (response.kind === 'answered') return new Group(context, response.value)
-    throw signal?.reason ?? new Error(`Broken invariant: the search for the group ${name} ended.`)
-  }
-
-  private constructor(context: ClientContext, { group, epoch, retentionMs, format = 1 }: Welcome) {
-    this.#context = context
-    this.id = group
+  async connect(signal: AbortSignal | undefined): Promise<void> {
+    const response = await requestWelcome(this.#context, this.name, () => true, Infinity, signal)
+    if (response.kind !== 'answered')
+      throw signal?.reason ?? new Error(`Broken invariant: the search for the group ${this.name} ended.`)
+    const { group, epoch, retentionMs, format = 1 } = response.value
+    this.#id = group
     this.#epoch = epoch
     this.#retentionMs = retentionMs
     this.#format = format
-    this.#learntAtMs = context.world.clock.nowMs()
+    this.#learntAtMs = this.#context.world.clock.nowMs()
     this.#armRefresh()
+    this.#connected.abort()
+  }
+
+  get isConnected(): boolean {
+    return this.#id !== undefined
+  }
+
+  /** @throws ClientError `unavailable` before the group has replied */
+  get id(): GroupId {
+    if (this.#id !== undefined) return this.#id
+    this.onNeeded?.()
+    throw new ClientError(
+      'unavailable',
+      `This client has not reached the coordinator group ${this.name} yet. Try again later. A service connects at its start only if it has the option calls, which may be {}.`,
+    )
+  }
+
+  /** Waits until the group has replied for the first time. Returns false if the signal or the deadline comes first. */
+  async waitUntilConnected(signal: AbortSignal | undefined, deadlineMs: number = Infinity): Promise<boolean> {
+    const { clock } = this.#context.world
+    this.onNeeded?.()
+    const ended = anySignal(signal, this.#connected.signal)
+    await pause(clock, deadlineMs - clock.nowMs(), ended.signal).finally(ended.dispose)
+    return this.isConnected
   }
 
   /** The longest budget of a transaction in this group (rule R11). */
@@ -121,7 +152,7 @@ export class Group {
   }
 
   /** Whether a reply came from a replica of this group. A new group with the old name is another one. */
-  readonly isMember = (by: Answerer): boolean => by.kind === 'replica' && by.group === this.id
+  readonly isMember = (by: Answerer): boolean => by.kind === 'replica' && by.group === this.#id
 
   /** Takes the epoch from every reply of the group; it never decreases. A participant may report that it is too old. */
   onAnswer(by: Answerer, answer: Answer): void {

@@ -81,7 +81,10 @@ export class InstanceReporter {
     const { world, isDraining } = this.#context
     if (world.clock.nowMs() - this.#storeCheck.atMs >= metricsPauseMs && !isDraining()) void this.#checkStore()
     const trouble = world.bus.lacking?.() ?? world.bus.trouble?.(Infinity)
-    return { database: this.#storeCheck.isFailing || this.#context.pause() !== undefined, nats: trouble !== undefined }
+    return {
+      database: this.#storeCheck.isFailing || this.#context.storePause() !== undefined,
+      nats: trouble !== undefined,
+    }
   }
 
   /** The failed attempts of the worst job, as of the latest check. */

@@ -32,6 +32,8 @@ export type HttpOption = HttpServer | HttpOptions
 /** The server of a participant, and the patterns of `METHOD /path` that transactions may request from it. */
 export interface Routes {
   readonly server: Server | SecureServer
+  /** The server or request listener that the application has passed. */
+  readonly given: object
   readonly allowed: readonly RegExp[] | undefined
 }
 
@@ -70,7 +72,8 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
     if (method !== undefined && path !== undefined && !/\/:[\w-]*[^\w/-]/.test(path)) return routePattern(method, path)
     throw bad(`${JSON.stringify(route)} is not a route. Expected a method and a path, such as 'POST /items/:id'.`)
   })
-  return { server: typeof server === 'function' ? createServer(server as RequestListener) : server, allowed }
+  const own = typeof server === 'function' ? createServer(server as RequestListener) : server
+  return { server: own, given: server, allowed }
 }
 
 /** A transaction changes what a route can rely on, so the route's owner has to agree to it (rule H6). */

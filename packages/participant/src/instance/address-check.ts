@@ -13,6 +13,8 @@ export class AddressCheck {
   #running: { readonly sinceMs: number } | undefined
   /** What the address reached at the last successful check, if that was not the instance's store. */
   other: 'another-store' | 'no-tables' | undefined
+  /** Whether the last check could not reach the address. */
+  hasFailed = false
 
   constructor(resource: Pick<Resource<object>, 'identify'>, store: StoreIdentity, clock: World['clock']) {
     this.#resource = resource
@@ -30,10 +32,11 @@ export class AddressCheck {
     try {
       const reached = await this.#resource.identify()
       if (this.#running !== check) return
+      this.hasFailed = false
       if (reached === undefined) this.other = 'no-tables'
       else this.other = reached.lineage === lineage ? undefined : 'another-store'
     } catch {
-      // The health check reports a store that cannot be reached.
+      this.hasFailed = true // the health check reports the error
     } finally {
       if (this.#running === check) this.#running = undefined
     }

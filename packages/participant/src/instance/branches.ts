@@ -123,10 +123,11 @@ export class Branches {
     return this.#table.find(id) !== undefined || this.#table.hasEnded(id)
   }
 
-  call({ message, replyTo }: Arrived<'call'>): void {
+  /** @param isDirect whether the call was sent to this instance, and not to any */
+  call({ message, replyTo }: Arrived<'call'>, isDirect: boolean): void {
     const { id, token } = message
     const runner = token === undefined ? undefined : this.#table.find(id)
-    if (token === undefined) this.#firstCall(message, replyTo)
+    if (token === undefined) this.#firstCall(message, replyTo, isDirect)
     else if (runner === undefined) {
       this.#context.publisher.result(replyTo, message, undefined, { kind: 'refused', reason: unknownBranch })
     } else this.#apply(runner, { kind: 'called', token, call: arrivedCall(message, replyTo) })
@@ -361,7 +362,7 @@ export class Branches {
     this.#wakeTimers.stop()
   }
 
-  #firstCall(message: Call, replyTo: ReplyAddress): void {
+  #firstCall(message: Call, replyTo: ReplyAddress, isDirect: boolean): void {
     const { id, nonce, trace } = message
     const { world, settings } = this.#context
     const existing = this.#table.find(id)
@@ -378,11 +379,15 @@ export class Branches {
       this.#apply(existing, isUnderway ? { kind: 'locate-requested', call } : { kind: 'first-called', nonce, call })
       return
     }
+    // Only the instance's own process sends it a first call without an offer, and an offer for an operation is used at once.
+    const isOwn = isDirect && (!isHttp || (ownerOf(id) as string) === this.#context.participant)
+    const turnsAway = isHttp && !isOwn && this.#context.givesWay()
     if (isReminder) {
-      this.#context.publisher.result(replyTo, message, undefined, this.#replyToReminder(message))
+      this.#context.publisher.result(replyTo, message, undefined, this.#replyToReminder(message, turnsAway))
       return
     }
-    const reason = isHttp && this.#startedRequests.has(message) ? requestForgotten : this.#refusalOf(id, message.args)
+    const refusal = (): Reason | undefined => (turnsAway ? draining : this.#refusalOf(id, message.args, isOwn))
+    const reason = isHttp && this.#startedRequests.has(message) ? requestForgotten : refusal()
     if (reason !== undefined) {
       this.#context.publisher.result(replyTo, message, undefined, { kind: 'refused', reason })
       return
@@ -393,10 +398,10 @@ export class Branches {
   }
 
   /** The reply to an owner that waits for an HTTP request without a branch here. `free` and `draining` both let it send the request again (rule H11). */
-  #replyToReminder(message: Call): CallOutcome {
+  #replyToReminder(message: Call, turnsAway: boolean): CallOutcome {
     if (!this.#startedRequests.isNew(message, this.#context.world.clock.nowMs()))
       return { kind: 'refused', reason: requestForgotten }
-    return this.#context.isDraining() ? { kind: 'refused', reason: draining } : { kind: 'free' }
+    return turnsAway || this.#context.isDraining() ? { kind: 'refused', reason: draining } : { kind: 'free' }
   }
 
   #oneShot(message: Prepare, operations: readonly Operation[]): void {
@@ -427,12 +432,12 @@ export class Branches {
   }
 
   /** Why no branch of this id may be opened now. Undefined if it may. An overload counts as a failed branch. */
-  #refusalOf(id: TransactionId, args?: Payload): Reason | undefined {
+  #refusalOf(id: TransactionId, args?: Payload, isOwn = false): Reason | undefined {
     if (this.#cleanup.isExpired(id)) return expired
     const { isDraining, outbox, recentBranches, world } = this.#context
     // A stopping instance still accepts the transactions with which its relay forwards jobs.
     if (isDraining() && !(args !== undefined && outbox.isRelaying(args))) return draining
-    const pause = this.#context.pause()
+    const pause = isOwn ? this.#context.storePause() : this.#context.pause()
     if (pause !== undefined) return pausedReason(pause)
     const overloaded = this.#admission.refusal(ownerOf(id))
     if (overloaded !== undefined) recentBranches.refused(world.clock.nowMs(), overloaded)
@@ -597,7 +602,7 @@ export class Branches {
   async #open(runner: BranchRunner, effect: Effect<'open'>): Promise<BranchEvent> {
     const { clock } = this.#context.world
     if (await this.#admission.admit(runner, effect.endsAtMs - clock.nowMs(), runner.inputBytes)) {
-      const pause = this.#context.pause() // it may have begun while the branch waited for its slot
+      const pause = this.#context.storePause() // it may have begun while the branch waited for its slot
       if (pause !== undefined) return { kind: 'not-opened', reason: pausedReason(pause) }
       const admittedAtMs = clock.nowMs()
       const event = await runner.open(effect)

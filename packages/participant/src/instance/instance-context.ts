@@ -47,6 +47,12 @@ export interface InstanceContext {
   readonly isDraining: () => boolean
   /** Why the instance takes no new work, although it is running. Undefined if it does. */
   readonly pause: () => Pause | undefined
+  /** The same for the transactions that its own process begins. */
+  readonly storePause: () => Pause | undefined
+  /** Whether the instance leaves new calls to other instances, because one of them is in a better state. */
+  readonly givesWay: () => boolean
+  /** Called with whether the attempt to open a branch has shown that the database is lost. */
+  readonly triedDatabase: (isLost: boolean) => void
   /** Whether the instance receives first calls. A paused one does so only to refuse them. */
   readonly takesCalls: () => boolean
   /** Called when a branch or an outcome has ended. An instance that stops waits until all have. */

@@ -28,17 +28,19 @@ import { errorOf } from '../core/store-differences.ts'
 import { WaitReporter } from '../deadlocks/wait-reporter.ts'
 import { InstanceReporter } from '../health/instance-reporter.ts'
 import { RecentBranches } from '../health/recent-branches.ts'
+import { onListening, phaseOf, type ServerPhase } from '../http/server-phase.ts'
 import { Outbox, type OutboxHost, type OutboxOptions } from '../outbox/outbox.ts'
 import { Instrumentation } from '../telemetry/instrumentation.ts'
 import { AdmissionQueue, type Admittable, lockTimeoutFor } from './admission-queue.ts'
 import { BranchTable } from './branch-table.ts'
 import { Branches } from './branches.ts'
+import { DatabaseCheck } from './database-check.ts'
 import { findOperation, unknownOperation } from './find-operation.ts'
 import { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
 import { JournalCleanup } from './journal-cleanup.ts'
 import { JournalSearch } from './journal-search.ts'
-import { Pauses } from './pauses.ts'
+import { Pauses, pausedByApplication, serverNotListening, shuttingDown } from './pauses.ts'
 import { PhaseTwo } from './phase-two.ts'
 import { Publisher } from './publisher.ts'
 import { startResource, stopResource } from './resource-use.ts'
@@ -69,6 +71,10 @@ export interface InstanceOptions {
    * Runs before the first call is accepted. Meanwhile branches that earlier runs left prepared are ended, since they may hold locks that the migration needs.
    */
   readonly migrate: (() => unknown) | undefined
+  /** Whether the application has paused the instance. It is read when the instance starts to take calls. */
+  readonly isPaused?: () => boolean
+  /** Whether the instance is paused while the server of its routes does not listen. */
+  readonly needsListening?: boolean
 }
 
 /** One running instance of a participant: connects NATS with the resource. */
@@ -93,9 +99,12 @@ export class Instance {
   readonly #instanceSubscriptions: readonly Subscription[]
   readonly #subscribeToQueues: () => readonly Subscription[]
   readonly #pauses = new Pauses(() => {
+    this.#storeCheck?.queryPeers(this.#options.needsListening === true && this.#serverPhase === 'starting')
     this.#updateQueues()
-    this.#storeCheck?.queryPeers()
   })
+  readonly #databaseCheck: DatabaseCheck
+  #serverPhase: ServerPhase | undefined
+  readonly #unwatchServer: (() => void) | undefined
   /** Whether the migration has run, so that there may be new branches. */
   #hasStarted = false
   /** The error with which NATS refused a subscription. An instance without all of them must not start. */
@@ -153,6 +162,10 @@ export class Instance {
     this.#storeCheck = storeCheck
     this.counters = noCounters()
     this.#options = options
+    this.#databaseCheck = new DatabaseCheck(resource, world.clock, (isLost) =>
+      this.#pauses.setWeakness('database', isLost),
+    )
+    this.#unwatchServer = options.access.routes && onListening(() => this.#checkServer())
     const table = new BranchTable(settings.maxNotes)
     const instrumentation = new Instrumentation({
       participant,
@@ -215,8 +228,14 @@ export class Instance {
         instrumentation.refused(limit)
       },
       isDraining: () => this.#isDraining,
-      pause: () => this.#pauses.current,
-      takesCalls: () => this.#queueSubscriptions.length > 0 && !this.#isDraining,
+      pause: () => this.#currentPauses.current,
+      storePause: () => this.#pauses.ofStore,
+      givesWay: () => this.#givesWay,
+      // An instance that is alone gets all calls in any case.
+      triedDatabase: (isLost) => {
+        if (storeCheck?.hasSeenPeer) this.#databaseCheck.note(isLost)
+      },
+      takesCalls: () => this.#hasStarted && !this.#isDraining && !this.#givesWay,
       changed: () => this.#checkIdle(),
     }
     this.#reporter = new InstanceReporter(this.#context, () => {
@@ -246,7 +265,7 @@ export class Instance {
     const fairQueue = new FairQueue(world, (subject, why) => this.#reject(subject, why))
     const addressee: Addressee = { namespace, participant, instance: this.id }
     const clientsTo = (audience: 'any' | 'all' | 'instance') => (message: BusMessage) =>
-      this.#dispatch(message, readClient(addressee, message, audience))
+      this.#dispatch(message, readClient(addressee, message, audience), audience === 'instance')
     const groups = (message: BusMessage): void => this.#dispatch(message, readGroup(addressee, message))
     const groupsToAll = (message: BusMessage): void => this.#dispatch(message, readGroupToAll(addressee, message))
     const onRefused = (error: Error): void => {
@@ -266,27 +285,55 @@ export class Instance {
       fairQueue.subscribe(of.controlAll('*', participant), groupsToAll, handlers),
       fairQueue.subscribe(of.news('*'), groups, handlers),
     ]
+    // A message that reveals a closing server is dropped, like those that arrive after it. Its sender repeats it for another instance.
+    const unlessGivingWay = (handle: (message: BusMessage) => void) => (message: BusMessage) => {
+      if (!this.#givesWay) handle(message)
+    }
     this.#subscribeToQueues = () => [
-      fairQueue.subscribe(of.firstCall(participant, '*'), clientsTo('any'), { queue, ...handlers }),
-      fairQueue.subscribe(of.control('*', participant), groups, { queue, ...handlers }),
+      fairQueue.subscribe(of.firstCall(participant, '*'), unlessGivingWay(clientsTo('any')), { queue, ...handlers }),
+      fairQueue.subscribe(of.control('*', participant), unlessGivingWay(groups), { queue, ...handlers }),
     ]
   }
 
   /** From now on there are new branches and jobs, unless the instance is paused. */
   #takeCalls(): void {
+    this.setPaused(this.#options.isPaused?.() === true)
     this.#outbox.start()
     this.#hasStarted = true
     this.#updateQueues()
+    if (this.#storeCheck?.hasSeenPeer) this.#storeCheck.queryPeers() // so that a paused instance gives way at once
   }
 
-  get #takesWork(): boolean {
-    return this.#context.takesCalls() && this.#pauses.current === undefined
+  /** Pauses or resumes the instance for the application. */
+  setPaused(isPaused: boolean): void {
+    this.#pauses.set('application', isPaused ? pausedByApplication(this.#options.participant) : undefined)
+  }
+
+  get #currentPauses(): Pauses {
+    this.#checkServer()
+    return this.#pauses
+  }
+
+  /** Without `needsListening` a closing server is only a weakness, because released programs serve routes of a server that does not listen. */
+  #checkServer(): void {
+    const { access, participant, needsListening } = this.#options
+    const phase = access.routes && phaseOf(access.routes.given)
+    if (phase === this.#serverPhase) return
+    this.#serverPhase = phase
+    const describe = phase === 'starting' ? serverNotListening : shuttingDown
+    if (needsListening) this.#pauses.set('server', phase === 'listening' ? undefined : describe(participant))
+    else this.#pauses.setWeakness('closing', phase === 'closing')
+  }
+
+  get #givesWay(): boolean {
+    const { prefersOthers, current } = this.#currentPauses
+    // Instances without a store check do not know of each other.
+    return prefersOthers && (this.#storeCheck?.hasWorkingPeer ?? current !== undefined)
   }
 
   /** A paused instance leaves the calls to the others. If none of them works, it stays in the queue group, so that callers learn the reason at once. */
   #updateQueues(): void {
-    const givesWay = this.#pauses.current !== undefined && this.#storeCheck?.hasWorkingPeer === true
-    if (!this.#hasStarted || this.#isDraining || givesWay) {
+    if (!this.#context.takesCalls()) {
       for (const subscription of this.#queueSubscriptions) subscription.unsubscribe()
       this.#queueSubscriptions = []
     } else if (this.#queueSubscriptions.length === 0) this.#queueSubscriptions = this.#subscribeToQueues()
@@ -295,8 +342,11 @@ export class Instance {
   #watchStore(): void {
     let reported: string | undefined
     this.#storeCheck?.watch({
-      isPaused: () => this.#pauses.current !== undefined,
-      takesWork: () => this.#takesWork,
+      isPaused: () => this.#pauses.prefersOthers,
+      takesWork: () => this.#hasStarted && !this.#isDraining && !this.#currentPauses.prefersOthers,
+      missedStore: () => {
+        if (this.#storeCheck?.hasSeenPeer) void this.#databaseCheck.probe()
+      },
       changed: () => {
         const difference = this.#storeCheck?.difference
         this.#pauses.set('store', difference)
@@ -315,7 +365,8 @@ export class Instance {
   /** Whether the instance accepts calls, and the connection is healthy. */
   get isReady(): boolean {
     // Errors of the past do not count.
-    return this.#takesWork && this.#options.world.bus.trouble?.(Infinity) === undefined
+    const takesWork = this.#hasStarted && !this.#isDraining && this.#currentPauses.current === undefined
+    return takesWork && this.#options.world.bus.trouble?.(Infinity) === undefined
   }
 
   /** Whether the instance takes no new branches any more. */
@@ -369,6 +420,8 @@ export class Instance {
     await this.#idle(settings.drainMs - Math.max(0, stayMs))
     await this.#outbox.close()
     await this.#branches.stop()
+    this.#databaseCheck.stop()
+    this.#unwatchServer?.()
     this.#reporter.stop()
     this.#waits?.stop()
     this.#phaseTwo.stop()
@@ -412,7 +465,7 @@ export class Instance {
     this.#whenIdle.clear()
   }
 
-  #dispatch(message: BusMessage, inbound: Inbound): void {
+  #dispatch(message: BusMessage, inbound: Inbound, isDirect = false): void {
     const { instrumentation } = this.#context
     if ('group' in inbound) {
       this.#cleanup.horizonSeen(inbound.group, inbound.message.horizon)
@@ -421,7 +474,9 @@ export class Instance {
     }
     switch (inbound.kind) {
       case 'call':
-        this.#contain(inbound.message.id, () => instrumentation.arrived(inbound, () => this.#branches.call(inbound)))
+        this.#contain(inbound.message.id, () =>
+          instrumentation.arrived(inbound, () => this.#branches.call(inbound, isDirect)),
+        )
         return
       case 'locate-call':
         this.#contain(inbound.message.id, () => this.#branches.locateCall(inbound))

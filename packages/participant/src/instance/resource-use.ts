@@ -38,6 +38,22 @@ export async function startResource(resource: Resource<object>, context: Resourc
   }
 }
 
+/**
+ * Starts a resource and stops it again, to find mistakes in its configuration while NATS is unreachable. If the resource would have to ask a group before it
+ * creates its journal, it creates none yet.
+ * @throws what the resource's `start` throws
+ */
+export async function checkResource(resource: Resource<object>, participant: ParticipantName): Promise<void> {
+  const postponed = new Error('The journal is created once NATS is reachable.')
+  try {
+    await startResource(resource, { participant, isStoreRemembered: () => Promise.reject(postponed) })
+  } catch (error) {
+    if (error === postponed) return
+    throw error
+  }
+  await stopResource(resource)
+}
+
 /** Stops a resource when the last instance stops using it. */
 export async function stopResource(resource: Resource<object>): Promise<void> {
   const use = uses.get(resource)

@@ -54,6 +54,8 @@ export interface StoreWatcher {
   readonly takesWork: () => boolean
   /** Called whenever `difference` or `hasWorkingPeer` may have changed. */
   readonly changed: () => void
+  /** Called if a new connection to the store has failed. */
+  readonly missedStore: () => void
 }
 
 /** The last message of another instance. */
@@ -102,6 +104,9 @@ export class StoreCheck {
   #watcher: StoreWatcher | undefined
   #checkTimer: Timer | undefined
   #peerTimer: Timer | undefined
+  #hasSeenPeer = false
+  /** Whether the other instances have not had time to reply since this one was paused. */
+  #awaitsPeers = false
   /** The groups that have replied. */
   readonly #repliedGroups = new Map<GroupId, Recalled>()
   #onGroup: (reply: Recalled) => void = (reply) => this.#repliedGroups.set(reply.group, reply)
@@ -150,9 +155,14 @@ export class StoreCheck {
     return [...this.#refusals.values()].some(({ isReplaced }) => isReplaced) || this.#peerDifference !== undefined
   }
 
-  /** Whether another instance takes new work. It is current only while this instance is paused. */
+  /** Whether another instance of the participant has ever sent a message. */
+  get hasSeenPeer(): boolean {
+    return this.#hasSeenPeer
+  }
+
+  /** Whether another instance takes new work, or may still say so. It is current only while this instance is paused. */
   get hasWorkingPeer(): boolean {
-    return [...this.#peers.values()].some(({ takesWork }) => takesWork)
+    return this.#awaitsPeers || [...this.#peers.values()].some(({ takesWork }) => takesWork)
   }
 
   get #peerDifference(): StoreDifference | undefined {
@@ -173,17 +183,26 @@ export class StoreCheck {
       this.#request(this.#groups, { ...this.#recall, isRunning: true, onlyIfRefused: true })
   }
 
-  /** Asks the other instances for their stores and whether they take work, now and for as long as this instance is paused. */
-  queryPeers(): void {
+  /**
+   * Asks the other instances for their stores and whether they take work, now and for as long as this instance is paused.
+   * @param isBrief whether the pause usually ends at once, so that callers should wait a moment even if there is no other instance
+   */
+  queryPeers(isBrief = false): void {
+    this.#awaitsPeers = this.#hasSeenPeer || isBrief
+    this.#askPeers()
+  }
+
+  #askPeers(): void {
     const { subjects, participant, world } = this.#ports
     this.#peerTimer?.cancel()
     if (this.#watcher === undefined) return
     this.#send(subjects.standing(participant))
     if (!this.#watcher.isPaused()) return
     this.#peerTimer = world.clock.after(peerCheckMs, () => {
+      this.#awaitsPeers = false
       this.#forgetSilentPeers()
+      this.#askPeers()
       this.#watcher?.changed()
-      this.queryPeers()
     })
   }
 
@@ -193,8 +212,14 @@ export class StoreCheck {
       this.recheckGroups()
       // Under `startInProcess`, test suites empty or recreate all tables while the service keeps running.
       const isInTest = this.#acceptedBy.size > 0 && [...this.#acceptedBy].every(isTestGroup)
-      if (!isInTest) void this.#address.run().then(() => this.#watcher?.changed())
+      if (!isInTest) void this.#checkAddress()
     })
+  }
+
+  async #checkAddress(): Promise<void> {
+    await this.#address.run()
+    this.#watcher?.changed()
+    if (this.#address.hasFailed) this.#watcher?.missedStore()
   }
 
   /** Calls `listener` for each group that has replied, or replies later. */
@@ -284,6 +309,7 @@ export class StoreCheck {
         ? differenceFromPeer(participant, store, message)
         : undefined
       const takesWork = message.listens !== 'not-yet' && !message.isUnavailable
+      this.#hasSeenPeer = true
       this.#forgetSilentPeers()
       this.#peers.set(message.instance, { atMs: world.clock.nowMs(), difference, takesWork })
     }

@@ -33,11 +33,11 @@ export function checkNetworkRequest(method: string, urls: readonly URL[], remedy
   if (!isForbidden(method, urls, calls)) return undefined
   if (runsInSnapshot())
     return calls.fail(
-      `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would not show the snapshot, and joinHttp is strict${declarations.isStrict ? '' : ' in a service that calls this one'}. If this is one of your services, declare exactly this origin with joinHttp. If its data is independent of the snapshot, add the origin to the allow option, or make the request in outside(() => …).`,
+      `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would not show the snapshot, and joinHttp is strict${declarations.isStrict ? '' : ' in a service that calls this one'}. If this is one of your services, declare exactly this origin with joinHttp or the option calls. If its data is independent of the snapshot, add the origin to the allow option, or make the request in outside(() => …).`,
     )
   const advice = declarations.isStrict
-    ? '. Declare the service in joinHttp, send the request after the commit with tx.after'
-    : ' in a service that calls this one. Declare the origin with joinHttp in this service, send the request in afterCommit or in a deferred call'
+    ? '. Declare the service in joinHttp or in the option calls, send the request after the commit with tx.after'
+    : ' in a service that calls this one. Declare the origin with joinHttp or the option calls in this service, send the request in afterCommit or in a deferred call'
   return calls.fail(
     `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would commit independently of the transaction, and joinHttp is strict${advice}, or add the origin to the allow option if its requests only read.`,
   )

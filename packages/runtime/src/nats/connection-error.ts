@@ -51,13 +51,23 @@ function explain(cause: unknown, login: string | undefined): string {
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return `the server's certificate is for another name (${reason}). Use an address that the certificate names.`
   }
-  if (/CERT|SELF_SIGNED|ISSUER|VERIFY/.test(code)) {
+  if (isUntrusted(code)) {
     return `the server's certificate is not trusted (${reason}). Set tls.caFile, or ${ca}, to the certificate of the authority that signed it.`
   }
   if (/'tls'/.test(reason)) {
     return `the server does not offer TLS (${reason}). Enable TLS on the server, or remove the option tls and use nats:// instead of tls://.`
   }
   return `${reason}. Check the address, and that a server runs there and accepts this login.`
+}
+
+/** Whether a connection has failed because of the options, the login or TLS. Waiting does not help then, as it does if no server answers. */
+export function isMisconfigured({ cause }: NatsConnectionError): boolean {
+  const lacksTls = cause instanceof Error && /'tls'/.test(cause.message)
+  return cause instanceof NatsOptionsError || isRefusal(cause) || isUntrusted(codeOf(cause)) || lacksTls
+}
+
+function isUntrusted(code: string): boolean {
+  return /CERT|SELF_SIGNED|ISSUER|VERIFY/.test(code)
 }
 
 /** Whether NATS refuses us, at first or later. */

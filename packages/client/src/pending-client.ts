@@ -1,0 +1,96 @@
+import { describeError } from '@verdict/protocol'
+import { inRootContext, PendingBus } from '@verdict/runtime/internal'
+import { pause } from './abort-signal.ts'
+import { type ClientParts, type ConnectOptions, createParts, readSetup, Verdict } from './connect.ts'
+import { ClientError } from './core/errors.ts'
+import type { Registry } from './transaction-api.ts'
+
+/** Transactions wait this long for a first connection, or for a change of the NATS server. In a longer outage they fail at once. */
+const graceMs = 2_000
+
+const checkMs = 20
+
+/** The pause after NATS has refused a permission, which an operator may grant at any time. */
+const refusedMs = 5_000
+
+/** A client that exists before it is connected. Until it is, and whenever NATS is lost, its transactions fail quickly with the code `unavailable`. */
+export class PendingClient<R extends Registry<R>> {
+  readonly client: Verdict<R>
+  /** Returns another reason why no transaction can begin now, if there is one. */
+  otherProblem: (() => string | undefined) | undefined
+  readonly #parts: ClientParts
+  /** Unused if the client is given a world. */
+  readonly #ownBus: PendingBus
+  readonly #closed = new AbortController()
+  readonly #firstResult = Promise.withResolvers<unknown>()
+  #hasBegun = false
+  #refusal: string | undefined
+  #unavailableSinceMs: number | undefined
+
+  /** @throws ProtocolError, ClientError for options that cannot be used */
+  constructor(options: ConnectOptions) {
+    const setup = readSetup(options)
+    this.#ownBus = new PendingBus(setup.nats)
+    this.#parts = inRootContext(() => createParts(setup, setup.given?.bus ?? this.#ownBus, true))
+    const { context, group, connection } = this.#parts
+    const disconnect = (): Promise<void> => {
+      this.#closed.abort()
+      return connection.disconnect()
+    }
+    const availability = { problem: () => this.#problem(), wait: () => this.#wait() }
+    this.client = new Verdict<R>(context, group, { ...connection, disconnect, availability }, options.leaseTtlMs)
+    group.onNeeded = () => void this.connect()
+    context.world.bus.whenRegained?.(() => {
+      this.#unavailableSinceMs = undefined
+    })
+    connection.keepAlive(false)
+  }
+
+  /** Begins to connect, unless it has begun. Resolves with undefined once the client is connected, or with the error if NATS refuses a permission. */
+  connect(): Promise<unknown> {
+    if (!this.#hasBegun && !this.#closed.signal.aborted) {
+      this.#hasBegun = true
+      void inRootContext(() => this.#keepConnecting())
+    }
+    return this.#firstResult.promise
+  }
+
+  async #keepConnecting(): Promise<void> {
+    const { bus, clock } = this.#parts.context.world
+    const { signal } = this.#closed
+    if (bus === this.#ownBus) this.#ownBus.open()
+    while (!signal.aborted && !this.#parts.group.isConnected) {
+      try {
+        await bus.flush()
+        await this.#parts.findGroup(signal)
+        this.#firstResult.resolve(undefined)
+      } catch (error) {
+        this.#refusal = describeError(error)
+        this.#firstResult.resolve(error)
+        await pause(clock, refusedMs, signal)
+      }
+    }
+  }
+
+  #problem(): string | undefined {
+    const { context, group } = this.#parts
+    const silence = group.isConnected
+      ? undefined
+      : (this.#refusal ?? `The coordinator group ${group.name} has not replied yet. Run \`verdict status\`.`)
+    const problem = context.world.bus.trouble?.(Infinity) ?? silence ?? this.otherProblem?.()
+    if (problem === undefined) this.#unavailableSinceMs = undefined
+    return problem
+  }
+
+  /** @throws ClientError `unavailable` */
+  async #wait(): Promise<void> {
+    const { clock } = this.#parts.context.world
+    void this.connect()
+    for (let problem = this.#problem(); problem !== undefined; problem = this.#problem()) {
+      this.#unavailableSinceMs ??= clock.nowMs()
+      if (clock.nowMs() - this.#unavailableSinceMs >= graceMs || this.#closed.signal.aborted)
+        throw new ClientError('unavailable', `Verdict is unavailable, so nothing was done. Try again later. ${problem}`)
+      await pause(clock, checkMs, this.#closed.signal)
+    }
+  }
+}

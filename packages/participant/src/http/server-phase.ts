@@ -1,0 +1,44 @@
+import { subscribe } from 'node:diagnostics_channel'
+import { Server } from 'node:net'
+import { isClosing } from './fastify.ts'
+
+/** `closing` also covers a server that has closed. */
+export type ServerPhase = 'starting' | 'listening' | 'closing'
+
+/** The open servers of each request listener, such as an Express application. A listener has an entry once one of its servers has listened. */
+const serversOf = new WeakMap<object, Set<Server>>()
+
+const haveListened = new WeakSet<Server>()
+
+const watchers = new Set<() => void>()
+
+// An Express application does not know its servers, so this subscribes before the service starts one.
+subscribe('tracing:net.server.listen:asyncEnd', (message) => {
+  const { server } = message as { readonly server: Server }
+  haveListened.add(server)
+  for (const listener of server.listeners('request')) {
+    const servers = serversOf.get(listener) ?? new Set()
+    serversOf.set(listener, servers.add(server))
+    server.once('close', () => servers.delete(server))
+  }
+  for (const watcher of watchers) watcher()
+})
+
+/** Returns the phase of a server, or of the servers of a request listener. Node emits no event when a server begins to close, so callers have to ask. */
+export function phaseOf(target: object): ServerPhase {
+  if (target instanceof Server) {
+    if (target.listening) haveListened.add(target)
+    if (!haveListened.has(target)) return 'starting'
+    return target.listening && !isClosing(target) ? 'listening' : 'closing'
+  }
+  const servers = serversOf.get(target)
+  if (servers === undefined) return 'starting'
+  for (const server of servers) if (server.listening) return 'listening'
+  return 'closing'
+}
+
+/** Calls `watcher` whenever a server of this process begins to listen, until the returned function is called. */
+export function onListening(watcher: () => void): () => void {
+  watchers.add(watcher)
+  return () => void watchers.delete(watcher)
+}

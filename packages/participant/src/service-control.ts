@@ -1,0 +1,20 @@
+import { sharedSymbol } from '@verdict/protocol/internal'
+
+/** How `startService` controls an instance, beyond the public options of `serve`. */
+export interface ServiceControl {
+  /** Whether the application has paused the service. It may do so while the instance is starting. */
+  readonly isPaused: () => boolean
+  /** Whether the instance takes new work only while the server of its routes listens. */
+  readonly needsListening: boolean
+}
+
+const key = sharedSymbol('service control')
+
+/** Adds the control to the options of `serve`. */
+export function withServiceControl<Options extends object>(options: Options, control: ServiceControl): Options {
+  return { ...options, [key]: control }
+}
+
+export function serviceControlOf(options: object): Partial<ServiceControl> {
+  return Reflect.get(options, key) ?? {}
+}

@@ -1,0 +1,2 @@
+export type { RunningService, ServiceOptions } from './options.ts'
+export { startService } from './start-service.ts'

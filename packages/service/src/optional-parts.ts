@@ -1,0 +1,24 @@
+import { createRequire } from 'node:module'
+import { ClientError } from '@verdict/client'
+import { describeError } from '@verdict/protocol'
+import { type OptionalParts, optionalParts } from '@verdict/protocol/internal'
+
+/**
+ * Returns a part of Verdict that needs another package, and loads it unless the service has imported it. A bundler cannot follow this, on purpose: otherwise
+ * every service would need `pg`, `mysql2` and `undici` in order to be built.
+ * @throws ClientError `bad-option` if the part or its package is missing
+ */
+export function loadPart<Name extends keyof OptionalParts>(name: Name): NonNullable<OptionalParts[Name]> {
+  const entry = `verdict/${name}`
+  const advice = `If the service is bundled, add import '${entry}' to it.`
+  try {
+    if (optionalParts[name] === undefined) createRequire(import.meta.url)(entry)
+  } catch (cause) {
+    const [line] = describeError(cause).split('\n')
+    throw Object.assign(new ClientError('bad-option', `${entry} could not be loaded (${line}). ${advice}`), { cause })
+  }
+  const part = optionalParts[name]
+  if (part === undefined)
+    throw new ClientError('bad-option', `${entry} belongs to another version of Verdict. ${advice}`)
+  return part
+}

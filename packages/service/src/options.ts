@@ -1,0 +1,192 @@
+import { ClientError, type ConnectOptions, type Registry, type Verdict } from '@verdict/client'
+import type {
+  AroundCall,
+  CallContext,
+  HttpOptions,
+  Observer,
+  OperationContext,
+  ParticipantSettings,
+  Resource,
+} from '@verdict/participant'
+import { endSignals, type Named, type Outputs, type PlainDefinition } from '@verdict/participant/internal'
+import { describeValue, kindOf, type LocalParticipant, type OptionNames } from '@verdict/protocol'
+import { nearName } from '@verdict/protocol/internal'
+
+/**
+ * The options of `startService`.
+ * @since 0.5
+ */
+export interface ServiceOptions extends Omit<ConnectOptions, 'owner' | 'signal'> {
+  /** The name of the service: 1 to 24 characters from `a-z`, `0-9` and `-`. All instances of the service use the same name. */
+  readonly name: string
+  /**
+   * The service's `pg` or `mysql2` pool, or its instance of Drizzle, TypeORM, Sequelize, Knex or MikroORM. Queries through this object join the current
+   * transaction. On MySQL and MariaDB its connections must not use REPEATABLE READ. For Prisma, postgres.js, LMDB or further options, pass a resource, such
+   * as `postgres(pool, { strict: true, capacity: 20 })`.
+   * @default the service only begins transactions
+   */
+  readonly database?: object
+  /**
+   * The service's Express or Fastify application, or its server of `node:http` or `node:https`. The instance takes calls only while that server listens.
+   * It requires `routes` and `callers`.
+   * @default no route takes part
+   */
+  readonly http?: HttpOptions['server'] | { readonly server: HttpOptions['server'] }
+  /**
+   * The routes that may run in a transaction, such as `['POST /reservations', 'GET /items/:id']`. `:name` matches one segment of the path, a final `*`
+   * matches the rest, and the method `*` matches every method.
+   * @default none
+   */
+  readonly routes?: readonly string[]
+  /**
+   * The services that may call this one, such as `['orders']`. In a chain of calls, list both the direct caller and the service that began the transaction.
+   * @default any service may call operations, but not from its own operations
+   */
+  readonly callers?: readonly string[]
+  /**
+   * The base URL of each service that this one calls over HTTP in transactions: `{ stock: process.env.STOCK_URL }`. It requires the package `undici`. With this
+   * option, even if it is `{}`, the service connects its client at the start. Otherwise it does so for its first transaction, so a service that is only called
+   * needs no permissions of a client.
+   * @default none
+   */
+  readonly calls?: Readonly<Record<string, string | URL | undefined | readonly (string | URL)[]>>
+  /**
+   * Other origins to which a transaction may send requests such as `POST`, because those only read there. Any other request that could write outside the
+   * transaction aborts it.
+   * @default none
+   */
+  readonly allow?: readonly (string | URL)[]
+  /**
+   * Runs around every operation and route, inside its branch, as `around` of `defineParticipant` does.
+   * @default none
+   */
+  readonly around?: (call: AroundCall<OperationContext & CallContext>, run: () => Promise<unknown>) => unknown
+  /**
+   * Runs your migrations before `startService` resolves. Meanwhile Verdict releases the locks that a crashed process left behind. If it throws, the start fails.
+   * @default none
+   */
+  readonly migrate?: () => unknown
+  /**
+   * Starts the instance paused, as after `pause()`. Use it for a preview release: docs/operate/releases.md.
+   * @default false
+   */
+  readonly paused?: boolean
+  /**
+   * The signals that shut the process down. The instance takes no new calls, HTTP requests in progress get 10 s to complete, the service stops, and the
+   * process exits. Pass `[]` if your own code handles signals and calls `stop()`.
+   * @default ['SIGTERM', 'SIGINT']
+   */
+  readonly signals?: readonly ('SIGTERM' | 'SIGINT')[]
+  /**
+   * For hot reloading: stops the instance that the previous version of the code started in this process.
+   * @default false
+   */
+  readonly takeOver?: boolean
+  /**
+   * A callback that receives the events of the instance, for logs and metrics. It must not throw. Use `logEvents(log)` to write the events to a logger.
+   * @default errors are written to stderr
+   */
+  readonly onEvent?: Observer
+  /**
+   * Overrides timeouts and limits of the instance. See `ParticipantSettings`.
+   * @default `defaultSettings`
+   */
+  readonly settings?: Partial<ParticipantSettings>
+}
+
+/** What operations receive of the database. */
+export type SessionFor<Database> = Database extends Resource<infer Session> ? Session : { readonly db: Database }
+
+/** The options for operations, which mean the same as in `defineParticipant`. */
+export type ServiceOperations<
+  Session extends object = object,
+  Inputs extends Named = Named,
+  O extends Outputs<Inputs> = Outputs<Inputs>,
+> = Pick<PlainDefinition<Session, Inputs, O>, 'operations' | 'refusals' | 'schedules' | 'outbox'>
+
+/** All options, whatever the types of the operations are. */
+export type AllOptions = ServiceOptions & { readonly [Name in keyof ServiceOperations]?: unknown }
+
+/**
+ * The result of `startService`: a client that begins transactions, which also controls the service's instance. Pass it to `tx.local` as the participant.
+ * @since 0.5
+ */
+export interface RunningService<R extends Registry<R> = object, Context extends object = object>
+  extends Verdict<R>,
+    LocalParticipant<Context> {
+  /**
+   * Leaves new calls, deferred calls and schedules to the other instances. The instance finishes its branches, and can still begin transactions. If all
+   * instances are paused, calls fail with a retryable error.
+   */
+  pause(): void
+  /** Ends a pause. */
+  resume(): void
+  /** Waits for the running transactions and branches, and disconnects. It does not close your server or your pool. `close` and `await using` do the same. */
+  stop(): Promise<void>
+}
+
+const optionNames: OptionNames<AllOptions> = {
+  name: true,
+  database: true,
+  http: true,
+  routes: true,
+  callers: true,
+  calls: true,
+  allow: true,
+  operations: true,
+  refusals: true,
+  schedules: true,
+  outbox: true,
+  around: true,
+  migrate: true,
+  paused: true,
+  signals: true,
+  takeOver: true,
+  onEvent: true,
+  settings: true,
+  metadata: true,
+  servers: true,
+  credentials: true,
+  tls: true,
+  world: true,
+  group: true,
+  namespace: true,
+  leaseTtlMs: true,
+}
+
+/** The names that `connect` and `defineParticipant` have for the same things. */
+const otherNames: ReadonlyMap<string, string> = new Map([
+  ['owner', 'name'],
+  ['resource', 'database'],
+  ['until', 'signals'],
+])
+
+/**
+ * Checks what the parts of a service do not check themselves. An unknown option is an error, because a misspelled `paused` would put a preview into service.
+ * @throws ClientError `bad-option`
+ */
+export function checkServiceOptions(options: AllOptions): void {
+  const fault = faultIn(options)
+  if (fault !== undefined) throw new ClientError('bad-option', fault)
+}
+
+function faultIn(options: AllOptions): string | undefined {
+  if (typeof options !== 'object' || options === null)
+    return `startService was given ${kindOf(options)}: expected options, such as { name: 'orders', database: pool }.`
+  const known = Object.keys(optionNames)
+  const unknown = Object.keys(options).find((name) => !known.includes(name))
+  if (unknown !== undefined) {
+    const meant = otherNames.get(unknown) ?? nearName(unknown, known)
+    return `A service has no option ${unknown}. ${meant === undefined ? `The options are ${known.join(', ')}.` : `Did you mean ${meant}?`}`
+  }
+  const { name, signals = [], calls = {} } = options
+  if (name === undefined) return "name is missing: expected the name of this service, as in { name: 'orders' }."
+  // For example, the pool is a variable that has not been assigned yet. Its writes would commit outside the transactions.
+  if ('database' in options && options.database === undefined)
+    return 'database is undefined: expected the pool or the ORM instance of the service. Omit the option if the service has no database.'
+  if (!Array.isArray(signals) || signals.some((signal) => !endSignals.includes(signal)))
+    return `signals is ${describeValue(signals)}: expected a list with 'SIGTERM', 'SIGINT', both or neither.`
+  if (typeof calls !== 'object' || calls === null || Symbol.iterator in calls || calls instanceof URL)
+    return `calls is ${kindOf(calls)}: expected the URL of each service, as in { stock: 'http://stock:3000' }.`
+  return undefined
+}

@@ -1,0 +1,222 @@
+import type { ConnectOptions, Registry } from '@verdict/client'
+import { PendingClient } from '@verdict/client/internal'
+import { ParticipantError, type ServeOptions } from '@verdict/participant'
+import {
+  checkResource,
+  endSignals,
+  faultInServing,
+  shutDownOn,
+  stopAtShutdown,
+  withServiceControl,
+} from '@verdict/participant/internal'
+import { describeError, type LocalParticipant, participantName } from '@verdict/protocol'
+import { declarations, guardRequests } from '@verdict/protocol/internal'
+import { connectNats, defaultsFor, timers } from '@verdict/runtime'
+import { strict } from './database.ts'
+import { InstanceStarter, isOutage, type Servable } from './instance-starter.ts'
+import { loadPart } from './optional-parts.ts'
+import type { AllOptions, RunningService } from './options.ts'
+
+/** How long a start waits for NATS. */
+const natsWaitMs = 2_000
+
+/** How long a start waits for the coordinator group, so that `newId` works at once and a missing permission fails the start. */
+const groupWaitMs = 1_000
+
+/** How long a shutdown waits for transactions that belong to no HTTP request. With the waits for requests and for branches, that is below 30 s. */
+const transactionsMs = 5_000
+
+/** The client and the instance of a service, from its start to its end. A framework can create the client first, and serve the participant later. */
+export class Service<R extends Registry<R> = object> {
+  readonly running: RunningService<R>
+  readonly #options: AllOptions
+  readonly #closeClient: () => Promise<void>
+  /** Whether NATS was unreachable at the start. */
+  #isInOutage = false
+  #participant: Partial<LocalParticipant<object>> | undefined
+  #starter: InstanceStarter | undefined
+  #serving: Awaited<ReturnType<Servable['serve']>> | undefined
+  #isPaused: boolean
+  #stopped: Promise<void> | undefined
+  #ignoreSignals: (() => void) | undefined
+
+  /**
+   * Creates the client. It resolves even if NATS or the coordinator group is down.
+   * @throws ClientError, ProtocolError or NatsConnectionError for a mistake in the configuration
+   */
+  static async connect<R extends Registry<R>>(options: AllOptions): Promise<Service<R>> {
+    const pending = new PendingClient<R>(connectOptionsOf(options))
+    const service = new Service(options, pending)
+    pending.otherProblem = () => service.#starter?.problem
+    try {
+      declareCalls(options)
+      await service.#reach(pending)
+      return service
+    } catch (error) {
+      await service.stop()
+      throw error
+    }
+  }
+
+  private constructor(options: AllOptions, { client }: PendingClient<R>) {
+    this.#options = options
+    this.#isPaused = options.paused === true
+    this.#closeClient = client.close.bind(client)
+    const accept: LocalParticipant<object>['accept'] = (work) => {
+      if (this.#participant?.accept !== undefined) return this.#participant.accept(work)
+      throw new ParticipantError(
+        'not-served',
+        `${options.name} cannot be used in tx.local, because it has no database.`,
+      )
+    }
+    const stop = (): Promise<void> => this.stop()
+    const pause = (): void => this.#setPaused(true)
+    const resume = (): void => this.#setPaused(false)
+    this.running = Object.assign(client, { name: options.name, accept, pause, resume, stop, close: stop })
+  }
+
+  async #reach(pending: PendingClient<R>): Promise<void> {
+    const { calls, signals = endSignals } = this.#options
+    if (!this.#isInTest) {
+      for (const signal of signals) shutDownOn(signal)
+      this.#ignoreSignals = stopAtShutdown({
+        pause: () => this.#setPaused(true),
+        stop: () => this.stop(transactionsMs),
+      })
+      const outage = await findOutage(this.#options)
+      if (outage !== undefined) this.#noteOutage(outage)
+    }
+    if (calls === undefined) return
+    const connecting = pending.connect()
+    const refusal = this.#isInOutage ? undefined : await within(groupWaitMs, connecting)
+    if (refusal !== undefined) throw refusal
+  }
+
+  /** Tests send requests to servers that never listen, and their processes belong to the test runner. */
+  get #isInTest(): boolean {
+    return defaultsFor(this.#options).world !== undefined
+  }
+
+  /**
+   * Starts the instance, and resolves once the migrations have run. If NATS is down, it checks the database, and starts the instance later.
+   * @throws what `serve` throws, except for an outage of NATS
+   */
+  async serve(participant: Servable): Promise<void> {
+    const { name, migrate } = this.#options
+    const { resource } = participant
+    const control = { isPaused: () => this.#isPaused, needsListening: !this.#isInTest }
+    const options = withServiceControl(serveOptionsOf(this.#options), control)
+    const fault = faultInServing(name, resource && strict(resource), options)
+    if (fault !== undefined) throw new ParticipantError('bad-definition', fault)
+    this.#participant = participant as Partial<LocalParticipant<object>>
+    if (!this.#isInOutage) {
+      try {
+        return this.#adopt(await participant.serve(options))
+      } catch (error) {
+        if (!isOutage(error)) throw error
+        this.#noteOutage(error.message)
+      }
+    }
+    if (resource !== undefined) await checkResource(resource, participantName(name))
+    // The other routes need the migrations now. These may wait for the locks of prepared branches, so the instance starts meanwhile.
+    const migration = (async () => await migrate?.())()
+    const serve = (): ReturnType<Servable['serve']> =>
+      participant.serve({ ...options, ...(migrate && { migrate: () => migration }) })
+    this.#starter = new InstanceStarter(serve, {
+      started: (serving) => this.#adopt(serving),
+      failed: (error) =>
+        this.#report(`${name} cannot take part in transactions, and keeps trying. ${describeError(error)}`),
+    })
+    await migration
+  }
+
+  #adopt(serving: Awaited<ReturnType<Servable['serve']>>): void {
+    this.#serving = serving
+    this.#setPaused(this.#isPaused)
+  }
+
+  #setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    this.#serving?.[isPaused ? 'pause' : 'resume']()
+  }
+
+  #noteOutage(outage: string): void {
+    this.#isInOutage = true
+    this.#report(`${this.#options.name} starts without Verdict. Its transactions fail until it is connected. ${outage}`)
+  }
+
+  #report(message: string): void {
+    const { onEvent } = this.#options
+    if (onEvent === undefined) process.emitWarning(message, { code: 'VERDICT_UNAVAILABLE' })
+    else onEvent({ kind: 'failed', what: 'starting the service', error: new Error(message) })
+  }
+
+  /** Closes the client first, because its running transactions may need the instance. Idempotent. */
+  stop(waitMs?: number): Promise<void> {
+    this.#stopped ??= this.#stop(waitMs)
+    return this.#stopped
+  }
+
+  async #stop(waitMs: number | undefined): Promise<void> {
+    this.#starter?.cancel()
+    try {
+      await (waitMs === undefined ? this.#closeClient() : within(waitMs, this.#closeClient()))
+    } finally {
+      await this.#serving?.stop()
+      this.#ignoreSignals?.()
+    }
+  }
+}
+
+/** Makes the HTTP requests of this process strict. A service that calls no other one needs no undici for that. */
+function declareCalls({ calls = {}, allow }: AllOptions): void {
+  if (Object.keys(calls).length > 0 || allow !== undefined)
+    loadPart('http')(calls as never, { strict: true, ...(allow && { allow }) } as never)
+  declarations.isStrict = true
+  guardRequests()
+}
+
+/**
+ * Returns why NATS is unreachable, or undefined if it has accepted a connection.
+ * @throws NatsConnectionError for a mistake in the options, the login or TLS
+ */
+async function findOutage({ name, servers, credentials, tls }: AllOptions): Promise<string | undefined> {
+  const connecting = connectNats({ name, servers, credentials, tls, onStatus: () => undefined })
+  try {
+    const isConnected = await within(
+      natsWaitMs,
+      connecting.then((bus) => bus.close()).then(() => true),
+    )
+    return isConnected ? undefined : `NATS has not answered within ${natsWaitMs / 1_000} s. Check its address.`
+  } catch (error) {
+    if (isOutage(error)) return error.message
+    throw error
+  }
+}
+
+/** Resolves as the promise does, or with undefined after this time. */
+async function within<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
+  const { promise: late, resolve } = Promise.withResolvers<undefined>()
+  const timer = timers.setTimeout(() => resolve(undefined), ms)
+  try {
+    return await Promise.race([promise, late])
+  } finally {
+    timers.clearTimeout(timer)
+  }
+}
+
+const accessOptions = ['servers', 'credentials', 'tls', 'world', 'namespace'] as const
+
+function connectOptionsOf(options: AllOptions): ConnectOptions {
+  return { owner: options.name, ...pick(options, [...accessOptions, 'group', 'leaseTtlMs', 'metadata']) }
+}
+
+/** Returns the options of `serve` among those of a service. */
+export function serveOptionsOf(options: AllOptions): ServeOptions {
+  return pick(options, [...accessOptions, 'settings', 'onEvent', 'migrate', 'paused', 'takeOver']) as ServeOptions
+}
+
+function pick<Name extends keyof AllOptions>(options: AllOptions, names: readonly Name[]): Pick<AllOptions, Name> {
+  const entries = names.flatMap((name) => (options[name] === undefined ? [] : [[name, options[name]]]))
+  return Object.fromEntries(entries)
+}
