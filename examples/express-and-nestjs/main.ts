@@ -41,12 +41,13 @@ const mailServer = new SMTPServer({
 const smtp = mailServer.listen(0, '127.0.0.1')
 await once(smtp, 'listening')
 
-const port = await freePort()
+const [stockPort, port] = await Promise.all([freePort(), freePort()])
 const services = [
-  start('built/shop/stock/server.js', { DATABASE_URL: stockUrl, PORT: '0' }),
+  start('built/shop/stock/server.js', { DATABASE_URL: stockUrl, PORT: `${stockPort}` }),
   start('built/shop/orders/main.js', {
     DATABASE_URL: ordersUrl,
     PORT: `${port}`,
+    STOCK_URL: `http://localhost:${stockPort}`,
     SMTP_URL: `smtp://127.0.0.1:${(smtp.address() as AddressInfo).port}`,
   }),
 ]
@@ -64,7 +65,7 @@ async function order(email: string, quantity: number) {
 }
 
 await showData()
-console.log('\nBen orders 11 mugs. Stock refuses, so the order is rolled back.')
+console.log('\nBen orders 11 mugs. Stock responds with 409, so the order is rolled back.')
 await order('ben@example.com', 11)
 console.log('\nAnna orders 10 mugs. Both services commit.')
 if (await order('anna@example.com', 10)) await mailed.promise

@@ -1,32 +1,49 @@
-// Starts inventory and payments, runs checkout twice, and shows what the three databases contain after each run.
+// Starts stock and orders, orders a mug twice, and shows what the two databases contain after each order.
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { Pool } from 'pg'
-import { connect } from 'verdict'
-import type { Inventory } from './inventory.ts'
-import { required, run, start } from './processes.ts'
+import { required, start } from './processes.ts'
 
-const paymentsUrl = required('PAYMENTS_DATABASE_URL')
-const checkoutUrl = required('CHECKOUT_DATABASE_URL')
-const payments = new Pool({ connectionString: paymentsUrl, allowExitOnIdle: true })
-const checkout = new Pool({ connectionString: checkoutUrl, allowExitOnIdle: true })
-const verdict = await connect<{ inventory: Inventory }>({ owner: 'quickstart' })
+const stockUrl = required('STOCK_DATABASE_URL')
+const ordersUrl = required('ORDERS_DATABASE_URL')
+const stock = new Pool({ connectionString: stockUrl, allowExitOnIdle: true })
+const orders = new Pool({ connectionString: ordersUrl, allowExitOnIdle: true })
 
 async function showData() {
-  const mugs = await verdict.transaction((tx) => tx.on('inventory').add({ sku: 'mug', quantity: 0 }))
-  const account = await payments.query("select cents from account where id = 'anna'")
-  const orders = await checkout.query('select id from orders')
-  console.log(`Mugs in stock: ${mugs.value}. Anna's cents: ${account.rows[0].cents}. Orders: ${orders.rowCount}.`)
+  const items = await stock.query("select free from items where sku = 'mug'")
+  const { rowCount } = await orders.query('select id from orders')
+  console.log(`Mugs in stock: ${items.rows[0].free}. Orders: ${rowCount}.`)
 }
 
-const services = [start('inventory.ts'), start('payments.ts', { DATABASE_URL: paymentsUrl })]
-await Promise.all(services.map((service) => service.started))
-await showData()
+async function freePort() {
+  const probe = createServer().listen(0, 'localhost')
+  await once(probe, 'listening')
+  const { port } = probe.address() as AddressInfo
+  await once(probe.close(), 'close')
+  return port
+}
 
-console.log('\nAnna buys a mug for 900 cents. All three services commit.')
-await run('checkout.ts', { DATABASE_URL: checkoutUrl })
-await showData()
+const [stockPort, port] = await Promise.all([freePort(), freePort()])
+const services = [
+  start('stock.ts', { DATABASE_URL: stockUrl, PORT: `${stockPort}` }),
+  start('orders.ts', { DATABASE_URL: ordersUrl, PORT: `${port}`, STOCK_URL: `http://localhost:${stockPort}` }),
+]
+await Promise.all(services.map((service) => once(service.output, 'line'))) // Each prints a line when it listens.
 
-console.log('\nAnna tries to buy another mug. Payments refuses, so the new order and the stock change are rolled back.')
-await run('checkout.ts', { DATABASE_URL: checkoutUrl })
+async function order() {
+  const response = await fetch(`http://localhost:${port}/orders`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ sku: 'mug' }),
+  })
+  console.log(`  POST /orders: ${response.status} ${await response.text()}`)
+  await showData()
+}
+
 await showData()
+console.log('\nAnna orders the only mug. Both services commit.')
+await order()
+console.log('\nBen orders a mug too. Stock responds with 409, so his order is rolled back.')
+await order()
 
 await Promise.all(services.map((service) => service.stop()))

@@ -16,13 +16,25 @@ const run = promisify(execFile)
 const tool = (name: string): string => join(root, 'infra/node_modules/.bin', name)
 const examples = join(root, 'examples/express-and-nestjs')
 const page = readFileSync(join(root, 'docs/start/existing-service.md'), 'utf8')
-const readPatch = (name: string) => {
-  const path = join(examples, 'shop', `${name}.patch`)
-  const text = readFileSync(path, 'utf8')
-  return { name, path, text, added: text.split('\n').filter((line) => /^\+(?!\+\+ )/.test(line)).length }
+const guide = readFileSync(join(root, 'docs/guides/typed-operations.md'), 'utf8')
+const readPatch = (name: string): string => readFileSync(join(examples, 'shop', `${name}.patch`), 'utf8')
+const httpPatches = ['stock', 'orders']
+const operationPatches = ['operation-stock', 'operation-orders']
+
+async function applyPatches(folder: string, names: readonly string[], ...flags: readonly string[]): Promise<void> {
+  await run('git', ['apply', ...flags, ...names.map((name) => `${name}.patch`)], { cwd: folder })
 }
-const patches = ['stock', 'orders', 'email'].map(readPatch)
-const httpPatches = ['http-stock', 'http-orders'].map(readPatch)
+
+/** The lines that a patch adds or changes, other than in their indentation. */
+function changedLines(name: string): readonly string[] {
+  const linesOf = (pattern: RegExp) => [...readPatch(name).matchAll(pattern)].map(([, line = '']) => line)
+  const added = linesOf(/^\+(?!\+\+ ) *(.+)/gm)
+  for (const removed of linesOf(/^-(?!-- ) *(.+)/gm))
+    if (added.includes(removed)) added.splice(added.indexOf(removed), 1)
+  return added
+}
+
+const soldOut = [409, { statusCode: 409, error: 'Conflict', message: 'Sold out.' }]
 
 let server: PostgresServer
 let databaseUrls: Readonly<Record<string, string>>
@@ -80,18 +92,25 @@ async function sell(
   return [await order(11), await order(10)]
 }
 
-test('an order for a sold-out item stays in the unchanged shop, and leaves no trace once its HTTP call takes part', async () => {
+test('an order for a sold-out item stays in the unchanged shop, and leaves no trace once its HTTP call or an operation takes part', async () => {
   using folder = copyOf('shop')
-  for (const { path } of patches.toReversed()) await run('git', ['apply', '--reverse', path], { cwd: folder.path })
-  rmSync(join(folder.path, 'orders/participant.ts'))
+  await applyPatches(folder.path, ['email'], '--reverse')
+  await applyPatches(folder.path, httpPatches, '--reverse')
+  rmSync(join(folder.path, 'orders/confirm.ts'))
   const sold = [201, { id: 2, sku: 'mug', quantity: 10 }]
-  expect(await sell(folder.path)).toEqual([[500, expect.anything()], sold])
+  expect(await sell(folder.path)).toEqual([soldOut, sold])
   expect(await left()).toEqual([0, [11, 10]])
 
   await restock()
-  for (const { path } of httpPatches) await run('git', ['apply', path], { cwd: folder.path })
+  await applyPatches(folder.path, httpPatches)
   await using dev = await startDev(folder.path)
-  expect(await sell(folder.path, dev.setting)).toEqual([[500, expect.anything()], sold])
+  expect(await sell(folder.path, dev.setting)).toEqual([soldOut, sold])
+  expect(await left()).toEqual([0, [10]])
+
+  await restock()
+  await applyPatches(folder.path, operationPatches)
+  const refused = [409, { statusCode: 409, code: 'sold-out', message: 'No mug is left.' }]
+  expect(await sell(folder.path, dev.setting)).toEqual([refused, sold])
   expect(await left()).toEqual([0, [10]])
 })
 
@@ -103,37 +122,47 @@ test('in the example, an order for a sold-out item leaves no trace, and only the
     Number(status),
     JSON.parse(body),
   ])
-  const refused = [409, { statusCode: 409, code: 'sold-out', message: 'No mug is left.' }]
-  expect(replies).toEqual([refused, [201, { id: expect.any(Number), sku: 'mug', quantity: 10 }]])
+  expect(replies).toEqual([soldOut, [201, { id: expect.any(Number), sku: 'mug', quantity: 10 }]])
   expect(output).toContain('Confirmation emails were sent to: anna@example.com\n')
   expect(await left()).toEqual([0, [10]])
 })
 
-test('the services have no type errors: as they are, before the email patch, joined by HTTP, with an injected DataSource, and swapped', async () => {
+test('the services have no type errors: as they are, before the email patch, with an operation, in other setups, and swapped', async () => {
   using folder = copyOf('shop')
   using earlier = copyOf('shop')
-  await run('git', ['apply', '--reverse', 'email.patch'], { cwd: earlier.path })
+  await applyPatches(earlier.path, ['email'], '--reverse')
   for (const name of ['stock', 'orders'])
     cpSync(join(earlier.path, name), join(folder.path, 'earlier', name), { recursive: true })
-  for (const name of ['orders', 'stock'])
-    await run('git', ['apply', '--reverse', `${name}.patch`], { cwd: earlier.path })
-  for (const { path } of httpPatches) await run('git', ['apply', path], { cwd: earlier.path })
+  await applyPatches(earlier.path, operationPatches)
   for (const name of ['stock', 'orders'])
-    cpSync(join(earlier.path, name), join(folder.path, 'http', name), { recursive: true })
-  const [, section = ''] = page.split('\n## Call the operation\n')
+    cpSync(join(earlier.path, name), join(folder.path, 'operation', name), { recursive: true })
+  const [, section = ''] = guide.split('\n## Call the operation\n')
   const [, nest = ''] = /```ts\n([\s\S]*?)```/.exec(section) ?? []
-  const imports = `
+  const others = `
       import { DataSource } from 'typeorm'
+      import { type Contract, type Implements, startService } from 'verdict'
+      import { lmdb } from 'verdict/lmdb'
       import { VerdictModule } from 'verdict/nestjs'
-      import { postgres } from 'verdict/postgres'`
-  writeFileSync(join(folder.path, 'orders/others.ts'), `${imports}\nexport const imported = [${nest}]\n`)
+      import { confirm } from './confirm.js'
+      import { source } from './data-source.js'
+      export const imported = [${nest}]
+      const verdict = await startService({ name: 'orders', database: source, operations: { confirm } })
+      await verdict.transaction(async (tx) => tx.after<typeof verdict>('orders').confirm({ to: 'anna', order: 1 }))
+      export type Checked = Implements<typeof verdict, { confirm(sent: { to: string; order: number }): Promise<void> }>
+      const embedded = await startService({ name: 'orders', database: lmdb({ path: '.' }), operations: {} })
+      await embedded.transaction((tx) => tx.local(embedded, ({ store }) => store.put('order', 1)))
+      const caller = await startService<{ stock: Contract<{ reserve(): void }> }>({ name: 'orders', database: source })
+      await caller.transaction((tx) => tx.local(caller, () => source.query('select 1')))`
+  writeFileSync(join(folder.path, 'orders/others.ts'), others)
   cpSync(join(examples, 'swapped'), join(folder.path, 'swapped'), { recursive: true })
-  expect(await typeErrorsIn(folder.path, ['*/*.ts', 'swapped/*/*.ts', 'earlier/*/*.ts', 'http/*/*.ts'])).toEqual([])
+  expect(await typeErrorsIn(folder.path, ['*/*.ts', 'swapped/*/*.ts', 'earlier/*/*.ts', 'operation/*/*.ts'])).toEqual(
+    [],
+  )
 })
 
-test('the page shows the services of the other frameworks, which sell as the patched ones do', async () => {
+test('the guide shows the services of the other frameworks, which sell as the patched ones do', async () => {
   for (const file of ['stock/stock.module.ts', 'orders/server.ts']) {
-    expect(page).toContain(`\`\`\`ts\n// ${file}\n${readFileSync(join(examples, 'swapped', file), 'utf8')}\`\`\``)
+    expect(guide).toContain(`\`\`\`ts\n// ${file}\n${readFileSync(join(examples, 'swapped', file), 'utf8')}\`\`\``)
   }
   using folder = copyOf('swapped')
   await using dev = await startDev(folder.path)
@@ -143,17 +172,18 @@ test('the page shows the services of the other frameworks, which sell as the pat
   expect(await left()).toEqual([0, [10]])
 })
 
-test('the page shows every line that changes, and states how many there are', () => {
-  for (const { text } of [...patches, ...httpPatches]) expect(page).toContain(`\`\`\`diff\n${text}\`\`\``)
-  expect(page).toContain(
-    `// orders/participant.ts\n${readFileSync(join(examples, 'shop/orders/participant.ts'), 'utf8')}\`\`\``,
+test('the pages show every line that changes, and state how many there are', () => {
+  for (const name of httpPatches) expect(page).toContain(`\`\`\`diff\n${readPatch(name)}\`\`\``)
+  for (const name of [...operationPatches, 'email']) expect(guide).toContain(`\`\`\`diff\n${readPatch(name)}\`\`\``)
+  expect(guide).toContain(
+    `// orders/confirm.ts\n${readFileSync(join(examples, 'shop/orders/confirm.ts'), 'utf8')}\`\`\``,
   )
-  const [stock = 99, orders = 99] = httpPatches.map(({ text }) => text.match(/^\+(?!\+\+ |import |$)/gm)?.length)
-  expect(Math.max(stock, orders)).toBeLessThanOrEqual(5)
+  const [stock = 99, orders = 99] = httpPatches.map(
+    (name) => changedLines(name).filter((line) => !line.startsWith('import ')).length,
+  )
+  expect(Math.max(stock, orders)).toBeLessThanOrEqual(8)
   expect(page).toContain(`${stock} lines in \`stock\` and ${orders} in \`orders\`, besides imports`)
-  const [called = 99, calling = 99] = patches.map(({ added }) => added)
-  expect(Math.max(called, calling)).toBeLessThanOrEqual(13)
-  expect(page.replaceAll(/\s+/g, ' ')).toContain(
-    `${called} lines in the service that is called, and ${calling} in the service that calls`,
-  )
+  const [called = 99, calling = 99] = operationPatches.map((name) => changedLines(name).length)
+  expect(Math.max(called, calling)).toBeLessThanOrEqual(5)
+  expect(guide).toContain(`${called} lines in the service that is called, and ${calling} in the service that calls`)
 })

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { freePort } from '../../../infra/servers/port.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { root, startDev, startProgram } from './program.ts'
@@ -19,10 +20,13 @@ async function printedBy(command: string): Promise<string> {
 
 const program = (name: string): string => join(import.meta.dirname, 'front-page', `${name}.ts`)
 
-test('the code on the front page is that of two programs, which commit in both databases', async () => {
-  const [stock, orders, ...others] = [...read('README.md').matchAll(/```ts\n([\s\S]*?)```/g)].map(([, shown]) => shown)
+test('the code on the front page is that of two programs, which commit in both databases or in neither', async () => {
+  const blocks = [...read('README.md').matchAll(/```ts\n([\s\S]*?)```/g)].map(([, shown]) => shown)
+  const [stock, orders, errorHandler, ...others] = blocks
   expect(readFileSync(program('stock'), 'utf8')).toContain(stock)
   expect(readFileSync(program('orders'), 'utf8')).toContain(orders)
+  expect(readFileSync(program('orders'), 'utf8')).toContain(errorHandler)
+  expect(read('docs/guides/errors-and-retries.md')).toContain(errorHandler)
   expect(others).toEqual([])
 
   using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-front-page-'))
@@ -30,14 +34,35 @@ test('the code on the front page is that of two programs, which commit in both d
   await using dev = await startDev(folder.path)
   await query(server, 'create database stock')
   const ofStock = { url: server.url.replace(/postgres$/, 'stock') }
-  await query(ofStock, "create table items as select 'mug' as sku, 3 as free")
+  await query(ofStock, "create table items as select 'mug' as sku, 1 as free")
   await query(server, 'create table orders (sku text)')
-  const env = { ...dev.setting, STOCK_DATABASE_URL: ofStock.url, ORDERS_DATABASE_URL: server.url }
-  await using served = await startProgram([program('stock')], /serving at \S+/, env)
-  const url = served.line.split(' ').at(-1) ?? ''
-  await using _orders = await startProgram([program('orders')], /committed/, { ...env, STOCK_URL: url })
+  const [stockPort, ordersPort, withoutNatsPort, unusedPort] = [
+    await freePort(),
+    await freePort(),
+    await freePort(),
+    await freePort(),
+  ]
+  const urls = {
+    STOCK_DATABASE_URL: ofStock.url,
+    ORDERS_DATABASE_URL: server.url,
+    STOCK_URL: `http://localhost:${stockPort}`,
+  }
+  const start = (name: string, port: number, setting = dev.setting) =>
+    startProgram([program(name)], /started|listens/, { ...setting, ...urls, PORT: `${port}` })
+  const order = async (port: number): Promise<readonly unknown[]> => {
+    const response = await fetch(`http://localhost:${port}/orders`, { method: 'POST' })
+    return [response.status, await response.text()]
+  }
+  await using _stock = await start('stock', stockPort)
+  await using _orders = await start('orders', ordersPort)
+  expect(await order(ordersPort)).toEqual([201, 'Created'])
+  expect(await order(ordersPort)).toEqual([409, expect.stringContaining('"code":"http-409"')])
+  await using _withoutNats = await start('orders', withoutNatsPort, {
+    VERDICT_NATS_URL: `nats://127.0.0.1:${unusedPort}`,
+  })
+  expect(await order(withoutNatsPort)).toEqual([503, expect.stringContaining('"code":"unavailable"')])
   await expect.poll(() => query(server, 'select sku from orders')).toEqual([{ sku: 'mug' }])
-  await expect.poll(() => query(ofStock, 'select free from items')).toEqual([{ free: 2 }])
+  await expect.poll(() => query(ofStock, 'select free from items')).toEqual([{ free: 0 }])
 })
 
 test('`npm run first` commits a transfer without a server', async () => {

@@ -9,11 +9,14 @@ import {
   maxOperationsPerBranch,
   maxPayloadBytes,
 } from '@verdict/protocol'
+import { connect } from 'verdict'
 import { expect, test } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { root, startDev, startProgram } from './program.ts'
+import type { Inventory } from './transactions/inventory.ts'
+import type { Stock } from './transactions/stock.ts'
 
 const page = (name: string): string => readFileSync(join(root, 'docs', `${name}.md`), 'utf8')
 const program = (name: string): string => join(import.meta.dirname, 'transactions', `${name}.ts`)
@@ -21,6 +24,7 @@ const program = (name: string): string => join(import.meta.dirname, 'transaction
 test.each([
   ['transactions', 'stock'],
   ['transactions', 'orders'],
+  ['transactions', 'inventory'],
   ['errors-and-retries', 'refused'],
   ['isolation', 'concurrent'],
 ])('the guide %s shows the program %s that is type-checked and run here', (guide, name) => {
@@ -62,4 +66,18 @@ test('the programs of the guides print the documented output, and a refused orde
   expect(await query(database('orders'), 'select sku from orders')).toEqual([{ sku: 'mug' }])
   expect(await run('refused')).toBe('stock sold-out\n409 No teapot is left.\n')
   expect(await run('concurrent')).toBe('2 plates sold\n')
+
+  // A refusal in PostgreSQL also rolls back a change in LMDB.
+  await using _inventory = await startProgram([program('inventory')], /inventory is ready/, dev.setting, folder.path)
+  const servers = dev.setting['VERDICT_NATS_URL'] ?? ''
+  await using verdict = await connect<{ inventory: Inventory; stock: Stock }>({ owner: 'orders', servers })
+  const sell = () =>
+    verdict.transaction(async (tx) => {
+      const left = await tx.on('inventory').add({ sku: 'cup', quantity: -1 })
+      await tx.on('stock').reserve({ sku: 'cup' })
+      return left
+    })
+  await expect(sell()).rejects.toMatchObject({ reason: { participant: 'stock', code: 'sold-out' } })
+  await query(database('stock'), "insert into items values ('cup', 1)")
+  expect((await sell()).value).toBe(9)
 })

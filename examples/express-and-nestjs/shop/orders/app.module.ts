@@ -1,11 +1,11 @@
 import { Module } from '@nestjs/common'
 import { TypeOrmModule } from '@nestjs/typeorm'
 import { VerdictModule } from 'verdict/nestjs'
+import { confirm } from './confirm.js'
 import { source } from './data-source.js'
 import { Order } from './order.entity.js'
 import { OrdersController } from './orders.controller.js'
 import { OrdersService } from './orders.service.js'
-import { orders } from './participant.js'
 
 @Module({
   imports: [
@@ -14,7 +14,12 @@ import { orders } from './participant.js'
       dataSourceFactory: () => source.initialize(),
     }),
     TypeOrmModule.forFeature([Order]),
-    VerdictModule.forRootAsync({ owner: 'orders', useFactory: () => orders }),
+    VerdictModule.forRoot({
+      name: 'orders',
+      database: source,
+      calls: { stock: process.env.STOCK_URL },
+      operations: { confirm },
+    }),
   ],
   providers: [OrdersService],
   controllers: [OrdersController],

@@ -1,13 +1,12 @@
-import { Injectable } from '@nestjs/common'
+import { ConflictException, Injectable } from '@nestjs/common'
 import { InjectRepository } from '@nestjs/typeorm'
 import { Repository } from 'typeorm'
-import type { Verdict } from 'verdict'
+import type { Contract, Verdict } from 'verdict'
 import { InjectVerdict } from 'verdict/nestjs'
-import type { stock } from '../stock/items.js'
+import type { Confirmation } from './confirm.js'
 import { Order } from './order.entity.js'
-import type { orders } from './participant.js'
 
-type Services = { stock: typeof stock; orders: typeof orders }
+type Services = { orders: Contract<{ confirm(sent: Confirmation): void }> }
 
 export interface NewOrder {
   email: string
@@ -26,7 +25,13 @@ export class OrdersService {
     const order = this.orders.create(sent)
     await this.verdict.transaction(async (tx) => {
       await this.orders.save(order)
-      await tx.on('stock').reserve({ order: order.id, ...sent })
+      const reserved = await fetch(`${process.env.STOCK_URL}/reservations`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ order: order.id, ...sent }),
+      })
+      if (reserved.status === 409) throw new ConflictException('Sold out.')
+      if (!reserved.ok) throw new Error(`Stock answers ${reserved.status}.`)
       tx.after('orders').confirm({ to: email, order: order.id })
     })
     return order

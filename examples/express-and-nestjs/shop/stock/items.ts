@@ -1,6 +1,4 @@
 import { DataTypes, Model } from 'sequelize'
-import { defineParticipant } from 'verdict'
-import { postgres } from 'verdict/postgres'
 import { sequelize } from './db.js'
 
 export interface Reservation {
@@ -16,9 +14,7 @@ const sku = { type: DataTypes.TEXT, primaryKey: true }
 const options = { sequelize, tableName: 'items', timestamps: false }
 Item.init({ sku, free: DataTypes.INTEGER }, options)
 
-class SoldOut extends Error {
-  readonly status = 409
-}
+export class SoldOut extends Error {}
 
 export async function reserve({ order, sku, quantity }: Reservation) {
   return sequelize.transaction(async (transaction) => {
@@ -28,10 +24,3 @@ export async function reserve({ order, sku, quantity }: Reservation) {
     return { order, left: item.free - quantity }
   })
 }
-
-export const stock = defineParticipant({
-  name: 'stock',
-  resource: postgres(sequelize, { strict: true }),
-  operations: { reserve },
-  refusals: { 'sold-out': SoldOut },
-})

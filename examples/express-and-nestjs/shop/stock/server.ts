@@ -1,13 +1,26 @@
 import express from 'express'
-import { reserve, stock } from './items.js'
+import { startService } from 'verdict'
+import { sequelize } from './db.js'
+import { reserve, SoldOut } from './items.js'
 
-await stock.serve({ until: 'SIGTERM' })
 const app = express().use(express.json())
 
 app.post('/reservations', async (request, response) => {
-  response.status(201).json(await reserve(request.body))
+  try {
+    response.status(201).json(await reserve(request.body))
+  } catch (error) {
+    if (!(error instanceof SoldOut)) throw error
+    response.status(409).json({ message: error.message })
+  }
 })
 
+await startService({
+  name: 'stock',
+  database: sequelize,
+  http: app,
+  routes: ['POST /reservations'],
+  callers: ['orders'],
+})
 app.listen(Number(process.env.PORT), 'localhost', () =>
   console.log('stock listens'),
 )

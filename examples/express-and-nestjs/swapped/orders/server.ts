@@ -1,18 +1,12 @@
 import express, { type ErrorRequestHandler } from 'express'
-import {
-  connect,
-  defineParticipant,
-  InDoubt,
-  TransactionAborted,
-} from 'verdict'
-import { postgres } from 'verdict/postgres'
+import { startService } from 'verdict'
 import type { Stock } from '../stock/stock.module.js'
 import { Order, sequelize } from './order.js'
 
-const resource = postgres(sequelize, { strict: true })
-const orders = defineParticipant({ name: 'orders', resource })
-await orders.serve({ until: 'SIGTERM' })
-const verdict = await connect<{ stock: Stock }>({ owner: 'orders' })
+const verdict = await startService<{ stock: Stock }>({
+  name: 'orders',
+  database: sequelize,
+})
 const app = express().use(express.json())
 
 app.post('/orders', async (request, response) => {
@@ -25,13 +19,12 @@ app.post('/orders', async (request, response) => {
   response.status(201).json(value)
 })
 
-const answer: ErrorRequestHandler = (error, _request, response, next) => {
-  if (error instanceof TransactionAborted || error instanceof InDoubt) {
-    console.error(error)
-    response.status(error.status).json(error.answer)
-  } else next(error)
+const handleError: ErrorRequestHandler = (error, _request, response, next) => {
+  if (!error.answer) return next(error)
+  console.error(error.message)
+  response.status(error.status).json(error.answer)
 }
-app.use(answer)
+app.use(handleError)
 
 app.listen(Number(process.env.PORT), 'localhost', () =>
   console.log('orders listens'),

@@ -1,20 +1,19 @@
 import { HttpException, Module } from '@nestjs/common'
 import { TypeOrmModule } from '@nestjs/typeorm'
 import { DataSource } from 'typeorm'
-import { defineParticipant } from 'verdict'
+import type { Contract } from 'verdict'
 import { VerdictModule } from 'verdict/nestjs'
-import { postgres } from 'verdict/postgres'
 import { Item } from './item.entity.js'
 import { ItemsService, type Reservation } from './items.service.js'
 
-const defineStock = (source: DataSource, items: ItemsService) =>
-  defineParticipant({
-    name: 'stock',
-    resource: postgres(source, { strict: true }),
-    operations: { reserve: (sent: Reservation) => items.reserve(sent) },
-    refusals: HttpException,
-  })
-export type Stock = ReturnType<typeof defineStock>
+export type Stock = Contract<Pick<ItemsService, 'reserve'>>
+
+@Module({
+  imports: [TypeOrmModule.forFeature([Item])],
+  providers: [ItemsService],
+  exports: [ItemsService],
+})
+class ItemsModule {}
 
 @Module({
   imports: [
@@ -23,13 +22,16 @@ export type Stock = ReturnType<typeof defineStock>
       url: process.env.DATABASE_URL ?? '',
       entities: [Item],
     }),
-    TypeOrmModule.forFeature([Item]),
     VerdictModule.forRootAsync({
-      owner: 'stock',
+      imports: [ItemsModule],
       inject: [DataSource, ItemsService],
-      useFactory: defineStock,
+      useFactory: (source, items) => ({
+        name: 'stock',
+        database: source,
+        operations: { reserve: (sent: Reservation) => items.reserve(sent) },
+        refusals: HttpException,
+      }),
     }),
   ],
-  providers: [ItemsService],
 })
 export class StockModule {}

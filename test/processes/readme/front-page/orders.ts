@@ -1,20 +1,28 @@
+import express, { type ErrorRequestHandler } from 'express'
 import { Pool } from 'pg'
-import { connect, defineParticipant } from 'verdict'
-import { joinHttp } from 'verdict/http'
-import { postgres } from 'verdict/postgres'
+import { startService } from 'verdict'
 
 const pool = new Pool({ connectionString: process.env['ORDERS_DATABASE_URL'] })
 const stockUrl = process.env['STOCK_URL']
+const app = express()
 
-// orders service: register its own database, and the services that it calls
-await defineParticipant({ name: 'orders', resource: postgres(pool, { strict: true }) }).serve()
-joinHttp({ stock: stockUrl })
-const verdict = await connect({ owner: 'orders' })
+// orders service: `stockUrl` is the address of stock, such as http://localhost:3001
+const verdict = await startService({ name: 'orders', database: pool, calls: { stock: stockUrl } })
 
-// The insert and the reservation both commit, or neither does.
-await verdict.transaction(async () => {
-  await pool.query('insert into orders (sku) values ($1)', ['mug'])
-  await fetch(`${stockUrl}/items/mug/reservations`, { method: 'POST' })
+app.post('/orders', async (_request, response) => {
+  // The insert and the reservation both commit, or neither does.
+  await verdict.transaction(async () => {
+    await pool.query('insert into orders (sku) values ($1)', ['mug'])
+    await fetch(`${stockUrl}/items/mug/reservations`, { method: 'POST' })
+  })
+  response.sendStatus(201)
 })
 
-console.log('the order is committed')
+const handleError: ErrorRequestHandler = (error, _request, response, next) => {
+  if (!error.answer) return next(error)
+  console.error(error.message)
+  response.status(error.status).json(error.answer)
+}
+app.use(handleError)
+
+app.listen(Number(process.env['PORT']), 'localhost', () => console.log('orders listens'))

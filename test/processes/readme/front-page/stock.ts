@@ -1,21 +1,19 @@
-import type { AddressInfo } from 'node:net'
 import express from 'express'
 import { Pool } from 'pg'
-import { defineParticipant } from 'verdict'
-import { postgres } from 'verdict/postgres'
+import { startService } from 'verdict'
 
 const pool = new Pool({ connectionString: process.env['STOCK_DATABASE_URL'] })
+const port = Number(process.env['PORT'])
 
 const app = express().post('/items/:sku/reservations', async (request, response) => {
-  await pool.query('update items set free = free - 1 where sku = $1', [request.params.sku])
-  response.sendStatus(201)
+  const take = 'update items set free = free - 1 where sku = $1 and free > 0'
+  const { rowCount } = await pool.query(take, [request.params.sku])
+  response.sendStatus(rowCount === 1 ? 201 : 409)
 })
 
-// stock service: `app` is your Express application, whose routes query `pool`
-const resource = postgres(pool, { strict: true })
-const http = { server: app, routes: ['POST /items/:sku/reservations'] }
-await defineParticipant({ name: 'stock', resource, http, callers: ['orders'] }).serve()
+// stock service: `app` is your Express application, whose routes query the `pg` pool
+const routes = ['POST /items/:sku/reservations']
+await startService({ name: 'stock', database: pool, http: app, routes, callers: ['orders'] })
+app.listen(port, 'localhost')
 
-const server = app.listen(0, '127.0.0.1', () => {
-  console.log(`stock is serving at http://127.0.0.1:${(server.address() as AddressInfo).port}`)
-})
+console.log('stock has started')

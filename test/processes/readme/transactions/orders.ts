@@ -1,11 +1,9 @@
 import { Pool } from 'pg'
-import { connect, defineParticipant } from 'verdict'
-import { postgres } from 'verdict/postgres'
+import { startService } from 'verdict'
 import type { Stock } from './stock.ts'
 
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
-const serving = await defineParticipant({ name: 'orders', resource: postgres(pool, { strict: true }) }).serve()
-const verdict = await connect<{ stock: Stock }>({ owner: 'orders' })
+const verdict = await startService<{ stock: Stock }>({ name: 'orders', database: pool })
 
 try {
   const { value } = await verdict.transaction(async (tx) => {
@@ -14,5 +12,5 @@ try {
   })
   console.log(`Ordered a mug. Mugs left: ${value.left}`)
 } finally {
-  await serving.stop()
+  await verdict.stop()
 }

@@ -1,7 +1,7 @@
-import { connect, TransactionAborted } from 'verdict'
+import { startService, TransactionAborted } from 'verdict'
 import type { Stock } from './stock.ts'
 
-const verdict = await connect<{ stock: Stock }>({ owner: 'orders' })
+const verdict = await startService<{ stock: Stock }>({ name: 'orders' })
 
 try {
   await verdict.transaction((tx) => tx.on('stock').reserve({ sku: 'teapot' }))

@@ -1,6 +1,5 @@
 import { Pool } from 'pg'
-import { defineParticipant, refuse } from 'verdict'
-import { postgres } from 'verdict/postgres'
+import { refuse, startService } from 'verdict'
 
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
 
@@ -12,8 +11,7 @@ async function reserve({ sku }: { sku: string }) {
   return { left: free - 1 }
 }
 
-const stock = defineParticipant({ name: 'stock', resource: postgres(pool, { strict: true }), operations: { reserve } })
+const stock = await startService({ name: 'stock', database: pool, operations: { reserve } })
 export type Stock = typeof stock
 
-await stock.serve({ until: 'SIGTERM' })
 console.log('stock is ready')

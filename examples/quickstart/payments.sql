@@ -1,2 +1,0 @@
-create table account (id text primary key, cents integer not null);
-insert into account values ('anna', 1000);
