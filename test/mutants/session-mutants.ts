@@ -209,6 +209,18 @@ export const sessionMutants: readonly Mutant[] = [
     caughtBy: [test('nestjs/routes', 'the application does not start with options that would have no effect')],
   },
   {
+    fault: 'a NestJS service takes calls while its providers are destroyed',
+    package: 'nestjs',
+    code: 'if (this.#service !== null) beforeClose(this.#moduleRef, () => this.pause())',
+    replacement: '',
+    caughtBy: [
+      test(
+        'nestjs/service',
+        'with Verdict running > an application on Express takes no calls while its providers are destroyed',
+      ),
+    ],
+  },
+  {
     fault: 'exception filters do not get the error of a request that may succeed later',
     package: 'nestjs',
     code: " || reason.operation === '(http)'",

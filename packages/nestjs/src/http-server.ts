@@ -14,6 +14,22 @@ export function serverOf(moduleRef: ModuleRef): Server | undefined {
 }
 
 /**
+ * Calls `listener` when `app.close()` begins. No lifecycle hook is early enough, because `onModuleDestroy` of the application's own providers may run first.
+ * Older versions of Nest never call `beforeClose`.
+ */
+export function beforeClose(moduleRef: ModuleRef, listener: () => void): void {
+  const adapter: { beforeClose?: () => unknown } | undefined = moduleRef.get(HttpAdapterHost, {
+    strict: false,
+  }).httpAdapter
+  if (!adapter) return
+  const original = adapter.beforeClose?.bind(adapter)
+  adapter.beforeClose = () => {
+    listener()
+    return original?.()
+  }
+}
+
+/**
  * Returns a function that waits until the server has begun to listen. The participant starts earlier, when Fastify has no routes yet and providers may
  * not be initialized, so a request could get a wrong 404. The function rejects with a retryable refusal if the wait is too long.
  */

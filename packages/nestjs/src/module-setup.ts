@@ -81,7 +81,7 @@ export async function createOptions(setup: ModuleSetup, injected: readonly unkno
   const options = await setup.options.useFactory(...injected)
   if (Object(options) !== options || isServable(options) || isResource(options)) {
     throw new TypeError(
-      "VerdictModule got no options. Its factory must return an object such as { owner: 'orders', participant }. If useFactory returns the participant itself, put owner beside useFactory.",
+      "VerdictModule got no options. Its factory must return an object such as { name: 'orders', database: source }. If useFactory returns the participant itself, put owner beside useFactory.",
     )
   }
   if (isService(options)) return checkService(setup, options)
@@ -107,6 +107,9 @@ export function isService(options: AnyModuleOptions): options is VerdictServiceO
   return 'name' in options && !('owner' in options)
 }
 
+/** The options of a service that describe its participant. */
+const participantOptions = ['database', 'routes', 'callers', 'around', 'operations', 'refusals', 'schedules', 'outbox']
+
 /** @throws TypeError, ClientError */
 function checkService(setup: ModuleSetup, options: VerdictServiceOptions): VerdictServiceOptions {
   checkServiceOptions(options)
@@ -119,9 +122,7 @@ function checkService(setup: ModuleSetup, options: VerdictServiceOptions): Verdi
     if (options.database === undefined) defineService(options) // throws for options that need a database
     return options
   }
-  const duplicate = ['database', 'routes', 'callers', 'around', 'operations', 'schedules'].find(
-    (name) => name in options,
-  )
+  const duplicate = participantOptions.find((name) => name in options)
   if (duplicate === undefined) return options
   throw new TypeError(
     `VerdictModule was given both ${duplicate} and a participant. Pass ${duplicate} to defineParticipant.`,

@@ -3,6 +3,7 @@ import type { ConnectOptions } from '@verdict/client'
 import type {
   AroundCall,
   CallContext,
+  DeferredCallContext,
   HttpOptions,
   Observer,
   OperationContext,
@@ -35,7 +36,20 @@ export type ParticipantOrDatabase = Servable | Resource<object>
  */
 export interface VerdictServiceOptions
   extends Omit<ServiceOptions, 'http' | 'signals' | 'world'>,
-    Partial<ServiceOperations<object, Record<string, never>>> {}
+    Pick<ServiceOperations, 'refusals' | 'schedules' | 'outbox'> {
+  /**
+   * The functions that transactions may call, as in `defineParticipant`: `{ reserve: (sku: string) => items.reserve(sku) }`. If their providers inject the
+   * client or are request-scoped, use `participant` of `forRootAsync` instead.
+   * @default none
+   */
+  readonly operations?: Readonly<Record<string, Run | { readonly input: Schema; readonly run: Run }>>
+}
+
+/** An operation with any input. */
+type Run = (input: never, context: DeferredCallContext & CallContext) => unknown
+
+/** A Standard Schema. */
+type Schema = { readonly '~standard': object }
 
 /** Options with `name` describe a service, and options with `owner` describe its parts. */
 export type AnyModuleOptions = VerdictServiceOptions | VerdictModuleOptions
@@ -51,7 +65,7 @@ export interface VerdictModuleOptions extends Omit<ConnectOptions, 'signal' | 'w
   /**
    * The routes that take part in the transactions of its `callers`: `{ routes: ['POST /items/:sku'] }`. `true` allows all routes, with a warning. Like
    * `callers` and `around`, it requires a participant that is a database. If you use `defineParticipant`, pass these options there:
-   * docs/guides/nestjs.md#routes-and-operations-in-one-service.
+   * docs/guides/nestjs.md#using-owner-instead-of-name.
    * @default false
    * @since 0.4
    */
