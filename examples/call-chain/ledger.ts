@@ -1,8 +1,7 @@
 // The third service: Fastify and Knex. It charges the account of a tenant.
 import Fastify from 'fastify'
 import createKnex from 'knex'
-import { defineParticipant } from 'verdict'
-import { postgres } from 'verdict/postgres'
+import { startService } from 'verdict'
 import { currentTenant, tenantMiddleware } from './tenant.ts'
 
 const { DATABASE_URL = '', PORT } = process.env
@@ -20,9 +19,7 @@ app.post<{ Body: { id: string; cents: number } }>('/charges', async ({ body: { i
   return reply.code(201).send({ id })
 })
 
-await app.listen({ port: Number(PORT), host: '127.0.0.1' })
+const access = { routes: ['POST /charges'], callers: ['orders', 'stock'] } // Verdict
+await startService({ name: 'ledger', database: knex, http: app, ...access }) // Verdict
 
-const resource = postgres(knex, { strict: true }) // Verdict
-const http = { server: app.server, routes: ['POST /charges'] } // Verdict
-const ledger = defineParticipant({ name: 'ledger', resource, http, callers: ['orders', 'stock'] }) // Verdict
-await ledger.serve({ until: 'SIGTERM' }) // Verdict
+await app.listen({ port: Number(PORT), host: '127.0.0.1' })

@@ -3,9 +3,7 @@ import { once } from 'node:events'
 import axios from 'axios'
 import express, { type ErrorRequestHandler } from 'express'
 import { DataTypes, Sequelize } from 'sequelize'
-import { connect, defineParticipant } from 'verdict'
-import { joinHttp } from 'verdict/http'
-import { postgres } from 'verdict/postgres'
+import { startService } from 'verdict'
 import { currentTenant, tenantMiddleware } from './tenant.ts'
 
 const { DATABASE_URL = '', PORT, STOCK_URL } = process.env
@@ -26,9 +24,7 @@ async function place({ id, sku, quantity }: { id: string; sku: string; quantity:
   return data
 }
 
-joinHttp({ stock: STOCK_URL }, { strict: true }) // Verdict
-await defineParticipant({ name: 'orders', resource: postgres(sequelize, { strict: true }) }).serve({ until: 'SIGTERM' }) // Verdict
-const verdict = await connect({ owner: 'orders' }) // Verdict
+const verdict = await startService({ name: 'orders', database: sequelize, calls: { stock: STOCK_URL } }) // Verdict
 
 const app = express().use(express.json(), tenantMiddleware)
 

@@ -12,9 +12,7 @@ import {
 import { NestFactory } from '@nestjs/core'
 import { Column, DataSource, Entity, PrimaryColumn } from 'typeorm'
 import type { Verdict } from 'verdict'
-import { joinHttp } from 'verdict/http'
 import { InjectVerdict, VerdictModule } from 'verdict/nestjs'
-import { postgres } from 'verdict/postgres'
 import { currentTenant, tenantMiddleware } from './tenant.ts'
 
 const { DATABASE_URL = '', PORT, LEDGER_URL } = process.env
@@ -73,11 +71,10 @@ class ReservationsController {
   }
 }
 
-joinHttp({ ledger: LEDGER_URL }, { strict: true }) // Verdict
-const access = { http: { routes: ['POST /reservations'] }, callers: ['orders'] } // Verdict
+const access = { routes: ['POST /reservations'], callers: ['orders'], calls: { ledger: LEDGER_URL } } // Verdict
 
 @Module({
-  imports: [VerdictModule.forRoot({ owner: 'stock', participant: postgres(source, { strict: true }), ...access })], // Verdict
+  imports: [VerdictModule.forRoot({ name: 'stock', database: source, ...access })], // Verdict
   controllers: [ReservationsController],
 })
 class StockModule {}

@@ -1,13 +1,12 @@
 import { createTransport } from 'nodemailer'
 import { Pool } from 'pg'
-import { connect, defineParticipant } from 'verdict'
-import { postgres } from 'verdict/postgres'
+import { startService } from 'verdict'
 
 const smtp = createTransport(process.env['SMTP_URL'])
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
-const orders = defineParticipant({
+const verdict = await startService({
   name: 'orders',
-  resource: postgres(pool, { strict: true }),
+  database: pool,
   operations: {
     async confirm({ to, order }: { to: string; order: number }, { key }) {
       const mail = { from: 'shop@example.com', subject: `Your order ${order}`, text: 'Thank you.' }
@@ -17,11 +16,9 @@ const orders = defineParticipant({
   // A mail server can take minutes to respond, so allow 10 minutes for each attempt.
   outbox: { confirm: { budgetMs: 600_000 } },
 })
-await orders.serve({ until: 'SIGTERM' })
-const verdict = await connect<{ orders: typeof orders }>({ owner: 'orders' })
 
 await verdict.transaction(async (tx) => {
   const { rows } = await pool.query("insert into orders (sku) values ('mug') returning id")
   // `confirm` runs only if this transaction commits.
-  tx.after('orders').confirm({ to: 'anna@example.com', order: rows[0].id })
+  tx.after<typeof verdict>('orders').confirm({ to: 'anna@example.com', order: rows[0].id })
 })

@@ -28,14 +28,16 @@ afterAll(() => running.disposeAsync())
 
 const numbersIn = (pattern: RegExp): number[] => pattern.exec(output)?.slice(1).map(Number) ?? []
 
-test.each(['orders', 'stock', 'ledger'])('%s has at most five lines of Verdict, and all are marked', (name) => {
+test.each(['orders', 'stock', 'ledger'])('%s has at most four lines of Verdict, and all are marked', (name) => {
   const lines = readFileSync(join(root, 'examples/call-chain', `${name}.ts`), 'utf8').split('\n')
   const added = lines.filter(
-    (line) => !line.startsWith('import ') && /verdict|participant|joinHttp|postgres\(|\.serve\(|\.cause/i.test(line),
+    (line) =>
+      !line.startsWith('import ') &&
+      /verdict|startService|callers|participant|joinHttp|postgres\(|\.serve\(|\.cause/i.test(line),
   )
   expect(added.filter((line) => !line.includes(' // Verdict'))).toEqual([])
   expect(added.length).toBeGreaterThan(0)
-  expect(added.length).toBeLessThanOrEqual(5)
+  expect(added.length).toBeLessThanOrEqual(4)
 })
 
 test('an order commits in all three services, and one that the last service or the guard refuses leaves no rows', () => {

@@ -41,7 +41,8 @@ test('the services of the NestJS guide sell what is in stock, and keep no order 
   expect(await servers.orders()).toEqual([{ sku: 'mug' }])
 })
 
-test('the programs of the NestJS guide have no type errors', async () => {
+test('the programs of the NestJS guide and of its example have no type errors', async () => {
   using folder = newProject()
-  expect(await typeErrorsIn(folder.path, ['*/*.ts'])).toEqual([])
+  cpSync(join(root, 'examples/nestjs/services'), join(folder.path, 'example'), { recursive: true })
+  expect(await typeErrorsIn(folder.path, ['*/*.ts', 'example/*/*.ts'])).toEqual([])
 })
