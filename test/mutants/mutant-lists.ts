@@ -22,6 +22,7 @@ import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { rehearsalMutants } from './rehearsal-mutants.ts'
+import { releaseMutants } from './release-mutants.ts'
 import { reportMutants } from './report-mutants.ts'
 import { runtimeMutants } from './runtime-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
@@ -43,6 +44,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...consoleMutants,
     ...reportMutants,
     ...rehearsalMutants,
+    ...releaseMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],
   functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],

@@ -36,7 +36,16 @@ const configs = {
   },
 }
 
-const copied = ['infra', 'packages', 'test', 'node_modules', 'package.json', 'tsconfig.json', 'tsconfig.base.json']
+const copied = [
+  'infra',
+  'packages',
+  'services',
+  'test',
+  'node_modules',
+  'package.json',
+  'tsconfig.json',
+  'tsconfig.base.json',
+]
 const skipped = ['.pnpm', 'dist'] // dependencies are linked instead, because no mutant changes them
 
 export type TestCatcher = Extract<Catcher, { kind: 'test' }>

@@ -98,6 +98,14 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
     service([instance(), instance({ pause: { code: 'address-moved', message: 'It reaches db7.' } })]),
     ...(['unhealthy', 'act paused payments address-moved'] as const),
   ],
+  'a preview release beside a working instance': [
+    service([instance(), instance({ pause: { code: 'paused', message: 'It was paused.' } })]),
+    'healthy',
+  ],
+  'only paused instances': [
+    running({ pause: { code: 'paused', message: 'It was paused.' } }),
+    ...(['unhealthy', 'act paused payments paused'] as const),
+  ],
   'a pause of a later release': [
     running({ pause: { code: 'later', message: 'Do this.' } }),
     ...(['unhealthy', 'act paused payments later'] as const),

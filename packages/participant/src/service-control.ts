@@ -4,6 +4,8 @@ import { sharedSymbol } from '@verdict/protocol/internal'
 export interface ServiceControl {
   /** Whether the application has paused the service. It may do so while the instance is starting. */
   readonly isPaused: () => boolean
+  /** Whether the reason for that pause is a shutdown. */
+  readonly isShuttingDown: () => boolean
   /** Whether the instance takes new work only while the server of its routes listens. */
   readonly needsListening: boolean
 }

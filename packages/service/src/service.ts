@@ -10,7 +10,7 @@ import {
   withServiceControl,
 } from '@verdict/participant/internal'
 import { describeError, type LocalParticipant, participantName } from '@verdict/protocol'
-import { declarations, guardRequests } from '@verdict/protocol/internal'
+import { declarations, guardRequests, sharedValue } from '@verdict/protocol/internal'
 import { connectNats, defaultsFor, timers } from '@verdict/runtime'
 import { strict } from './database.ts'
 import { InstanceStarter, isOutage, type Servable } from './instance-starter.ts'
@@ -26,6 +26,9 @@ const groupWaitMs = 1_000
 /** How long a shutdown waits for transactions that belong to no HTTP request. With the waits for requests and for branches, that is below 30 s. */
 const transactionsMs = 5_000
 
+/** The latest start in the background of each service. After a hot reload, it would otherwise replace the new code with the old when NATS returns. */
+const starters = sharedValue('starts in the background', () => new Map<string, InstanceStarter>())
+
 /** The client and the instance of a service, from its start to its end. A framework can create the client first, and serve the participant later. */
 export class Service<R extends Registry<R> = object> {
   readonly running: RunningService<R>
@@ -37,6 +40,7 @@ export class Service<R extends Registry<R> = object> {
   #starter: InstanceStarter | undefined
   #serving: Awaited<ReturnType<Servable['serve']>> | undefined
   #isPaused: boolean
+  #isShuttingDown = false
   #stopped: Promise<void> | undefined
   #ignoreSignals: (() => void) | undefined
 
@@ -80,7 +84,7 @@ export class Service<R extends Registry<R> = object> {
     if (!this.#isInTest) {
       for (const signal of signals) shutDownOn(signal)
       this.#ignoreSignals = stopAtShutdown({
-        pause: () => this.#setPaused(true),
+        pause: () => this.beginShutdown(),
         stop: () => this.stop(transactionsMs),
       })
       const outage = await findOutage(this.#options)
@@ -104,11 +108,17 @@ export class Service<R extends Registry<R> = object> {
   async serve(participant: Servable): Promise<void> {
     const { name, migrate } = this.#options
     const { resource } = participant
-    const control = { isPaused: () => this.#isPaused, needsListening: !this.#isInTest }
+    const control = {
+      isPaused: () => this.#isPaused,
+      isShuttingDown: () => this.#isShuttingDown,
+      needsListening: !this.#isInTest,
+    }
     const options = withServiceControl(serveOptionsOf(this.#options), control)
     const fault = faultInServing(name, resource && strict(resource), options)
     if (fault !== undefined) throw new ParticipantError('bad-definition', fault)
     this.#participant = participant as Partial<LocalParticipant<object>>
+    const key = `${this.#options.namespace ?? ''}.${name}`
+    if (this.#options.takeOver) starters.get(key)?.cancel()
     if (!this.#isInOutage) {
       try {
         return this.#adopt(await participant.serve(options))
@@ -127,6 +137,7 @@ export class Service<R extends Registry<R> = object> {
       failed: (error) =>
         this.#report(`${name} cannot take part in transactions, and keeps trying. ${describeError(error)}`),
     })
+    starters.set(key, this.#starter)
     await migration
   }
 
@@ -135,9 +146,15 @@ export class Service<R extends Registry<R> = object> {
     this.#setPaused(this.#isPaused)
   }
 
+  /** Pauses the instance permanently. It still runs the transactions of the requests that its process is answering. */
+  beginShutdown(): void {
+    this.#isShuttingDown = true
+    this.#setPaused(true)
+  }
+
   #setPaused(isPaused: boolean): void {
-    this.#isPaused = isPaused
-    this.#serving?.[isPaused ? 'pause' : 'resume']()
+    this.#isPaused = isPaused || this.#isShuttingDown
+    this.#serving?.[this.#isPaused ? 'pause' : 'resume']()
   }
 
   #noteOutage(outage: string): void {

@@ -41,6 +41,7 @@ test('`pnpm add` succeeds without any setting or approval, and the first program
 test('without `pg` and `mysql2` only what needs them is refused, with the command that installs it', async () => {
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
   await expect(user.run('node', '-e', "require('verdict/postgres')")).rejects.toThrow('npm install pg')
+  await expect(user.run('node', 'service.cjs')).rejects.toThrow('npm install undici')
   await expect(user.run('node', '-e', "require('verdict/mysql')")).rejects.toThrow('npm install mysql2')
 })
 
@@ -153,6 +154,7 @@ test('with the tools of a usual project, programs run, types are right, and test
   const tsc = (...args: string[]) => user.run('node', 'node_modules/typescript/bin/tsc', '--singleThreaded', ...args)
   expect(await user.run('node', 'common.cjs')).toBe('function function function function function\n')
   expect(await user.run('node', 'old-names.mts')).toBe('true true object\n')
+  expect(await user.run('node', 'service.cjs')).toBe('http postgres\n')
   expect(await user.run('node', 'routes.cjs')).toBe('1 2 3 TransactionAborted 3\n')
   await user.run(
     'node',

@@ -1,5 +1,5 @@
 import { type Answer, type Call, type InstanceId, type Payload, type Reason, reasonCodes } from '@verdict/protocol'
-import { httpOperation, withoutArguments } from '@verdict/protocol/internal'
+import { httpOperation, localRequestKey, localRequests, withoutArguments } from '@verdict/protocol/internal'
 import { pause } from '../abort-signal.ts'
 import type { CallOutcome } from '../core/answer.ts'
 import type { CostCounter } from '../core/cost.ts'
@@ -40,12 +40,15 @@ export async function requestOnce(
   exchange: Exchange,
 ): Promise<RequestResult<CallOutcome>> {
   const { participant, here } = call.branch
+  const key = localRequestKey(participant, call.id)
   const asPartOfCall = context.instrumentation.laterRequests()
   for (let choices = 1; ; choices += 1) {
     const chosen: RequestResult<InstanceId> =
       here === undefined ? await chooseInstance(context, { ...call, participant }) : { kind: 'answered', value: here }
     if (chosen.kind === 'gaveUp') return chosen
-    const response = await asPartOfCall(() => deliver(context, call, exchange, chosen.value))
+    if (here !== undefined) localRequests.add(key)
+    const delivered = asPartOfCall(() => deliver(context, call, exchange, chosen.value))
+    const response = await delivered.finally(() => localRequests.delete(key))
     const withdrawOffer = (): void => void context.offers.get(participant)?.arrivedAtMs.delete(chosen.value)
     if (response.kind === 'gaveUp') {
       if (response.why !== 'unreachable' || response.unusableReply !== undefined || here !== undefined) return response

@@ -2,6 +2,7 @@ import { subscribe } from 'node:diagnostics_channel'
 
 interface FastifyApplication {
   readonly server: object
+  readonly version?: string
   addHook(name: 'onReady' | 'preClose', hook: (done: () => void) => void): unknown
 }
 
@@ -16,15 +17,18 @@ subscribe('fastify.initialization', (message) => {
     starting.delete(fastify.server)
     done()
   })
-  try {
-    fastify.addHook('preClose', (done) => {
-      closing.add(fastify.server)
-      done()
-    })
-  } catch {
-    // Fastify before 4.16 has no such hook, and closes its server at once.
-  }
+  if (!hasPreClose(fastify)) return
+  fastify.addHook('preClose', (done) => {
+    closing.add(fastify.server)
+    done()
+  })
 })
+
+/** Fastify before 4.16 accepts the unknown hook at first, and then fails to start. It closes its server at once, so it needs none. */
+function hasPreClose({ version = '0.0' }: FastifyApplication): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number)
+  return major > 4 || (major === 4 && minor >= 16)
+}
 
 /** Whether this is the server of a Fastify application that is closing. It answers 503 from then on, even while its server still listens. */
 export function isClosing(server: object): boolean {

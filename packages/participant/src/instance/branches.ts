@@ -17,6 +17,8 @@ import {
   httpOperation,
   isWithoutArguments,
   type LocalBranch,
+  localRequestKey,
+  localRequests,
   offerMs,
   offerOperation,
 } from '@verdict/protocol/internal'
@@ -380,7 +382,7 @@ export class Branches {
       return
     }
     // Only the instance's own process sends it a first call without an offer, and an offer for an operation is used at once.
-    const isOwn = isDirect && (!isHttp || (ownerOf(id) as string) === this.#context.participant)
+    const isOwn = isDirect && (!isHttp || localRequests.has(localRequestKey(this.#context.participant, id)))
     const turnsAway = isHttp && !isOwn && this.#context.givesWay()
     if (isReminder) {
       this.#context.publisher.result(replyTo, message, undefined, this.#replyToReminder(message, turnsAway))

@@ -73,6 +73,8 @@ export interface InstanceOptions {
   readonly migrate: (() => unknown) | undefined
   /** Whether the application has paused the instance. It is read when the instance starts to take calls. */
   readonly isPaused?: () => boolean
+  /** Whether the reason for that pause is a shutdown. */
+  readonly isShuttingDown?: (() => boolean) | undefined
   /** Whether the instance is paused while the server of its routes does not listen. */
   readonly needsListening?: boolean
 }
@@ -306,7 +308,9 @@ export class Instance {
 
   /** Pauses or resumes the instance for the application. */
   setPaused(isPaused: boolean): void {
-    this.#pauses.set('application', isPaused ? pausedByApplication(this.#options.participant) : undefined)
+    const { participant, isShuttingDown } = this.#options
+    const describe = isShuttingDown?.() ? shuttingDown : pausedByApplication
+    this.#pauses.set('application', isPaused ? describe(participant) : undefined)
   }
 
   get #currentPauses(): Pauses {
@@ -326,9 +330,11 @@ export class Instance {
   }
 
   get #givesWay(): boolean {
-    const { prefersOthers, current } = this.#currentPauses
+    const { prefersOthers, failsAllCalls, current } = this.#currentPauses
+    const peers = this.#storeCheck
     // Instances without a store check do not know of each other.
-    return prefersOthers && (this.#storeCheck?.hasWorkingPeer ?? current !== undefined)
+    if (peers === undefined) return current !== undefined
+    return (prefersOthers && peers.hasWorkingPeer) || (failsAllCalls && peers.awaitsPeers)
   }
 
   /** A paused instance leaves the calls to the others. If none of them works, it stays in the queue group, so that callers learn the reason at once. */

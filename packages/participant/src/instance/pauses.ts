@@ -41,6 +41,11 @@ export class Pauses {
     return this.#current !== undefined || this.#weaknesses.size > 0
   }
 
+  /** Whether every new call would fail here. With a database that refuses branches some may still work, such as those that only read. */
+  get failsAllCalls(): boolean {
+    return this.#current !== undefined || this.#weaknesses.has('closing')
+  }
+
   /** Sets the reason of one source, or withdraws it. */
   set(source: (typeof sources)[number], pause: Pause | undefined): void {
     this.#bySource.set(source, pause && { code: pause.code, message: cutText(pause.message) })

@@ -105,7 +105,6 @@ export class StoreCheck {
   #checkTimer: Timer | undefined
   #peerTimer: Timer | undefined
   #hasSeenPeer = false
-  /** Whether the other instances have not had time to reply since this one was paused. */
   #awaitsPeers = false
   /** The groups that have replied. */
   readonly #repliedGroups = new Map<GroupId, Recalled>()
@@ -160,9 +159,14 @@ export class StoreCheck {
     return this.#hasSeenPeer
   }
 
-  /** Whether another instance takes new work, or may still say so. It is current only while this instance is paused. */
+  /** Whether the other instances have not had time to reply since this one was paused. */
+  get awaitsPeers(): boolean {
+    return this.#awaitsPeers
+  }
+
+  /** Whether another instance takes new work. It is current only while this instance is paused. */
   get hasWorkingPeer(): boolean {
-    return this.#awaitsPeers || [...this.#peers.values()].some(({ takesWork }) => takesWork)
+    return [...this.#peers.values()].some(({ takesWork }) => takesWork)
   }
 
   get #peerDifference(): StoreDifference | undefined {

@@ -40,7 +40,7 @@ export function firstLeaseMs({ callsAtOnce }: Pick<OutboxContext['settings'], 'c
   return callsAtOnce === 0 ? 0 : 15_000
 }
 
-type Context = Pick<OutboxContext, 'participant' | 'checkOperation' | 'facts' | 'settings' | 'relay'>
+type Context = Pick<OutboxContext, 'participant' | 'checkOperation' | 'facts' | 'settings' | 'relay' | 'isPaused'>
 
 /** The jobs that one run of an operation defers with `after`. They are added to its branch once the operation has returned (rule R29). */
 export class PendingJobs {
@@ -154,7 +154,7 @@ function tooLarge(found: string, limit: Readonly<Record<string, number>>): Proto
  * Returns the store of jobs.
  * @throws Refusal if the resource has none
  */
-export function jobStore({ participant, facts }: Context): DeferredCallStore {
+export function jobStore({ participant, facts }: Pick<Context, 'participant' | 'facts'>): DeferredCallStore {
   if (facts.calls !== undefined) return facts.calls
   const message = `${participant} cannot store deferred calls, because its resource does not support them or lacks their table. \`verdict postgres schema\` or \`verdict mysql schema\` prints the SQL for the table.`
   throw new Refusal(reasonCodes.keepsNoCalls, message)
@@ -194,11 +194,12 @@ export async function validateJobs(
   return calls.map((call) => ({ ...leaseOf(context, call), ...call }))
 }
 
-/** The lease of a job without a delay, which lets the instance that stores the job run it at once. */
+/** The lease of a job without a delay, which lets the instance that stores the job run it at once. A paused instance takes none, because it would hide the job from the others. */
 export function leaseOf(
-  { settings }: Pick<OutboxContext, 'settings'>,
+  { settings, isPaused }: Pick<OutboxContext, 'settings' | 'isPaused'>,
   { at, delayMs, called }: Pick<NewCall, 'at' | 'delayMs' | 'called'>,
 ): Pick<NewCall, 'leaseMs'> {
+  if (isPaused()) return {}
   return at !== undefined || delayMs !== undefined || called !== undefined ? {} : { leaseMs: firstLeaseMs(settings) }
 }
 

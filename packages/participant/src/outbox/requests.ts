@@ -25,7 +25,7 @@ import { answerWithdrawal } from './withdrawal.ts'
 
 type Context = Pick<
   OutboxContext,
-  'participant' | 'operations' | 'checkOperation' | 'facts' | 'settings' | 'relay' | 'received'
+  'isPaused' | 'participant' | 'operations' | 'checkOperation' | 'facts' | 'settings' | 'relay' | 'received'
 >
 
 interface ReservedCall {

@@ -1,0 +1,112 @@
+import { memoryResource, SimulatedDatabase, simulatedResource, startInProcess } from '@verdict/testing'
+import { expect, expectTypeOf, test, vi } from 'vitest'
+import { type ServiceOptions, startService } from '../src/index.ts'
+
+const servers = 'nats://127.0.0.1:1' // never used, because each mistake is found before
+const database = memoryResource()
+const http = (): void => undefined
+
+test.each<[string, object, string]>([
+  ['a misspelled option', { database, pasued: true }, 'Did you mean paused?'],
+  ['the option of connect for the name', { owner: 'stock' }, 'Did you mean name?'],
+  ['a missing name', { name: undefined }, 'name is missing'],
+  ['a name with a space', { name: 'my stock' }, 'my stock'],
+  ['a database that is not assigned yet', { database: undefined }, 'database is undefined'],
+  ['a connection string', { database: 'postgres://db/stock' }, 'expected a pool of pg or mysql2'],
+  ['a promise of a database', { database: Promise.resolve() }, 'expected a pool of pg or mysql2'],
+  ['an ORM on SQLite', { database: { getDialect: () => 'sqlite' } }, 'database uses sqlite'],
+  ['a client of Prisma', { database: { $transaction: http } }, 'follow(database)'],
+  ['a resource that is not strict', { database: Object.assign(memoryResource(), { isStrict: false }) }, 'strict: true'],
+  ['routes without a database', { http, routes: ['POST /a'] }, 'requires database'],
+  ['http without routes', { database, http, callers: ['orders'] }, 'http but no routes'],
+  ['routes without callers', { database, http, routes: ['POST /a'] }, 'callers'],
+  ['calls as a list', { calls: ['stock'] }, 'expected the URL of each service'],
+  ['an unknown signal', { signals: ['SIGHUP'] }, 'signals is'],
+])('the start fails for %s', async (_, options, message) => {
+  await expect(startService({ name: 'stock', servers, ...options } as ServiceOptions)).rejects.toThrow(message)
+})
+
+test('the start fails if paused is the text of an environment variable', async () => {
+  await using _verdict = await startInProcess()
+  const options = { name: 'stock', database, paused: 'false' as never }
+  await expect(startService(options)).rejects.toThrow('expected true or false')
+})
+
+test('operations have types, and the service is their contract and the participant of tx.local', async () => {
+  await using verdict = await startInProcess()
+  const [ofStock, ofOrders] = [memoryResource({ pens: 5 }), memoryResource({ count: 0 })]
+  await using stock = await startService({
+    name: 'stock',
+    database: ofStock,
+    operations: { take: ({ item }: { item: string }, { table }) => table.add(item, -1) },
+  })
+  await using orders = await startService<{ stock: typeof stock }>({ name: 'orders', database: ofOrders })
+  const { value } = await orders.transaction(async (tx) => {
+    // @ts-expect-error the operation does not exist
+    expectTypeOf(tx.on('stock').give)
+    // @ts-expect-error the input has another type
+    expectTypeOf(() => tx.on('stock').take({ item: 1 }))
+    await tx.on<typeof stock>('stock').take({ item: 'pens' })
+    return await tx.on('stock').take({ item: 'pens' })
+  })
+  expectTypeOf(value).toEqualTypeOf<number>()
+  await stock.transaction((tx) => tx.local(stock, ({ table }) => table.add('pens', 10)))
+  await verdict.idle()
+  expect([value, ofStock.value('pens')]).toEqual([3, 13])
+})
+
+test('a paused service begins its own transactions, and runs their deferred calls only after it resumes', async () => {
+  await using verdict = await startInProcess()
+  const resource = memoryResource({ own: 0, deferred: 0 })
+  await using stock = await startService({
+    name: 'stock',
+    database: resource,
+    paused: true,
+    operations: { count: (_: undefined, { table }) => table.add('deferred', 1) },
+  })
+  await stock.transaction(async (tx) => {
+    await tx.local(stock, ({ table }) => table.add('own', 1))
+    tx.after<typeof stock>('stock').count(undefined)
+  })
+  await verdict.idle()
+  expect([resource.value('own'), resource.value('deferred')]).toEqual([1, 0])
+  stock.resume()
+  await verdict.idle()
+  expect(resource.value('deferred')).toBe(1)
+})
+
+test('a service runs its schedules', async () => {
+  await using verdict = await startInProcess()
+  let wallMs = Date.UTC(2026, 0, 1, 2, 59, 59, 950) // the next time is always 50 ms away
+  const clock = { ...verdict.world.clock, wallMs: () => wallMs }
+  const store = new SimulatedDatabase({ clock, random: verdict.world.random, values: { ticks: 0 } })
+  await using _stock = await startService({
+    name: 'stock',
+    database: simulatedResource(store, { clock, instance: 'stock' }),
+    world: { ...verdict.world, clock },
+    operations: { tick: (_: undefined, { table }) => table.add('ticks', 1) },
+    schedules: { tick: '* * * * *' },
+    onEvent: () => undefined,
+  })
+  await vi.waitFor(() => {
+    wallMs += 60_000
+    expect(store.value('ticks')).toBeGreaterThan(0)
+  })
+})
+
+test('a service without calls refuses a POST that would commit outside the transaction', async () => {
+  await using _verdict = await startInProcess()
+  await using orders = await startService({ name: 'orders' })
+  const sent = orders.transaction(() => fetch('http://127.0.0.1:2/charges', { method: 'POST' }))
+  await expect(sent).rejects.toThrow('would commit independently of the transaction')
+})
+
+test('disposing of a service stops its instance and its client', async () => {
+  await using _verdict = await startInProcess()
+  const resource = memoryResource()
+  const stop = vi.spyOn(resource, 'stop')
+  const stock = await startService({ name: 'stock', database: resource })
+  await stock[Symbol.asyncDispose]()
+  expect(stop).toHaveBeenCalledOnce()
+  await expect(stock.transaction(() => 1)).rejects.toMatchObject({ code: 'closed' })
+})

@@ -1,0 +1,106 @@
+import { attack, type Catcher, type Mutant, test } from './mutant.ts'
+
+const processes = (file: string, name: string): Catcher => ({
+  kind: 'test',
+  file: `test/processes/releases/${file}.test.ts`,
+  name,
+})
+const paused = attack('pauses', 'a paused instance takes no call, one-shot, deferred call or schedule until it resumes')
+const ownTransactions = test(
+  'service/start-service',
+  'a paused service begins its own transactions, and runs their deferred calls only after it resumes',
+)
+const outage = processes(
+  'starting',
+  'a service that starts in an outage migrates, fails its transactions quickly, and works afterwards',
+)
+
+/** The rules for the start of a service, and for which instance takes new work. */
+export const releaseMutants: readonly Mutant[] = [
+  {
+    fault: 'a paused instance keeps taking its share of the calls',
+    package: 'participant',
+    code: 'return (prefersOthers && peers.hasWorkingPeer) || (failsAllCalls && peers.awaitsPeers)',
+    replacement: 'return false',
+    caughtBy: [paused],
+  },
+  {
+    fault: 'an instance whose database refuses writers keeps readers waiting',
+    package: 'participant',
+    code: '(failsAllCalls && peers.awaitsPeers)',
+    replacement: '(prefersOthers && peers.awaitsPeers)',
+    caughtBy: [attack('pauses', 'instances on a read-only database serve readers without delay while writers fail')],
+  },
+  {
+    fault: 'an instance that cannot open a branch keeps taking calls',
+    package: 'participant',
+    code: 'if (isDatabaseLoss(error)) this.#context.triedDatabase(true)',
+    replacement: '',
+    caughtBy: [attack('pauses', 'an instance gives way after the first branch that it cannot open')],
+  },
+  {
+    fault: 'a paused instance refuses the transactions of its own process',
+    package: 'participant',
+    code: 'isOwn ? this.#context.storePause() : this.#context.pause()',
+    replacement: 'this.#context.pause()',
+    caughtBy: [ownTransactions],
+  },
+  {
+    fault: 'a paused instance hides its deferred calls from the other instances',
+    package: 'participant',
+    code: 'if (isPaused()) return {}',
+    replacement: '',
+    caughtBy: [ownTransactions],
+  },
+  {
+    fault: 'a paused instance refuses the HTTP requests of its own process',
+    package: 'client',
+    code: 'if (here !== undefined) localRequests.add(key)',
+    replacement: '',
+    caughtBy: [
+      processes('databases', 'a paused service takes the HTTP requests of transactions that its own process begins'),
+    ],
+  },
+  {
+    fault: 'an instance takes calls before its server listens',
+    package: 'service',
+    code: 'needsListening: !this.#isInTest',
+    replacement: 'needsListening: false',
+    caughtBy: [
+      processes(
+        'express',
+        'Express: a slow start, a preview, a shutdown and a lost database leave the calls to a working instance',
+      ),
+    ],
+  },
+  {
+    fault: 'a service without calls lets a POST commit outside the transaction',
+    package: 'service',
+    code: 'declarations.isStrict = true',
+    replacement: '',
+    caughtBy: [
+      test('service/start-service', 'a service without calls refuses a POST that would commit outside the transaction'),
+    ],
+  },
+  {
+    fault: 'a service begins transactions before its database takes part',
+    package: 'service',
+    code: 'pending.otherProblem = () => service.#starter?.problem',
+    replacement: '',
+    caughtBy: [outage],
+  },
+  {
+    fault: 'the code before a hot reload starts when NATS returns',
+    package: 'service',
+    code: 'if (this.#options.takeOver) starters.get(key)?.cancel()',
+    replacement: '',
+    caughtBy: [outage],
+  },
+  {
+    fault: 'a service starts with an unfit database while NATS is down',
+    package: 'service',
+    code: 'if (resource !== undefined) await checkResource(resource, participantName(name))',
+    replacement: '',
+    caughtBy: [processes('starting', 'an unfit database or a failing migration fails the start during an outage')],
+  },
+]

@@ -1,0 +1,20 @@
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+
+/** Creates a group of one replica, and returns its process, which is not started yet. */
+export async function createReplica(servers: string, stack: AsyncDisposableStack): Promise<ReplicaProcess> {
+  const folder = join(stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-releases-'))).path, 'group')
+  const environment = {
+    VERDICT_NATS_URL: servers,
+    VERDICT_DATA_FOLDER: join(folder, 'n1'),
+    VERDICT_GROUP_FILE: join(folder, 'manifest.json'),
+  }
+  const words = ['group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', folder]
+  expect(await verdictUnder(environment, ...words)).toMatchObject({ code: 0 })
+  const replica = new ReplicaProcess({ ...environment, VERDICT_REPLICA: 'n1' })
+  stack.defer(() => replica.discard())
+  return replica
+}
