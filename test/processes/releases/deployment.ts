@@ -14,6 +14,9 @@ export type Framework = 'Express' | 'Fastify' | 'NestJS'
 /** The number of orders that are sent at the same time. */
 const buyers = 3
 
+/** Mutants run without the configuration of the test runner, so the time limit is given here. */
+const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 60_000 })
+
 /** A process of `program.ts`. */
 class Instance {
   readonly url: string
@@ -35,7 +38,7 @@ class Instance {
   }
 
   async reaches(phase: 'starting' | 'listening'): Promise<void> {
-    await expect.poll(() => this.#messages.includes(phase) || this.#child.exitCode !== null).toBe(true)
+    await eventually(() => this.#messages.includes(phase) || this.#child.exitCode !== null).toBe(true)
     expect(this.#messages, this.#errors).toContain(phase)
   }
 
@@ -73,7 +76,7 @@ class Load {
   /** Waits for further orders. Returns the errors since the last call. */
   async failures(): Promise<string[]> {
     const count = this.#results.length + 30
-    await expect.poll(() => this.#results.length).toBeGreaterThan(count)
+    await eventually(() => this.#results.length).toBeGreaterThan(count)
     return this.#results.splice(0).filter((result) => result !== 'committed')
   }
 
@@ -111,11 +114,11 @@ async function deploy(framework: Framework, stack: AsyncDisposableStack) {
   const startOrders = () => start('orders', { FRAMEWORK: 'Express', STOCK_URL: old.url })
   const orders = await startOrders()
   await Promise.all([replica.start(), old.listen(), orders.listen()])
-  await expect.poll(() => order(orders)).toBe('committed')
+  await eventually(() => order(orders)).toBe('committed')
   const entries = async (name: string): Promise<string[]> =>
     (await query<{ release: string }>(at(name), 'select release from entry')).map(({ release }) => release)
   const expectBalance = () =>
-    expect.poll(async () => (await entries('orders')).length - (await entries('stock')).length).toBe(0)
+    eventually(async () => (await entries('orders')).length - (await entries('stock')).length).toBe(0)
   return { nats, replica, postgres, at, old, orders, startStock, startOrders, entries, expectBalance }
 }
 
@@ -139,7 +142,7 @@ export async function checkReleases(framework: Framework): Promise<void> {
     expect(new Set(await entries('stock'))).toEqual(new Set(['old', 'next']))
 
     preview.resume()
-    await expect.poll(() => entries('stock')).toContain('preview')
+    await eventually(() => entries('stock')).toContain('preview')
     expect(await load.failures()).toEqual([])
 
     address[Symbol.dispose]()
@@ -162,8 +165,8 @@ export async function checkRestartInOutage(framework: Framework): Promise<void> 
   for (const { url } of [stock, restarted]) expect(await (await fetch(`${url}/other`)).text()).toBe('answered')
   expect(await order(restarted)).toMatch(/Verdict is unavailable.*No connection to NATS/)
   await nats.restart()
-  await expect.poll(() => order(restarted)).toContain('The coordinator group main has not replied')
+  await eventually(() => order(restarted)).toContain('The coordinator group main has not replied')
   await replica.start()
-  await expect.poll(() => order(restarted)).toBe('committed')
+  await eventually(() => order(restarted)).toBe('committed')
   await expectBalance()
 }

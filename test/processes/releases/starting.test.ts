@@ -52,7 +52,7 @@ test('a service that starts in an outage migrates, fails its transactions quickl
   await setting.set(3)
   expect(await setting.get()).toMatchObject({ value: 3 })
   const version = () => stock.transaction((tx) => tx.on<typeof stock>('stock').version(undefined))
-  await expect.poll(version).toMatchObject({ value: 'new' })
+  await expect.poll(version, { timeout: 60_000 }).toMatchObject({ value: 'new' })
   expect(migrate).toHaveBeenCalledOnce()
   // The code before the hot reload has never started.
   await expect(replaced.transaction(work)).rejects.toMatchObject({ code: 'unavailable' })
