@@ -554,7 +554,7 @@ describe('the cause of a refused request is logged once, although the caller of 
   test('if the caller refuses it', async () => {
     const url = await listen(cleanup, http.createServer(stockRoutes))
     joinHttp({}, { strict: true })
-    expect(await warningsOf(() => send(url))).toEqual([warning('joinHttp is strict')])
+    expect(await warningsOf(() => send(url))).toEqual([warning('its origin is not declared')])
   })
 })
 
@@ -718,7 +718,7 @@ describe('a request goes where its URL says, with what its agent adds (H1)', () 
   test('does not pass strict mode because its Host header names an allowed origin', async () => {
     joinHttp({}, { strict: true, allow: [proxy] })
     expect(await abortOf(() => send(undeclared, { headers: { host: new URL(proxy).host } }))).toMatch(
-      'joinHttp is strict',
+      'its origin is not declared',
     )
     expect(arrived).toBe(0)
   })
@@ -925,7 +925,7 @@ describe('a bound client (H8)', () => {
       const bound = bindHttp()
       return outside(() => request(bound, undeclared))
     }
-    expect(await abortOf(code)).toMatch('joinHttp is strict')
+    expect(await abortOf(code)).toMatch('its origin is not declared')
     expect(arrived).toBe(0)
   })
 
@@ -993,7 +993,7 @@ describe('strict mode', () => {
     joinHttp({}, { allow: [`${undeclared}/search`] })
     expect(await abortOf(() => Promise.all([post(undeclared), send(undeclared)]))).toBeUndefined()
     expect(arrived).toBe(4)
-    expect(await abortOf(() => post(proxy))).toMatch('joinHttp is strict')
+    expect(await abortOf(() => post(proxy))).toMatch('its origin is not declared')
   })
 
   test("lets the requests of OpenTelemetry's exporters pass", async () => {

@@ -14,8 +14,9 @@ export function loadPart<Name extends keyof OptionalParts>(name: Name): NonNulla
   try {
     if (optionalParts[name] === undefined) createRequire(import.meta.url)(entry)
   } catch (cause) {
-    const [line] = describeError(cause).split('\n')
-    throw Object.assign(new ClientError('bad-option', `${entry} could not be loaded (${line}). ${advice}`), { cause })
+    const [line] = (cause instanceof Error ? cause.message : describeError(cause)).split('\n')
+    const message = `The option ${name === 'http' ? 'calls or allow' : 'database'} needs ${entry}, which could not be loaded (${line}). ${advice}`
+    throw Object.assign(new ClientError('bad-option', message), { cause })
   }
   const part = optionalParts[name]
   if (part === undefined)

@@ -118,7 +118,7 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
   const isPlain = URL.parse(path, 'http://host')?.pathname === path && !path.includes(';')
   if (routes.allowed?.some((pattern) => isPlain && pattern.test(`${method} ${path}`)) === false)
     throw refuse(
-      `${participant} does not allow ${method} ${path} in a transaction. Add the route to http.routes in ${participant}, or make the request in outside(() => …).`,
+      `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of startService in ${participant} (http.routes if it uses defineParticipant), or make the request in outside(() => …).`,
     )
   const what = `${method} ${path} of ${participant}`
   const serve = (hasConflict: () => boolean): Promise<Uint8Array> => {

@@ -72,7 +72,7 @@ export function pausedByApplication(participant: string): Pause {
 }
 
 export function serverNotListening(participant: string): Pause {
-  const message = `The HTTP server of this instance of ${participant} does not listen yet, so the instance takes no calls. If the server does listen, pass the server itself as the option http.`
+  const message = `The HTTP server of this instance of ${participant} does not listen yet, so the instance takes no calls. Call app.listen() after startService(). If the server does listen, pass the server itself as the option http.`
   return { code: 'not-listening', message }
 }
 

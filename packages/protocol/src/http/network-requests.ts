@@ -36,10 +36,10 @@ export function checkNetworkRequest(method: string, urls: readonly URL[], remedy
       `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would not show the snapshot, and joinHttp is strict${declarations.isStrict ? '' : ' in a service that calls this one'}. If this is one of your services, declare exactly this origin with joinHttp or the option calls. If its data is independent of the snapshot, add the origin to the allow option, or make the request in outside(() => …).`,
     )
   const advice = declarations.isStrict
-    ? '. Declare the service in joinHttp or in the option calls, send the request after the commit with tx.after'
-    : ' in a service that calls this one. Declare the origin with joinHttp or the option calls in this service, send the request in afterCommit or in a deferred call'
+    ? 'because its origin is not declared. If this is one of your services, declare exactly this origin in the option calls of startService, or in joinHttp. For example, localhost and 127.0.0.1 are different origins. Otherwise send the request after the commit with tx.after'
+    : 'and joinHttp is strict in a service that calls this one. Declare the origin with joinHttp or the option calls in this service, send the request in afterCommit or in a deferred call'
   return calls.fail(
-    `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would commit independently of the transaction, and joinHttp is strict${advice}, or add the origin to the allow option if its requests only read.`,
+    `A ${method} request to ${urls[0]?.origin ?? 'an unknown origin'} would commit independently of the transaction, ${advice}, or add the origin to the allow option if its requests only read.`,
   )
 }
 
