@@ -507,7 +507,8 @@ describe('the network is used', () => {
     joinHttp({}, { strict: true })
     work = () => Promise.all([both(), post(undeclared)])
     await verdict.transaction((tx) => tx.after<typeof orders>('orders').run(undefined))
-    expect([await written(), arrived]).toEqual([0, 3])
+    await vi.waitFor(() => expect(arrived).toBe(3), { timeout: 5000 })
+    expect(await written()).toBe(0)
   })
 
   test('for an undeclared origin, with a warning', async () => {
