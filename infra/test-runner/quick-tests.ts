@@ -3,7 +3,8 @@ import { dirname, join } from 'node:path'
 
 const root = join(import.meta.dirname, '..', '..')
 /** Matches the code of a test or its helpers that starts processes or servers, mocks a module, starts the global OpenTelemetry SDK, or changes the global HTTP clients. Such a test needs a separate process. */
-const processes = /vi\.mock\(|startNodeSdk\(|joinHttp\(|startService[(<]|from 'node:child_process'/
+const processes =
+  /vi\.mock\(|startNodeSdk\(|joinHttp\(|startService[(<]|VerdictServiceOptions|from 'node:child_process'/
 
 /** Tests that start no process, but take long: those of whole systems in memory. */
 const long = /node_modules|histories|linearizability|packages\/testing\/test/

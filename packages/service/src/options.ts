@@ -44,12 +44,16 @@ export interface ServiceOptions extends Omit<ConnectOptions, 'owner' | 'signal'>
    */
   readonly callers?: readonly string[]
   /**
-   * The base URL of each service that this one calls over HTTP in transactions: `{ stock: process.env.STOCK_URL }`. It requires the package `undici`. With this
-   * option, even if it is `{}`, the service connects its client at the start. Otherwise it does so for its first transaction, so a service that is only called
-   * needs no permissions of a client.
+   * The base URL of each service that this one calls over HTTP in transactions: `{ stock: process.env.STOCK_URL }`. It requires the package `undici`.
    * @default none
    */
   readonly calls?: Readonly<Record<string, string | URL | undefined | readonly (string | URL)[]>>
+  /**
+   * Whether the client connects at the start, and not for the first transaction. A service that never connects it needs no permissions of a client. Set it
+   * if a service that others call also uses `newId`, which throws until the client is connected.
+   * @default true, unless the service has `callers`, or has `operations` but no `calls`
+   */
+  readonly connectAtStart?: boolean
   /**
    * Other origins to which a transaction may send requests such as `POST`, because those only read there. Any other request that could write outside the
    * transaction aborts it.
@@ -132,6 +136,7 @@ const optionNames: OptionNames<AllOptions> = {
   routes: true,
   callers: true,
   calls: true,
+  connectAtStart: true,
   allow: true,
   operations: true,
   refusals: true,
@@ -184,6 +189,8 @@ function faultIn(options: AllOptions): string | undefined {
   // For example, the pool is a variable that has not been assigned yet. Its writes would commit outside the transactions.
   if ('database' in options && options.database === undefined)
     return 'database is undefined: expected the pool or the ORM instance of the service. Omit the option if the service has no database.'
+  if (options.connectAtStart !== undefined && typeof options.connectAtStart !== 'boolean')
+    return `connectAtStart is ${describeValue(options.connectAtStart)}: expected true or false.`
   if (!Array.isArray(signals) || signals.some((signal) => !endSignals.includes(signal)))
     return `signals is ${describeValue(signals)}: expected a list with 'SIGTERM', 'SIGINT', both or neither.`
   if (typeof calls !== 'object' || calls === null || Symbol.iterator in calls || calls instanceof URL)

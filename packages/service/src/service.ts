@@ -80,7 +80,8 @@ export class Service<R extends Registry<R> = object> {
   }
 
   async #reach(pending: PendingClient<R>): Promise<void> {
-    const { calls, signals = endSignals } = this.#options
+    const { calls, callers, operations, signals = endSignals } = this.#options
+    const isCalled = callers !== undefined || (operations !== undefined && calls === undefined)
     if (!this.#isInTest) {
       for (const signal of signals) shutDownOn(signal)
       this.#ignoreSignals = stopAtShutdown({
@@ -90,7 +91,7 @@ export class Service<R extends Registry<R> = object> {
       const outage = await findOutage(this.#options)
       if (outage !== undefined) this.#noteOutage(outage)
     }
-    if (calls === undefined) return
+    if (!(this.#options.connectAtStart ?? !isCalled)) return
     const connecting = pending.connect()
     const refusal = this.#isInOutage ? undefined : await within(groupWaitMs, connecting)
     if (refusal !== undefined) throw refusal
@@ -165,7 +166,12 @@ export class Service<R extends Registry<R> = object> {
   #report(message: string): void {
     const { onEvent } = this.#options
     if (onEvent === undefined) process.emitWarning(message, { code: 'VERDICT_UNAVAILABLE' })
-    else onEvent({ kind: 'failed', what: 'starting the service', error: new Error(message) })
+    else
+      onEvent({
+        kind: 'failed',
+        what: 'starting the service',
+        error: Object.assign(new Error(message), { stack: message }),
+      })
   }
 
   /** Closes the client first, because its running transactions may need the instance. Idempotent. */

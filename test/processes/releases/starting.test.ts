@@ -90,9 +90,15 @@ test('a called service needs no permissions of a client, and a wrong login or a 
   await expect(startService({ ...options, servers: as('stock:wrong') })).rejects.toThrow('the server rejected')
   await expect(startService({ ...options, calls: {} })).rejects.toThrow('NATS does not let the user stock')
 
+  const called = { ...options, database: memoryResource(), callers: ['orders'] }
+  await expect(startService({ ...called, connectAtStart: true })).rejects.toThrow('NATS does not let the user stock')
+
   const failures: unknown[] = []
+  // A service in the middle of a chain declares the next one, and begins no transaction either.
   await using stock = await startService({
     ...options,
+    callers: ['orders'],
+    calls: { ledger: 'http://127.0.0.1:1' },
     database: memoryResource({ pens: 1 }),
     operations: { take: (_: undefined, { table }) => table.add('pens', -1) },
     onEvent: (event) => void (event.kind === 'failed' && failures.push(event)),

@@ -133,7 +133,7 @@ export class Group {
     this.onNeeded?.()
     throw new ClientError(
       'unavailable',
-      `This client has not reached the coordinator group ${this.name} yet. Try again later. A service connects at its start only if it has the option calls, which may be {}.`,
+      `This client has not reached the coordinator group ${this.name} yet. Try again later. If this happens after each start, set the option connectAtStart.`,
     )
   }
 
