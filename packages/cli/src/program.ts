@@ -19,6 +19,7 @@ import { addStatusCommand } from './commands/status.ts'
 import { addStoreCommand } from './commands/store.ts'
 import { addTransactionCommand } from './commands/transaction.ts'
 import type { RunProgram } from './console/start-console.ts'
+import { addServerCommands } from './server/commands.ts'
 import { addBackupCommand } from './snapshots/backup-command.ts'
 import { CommandError, type ExitCode, exitCodes } from './terminal/exit-codes.ts'
 import { protectTerminal } from './terminal/terminal.ts'
@@ -37,6 +38,7 @@ export function makeProgram(args: readonly string[], version: string, context: C
       outputError: (message, write) => write(withoutValues(`${message}${usageHint(program, message, args)}`)),
     })
   addDevCommand(program, context, runOther)
+  addServerCommands(program, context)
   addGroupCommand(program, context)
   addBackupCommand(program, context)
   addReplicaCommand(program)

@@ -156,6 +156,7 @@ class RunningCoordinator implements Coordinator {
   #activity: { readonly history: ActivityHistory; readonly subscription: Subscription } | undefined
   #leaderlessWelcome: LeaderlessWelcome | undefined
   #stopping: Promise<void> | undefined
+  #isRetired = false
   #flushMs: number | undefined
 
   constructor(options: CoordinatorOptions, machineVersion: StateMachineVersion) {
@@ -178,6 +179,7 @@ class RunningCoordinator implements Coordinator {
     const groupSubjects = subjects(groupNamespace)
     const instrumentation = this.#newInstrumentation()
     const observe = (event: CoordinatorEvent): void => {
+      if (event.kind === 'outdatedStore') this.#retire()
       instrumentation.noticed(event)
       options.onEvent?.(event)
     }
@@ -321,13 +323,20 @@ class RunningCoordinator implements Coordinator {
     this.#leaderlessWelcome = undefined
   }
 
+  /** Never leads again. It sends no further outcome, and its epoch stays where it is. */
+  #retire(): void {
+    this.#isRetired = true
+    this.#leader?.stop()
+    this.#leader = undefined
+  }
+
   #lead(term: number): void {
     // A group of one replica may elect its leader while it is still starting.
     if (this.#replica === undefined) {
       this.#leadsAtOnce = term
       return
     }
-    if (this.#stopping !== undefined) return
+    if (this.#stopping !== undefined || this.#isRetired) return
     this.#leader?.stop()
     this.#leader = new Leader({ ...this.#ports, replica: this.#replica, term, activity: this.#activity?.history })
     this.#leader.start()

@@ -162,6 +162,7 @@ const instanceFacts = {
   lacking: fc.string(),
   isStopping: isTrue,
   hasStopped: isTrue,
+  orphans: fc.record({ group: labels, count: counts }),
   pause: fc.record({ code: of('address-moved'), message: fc.string() }),
   instance: instances,
   version: of('0.3.0'),

@@ -1,9 +1,11 @@
 import { maxLabelLength, maxTextLength, type Revision } from '@verdict/protocol'
 import { natsVariables } from '@verdict/runtime'
+import { nameInToken } from '@verdict/runtime/internal'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { ConnectionOptions } from '../requests/connection.ts'
 import { defaultTimeoutMs } from '../requests/group-client.ts'
 import { typedName } from '../requests/typed-names.ts'
+import { tokenOfMachine } from '../server/machine-token.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 
 /** Options of a command that sends requests to a group. */
@@ -50,6 +52,16 @@ export function withRequestOptions(command: Command): Command {
         .default(defaultTimeoutMs / 1000),
     )
     .addOption(jsonOption())
+    .hook('preAction', (_, action) => useToken(action))
+}
+
+/** On the machine of a server, commands need no address. With a token they need no `--owner`, because the token has a name. */
+function useToken(command: Command): void {
+  const isDefault = (option: string): boolean => command.getOptionValueSource(option) === 'default'
+  const own = isDefault('servers') ? tokenOfMachine(process.env, command.getOptionValue('owner')) : undefined
+  if (own !== undefined) command.setOptionValueWithSource('servers', own, 'implied')
+  const name = isDefault('owner') ? nameInToken(command.getOptionValue('servers')) : undefined
+  if (name !== undefined) command.setOptionValueWithSource('owner', name, 'implied')
 }
 
 /** Adds the options for requests to one group. */

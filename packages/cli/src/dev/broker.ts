@@ -1,19 +1,14 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { delimiter, join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { startBroker } from '@verdict/broker'
 import { envOf, natsVariables } from '@verdict/runtime'
 import { CommandError } from '../terminal/exit-codes.ts'
+import { findNatsServer, startNatsProcess } from './nats-process.ts'
 
 /** Number of ports that are tried, from the wanted one on. */
 const maxPorts = 100
 
 const defaultPort = 4222
-
-const executable = process.platform === 'win32' ? 'nats-server.exe' : 'nats-server'
 
 export interface BrokerOptions {
   /** Addresses of servers that are running. */
@@ -56,7 +51,7 @@ function given(url: string): DevBroker {
 }
 
 async function launchBroker(chosen: BrokerOptions['broker'], wantedPort: number): Promise<DevBroker> {
-  const program = chosen === 'own' ? undefined : findProgram()
+  const program = chosen === 'own' ? undefined : findNatsServer()
   if (chosen === 'nats-server' && program === undefined) {
     throw new CommandError(
       'failure',
@@ -65,14 +60,12 @@ async function launchBroker(chosen: BrokerOptions['broker'], wantedPort: number)
   }
   const port = await freePort(wantedPort)
   const address = { url: `nats://127.0.0.1:${port}`, ...(port === wantedPort ? {} : { takenPort: wantedPort }) }
-  if (program !== undefined) return { kind: 'nats-server', ...address, ...(await startProgram(program, port)) }
+  if (program !== undefined) {
+    const nats = await startNatsProcess(program, ['-a', '127.0.0.1', '-p', String(port)])
+    return { kind: 'nats-server', ...address, lost: nats.lost, [Symbol.asyncDispose]: () => nats.kill() }
+  }
   const own = await startBroker({ port })
   return { kind: 'own', ...address, lost: new Promise(() => {}), [Symbol.asyncDispose]: () => own.stop() }
-}
-
-function findProgram(): string | undefined {
-  const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '')
-  return folders.map((folder) => join(folder, executable)).find((file) => existsSync(file))
 }
 
 async function freePort(from: number): Promise<number> {
@@ -95,39 +88,4 @@ async function isFree(port: number): Promise<boolean> {
   probe.close()
   await once(probe, 'close')
   return true
-}
-
-/** Shell script that kills the program when the pipe from this process closes, however this process ends. `$0` is the program, `$@` its arguments. */
-const guarded = '"$0" "$@" & exec 2>&-; cat >/dev/null; kill -9 $!'
-
-async function startProgram(
-  program: string,
-  port: number,
-): Promise<Pick<DevBroker, 'lost' | typeof Symbol.asyncDispose>> {
-  const args = ['-a', '127.0.0.1', '-p', String(port)]
-  const [command, given] = process.platform === 'win32' ? [program, args] : ['sh', ['-c', guarded, program, ...args]]
-  // A separate process group, because Ctrl-C in a terminal must only reach this process, which stops its replicas first.
-  const child = spawn(command, given, { stdio: ['pipe', 'ignore', 'pipe'], detached: true })
-  const ended = once(child, 'exit')
-  const log = createInterface({ input: child.stderr })
-  let lastLine = ''
-  const ready = new Promise<void>((resolve) => {
-    log.on('line', (line) => {
-      lastLine = line
-      if (line.includes('Server is ready')) resolve()
-    })
-  })
-  const lost = once(log, 'close').then(() => {
-    throw new CommandError('failure', `${program} has exited. Its last log line was: ${lastLine}`)
-  })
-  lost.catch(() => {}) // avoids an unhandled rejection
-  await Promise.race([ready, lost])
-  return {
-    lost,
-    async [Symbol.asyncDispose]() {
-      if (process.platform === 'win32') child.kill()
-      else child.stdin.end()
-      await ended
-    },
-  }
 }

@@ -91,6 +91,7 @@ export function findingsOfService(service: ObservedService): readonly Finding[] 
   ]
   return [
     ...(causes.length > 0 ? causes : failing(service)),
+    ...orphaned(service),
     ...failingCall(service),
     ...unchecked(service),
     ...(service.isRetired ? [stillRunning(service)] : []),
@@ -186,6 +187,25 @@ function silent(service: ObservedService): Finding {
       (isUrgent ? '' : ' Releases before 0.3 never answer this check, so upgrade them.'),
     manual: 'docs/operate/runbooks/service-down.md',
   }
+}
+
+function orphaned({ participant, instances }: ObservedService): readonly Finding[] {
+  // All instances list the same branches of their database.
+  const [orphans] = instances.flatMap((instance) => instance.orphans ?? []).toSorted((a, b) => b.count - a.count)
+  if (orphans === undefined) return []
+  return [
+    {
+      key: `service orphans ${participant}`,
+      level: 'act',
+      summary: `The ${participant} service holds ${count(orphans.count, 'prepared transaction')} of another group, ${orphans.group}, which does not answer.`,
+      data: 'At risk. Other services may have committed their parts of these transactions.',
+      blocked: 'The rows of these transactions stay locked.',
+      recovery: `None, unless ${orphans.group} runs again. This group cannot decide its transactions.`,
+      action: `Start ${orphans.group}. If its stores are lost, restore it from a backup.`,
+      warning: manualFinishWarning,
+      manual: 'docs/operate/runbooks/in-doubt.md',
+    },
+  ]
 }
 
 function lacking(service: ObservedService): readonly Finding[] {

@@ -174,8 +174,21 @@ export const configurationFile: Setting = {
 
 const fileName = configurationFile.variable
 
+/** The variables for the options of `verdict server`. */
+export const serverVariables = {
+  peers: 'VERDICT_PEERS',
+  data: 'VERDICT_DATA',
+  name: 'VERDICT_NAME',
+  listen: 'VERDICT_LISTEN',
+  nats: 'VERDICT_OWN_NATS',
+  revoked: 'VERDICT_REVOKED',
+  backups: 'VERDICT_BACKUPS',
+  backupEvery: 'VERDICT_BACKUP_EVERY',
+  backupsKept: 'VERDICT_BACKUPS_KEPT',
+} as const
+
 /** Variables that only other commands use. A replica ignores them. */
-const ofOthers = ['VERDICT_OWNER']
+const ofOthers = ['VERDICT_OWNER', 'VERDICT_SECRET', ...Object.values(serverVariables)]
 
 /** Settings that may begin and end with any character. */
 const secrets: ReadonlySet<string> = new Set<keyof Configuration>(['natsPassword', 'natsToken'])

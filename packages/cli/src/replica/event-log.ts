@@ -4,6 +4,7 @@ import { loggableError } from '@verdict/protocol/internal'
 import type { RaftEvent } from '@verdict/raft'
 import { type NatsStatus, timers } from '@verdict/runtime'
 import type { Log } from '@verdict/telemetry'
+import { outdatedStoreProblem } from './outdated-store.ts'
 
 type Line = readonly [level: 'debug' | 'info' | 'warn' | 'error' | 'fatal', fields: object, text: string]
 
@@ -22,6 +23,7 @@ type LoggedEvent = Exclude<CoordinatorEvent, UnusableMessage | { readonly kind: 
 const coordinatorLines: Lines<LoggedEvent> = {
   leading: ({ term, unsettled }) => ['info', { term, unsettled }, 'leading'],
   steppedDown: ({ term }) => ['info', { term }, 'stepped down'],
+  outdatedStore: ({ id, participant }) => ['fatal', { transaction: id, participant }, outdatedStoreProblem],
   takenUp: ({ id }) => ['info', { transaction: id }, 'resumed a transaction'],
   upgraded: ({ format }) => ['info', { format }, "raised the group's format"],
   hazard: ({ id, hazard }) => [

@@ -14,6 +14,8 @@ export type ProcessState =
       readonly phase: 'serving'
       readonly coordinator: Pick<Coordinator, 'status'>
       readonly bus: Pick<NatsBus, 'lacking' | 'trouble'>
+      /** Why the server of this replica is not ready, although the replica may be. */
+      readonly unready?: string
     }
 
 interface Check {
@@ -77,6 +79,7 @@ function readiness(state: ProcessState): Check[] {
   const trouble = state.bus.trouble?.(Number.POSITIVE_INFINITY) // the present problem, not earlier ones
   return [
     { name: 'process', ok: true, found: phase },
+    ...(state.unready === undefined ? [] : [{ name: 'group', ok: false, found: state.unready }]),
     ...(voters?.includes(replica) === false ? [{ name: 'member', ok: false, found: describeStanding(report) }] : []),
     {
       name: 'leader',

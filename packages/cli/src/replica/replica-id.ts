@@ -13,7 +13,7 @@ const randomLetters = 6
 const maxIdLength = 32
 
 /** Characters of a name that fit into an id. A longer name keeps its end, because that is where the names of related replicas differ. */
-const maxNameLength: number = maxIdLength - 2 - randomLetters
+export const maxNameLength: number = maxIdLength - 2 - randomLetters
 
 const joinedPattern = new RegExp(`^(.+)-[${digits}][${letters}]{${randomLetters}}$`)
 

@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os'
 import { expect, test } from 'vitest'
-import { processFacts, supervisorOf } from '../../src/replica/run.ts'
+import { processFacts, supervisorOf } from '../../src/replica/running-replica.ts'
 
 test('a replica reports its disk, and the permissions that it lacks', () => {
   const lacking = 'may not publish on verdict.v1.news.main'

@@ -21,6 +21,8 @@ export type CoordinatorEvent =
   | { readonly kind: 'steppedDown'; readonly term: number }
   | { readonly kind: 'decided'; readonly id: TransactionId; readonly outcome: Outcome }
   | { readonly kind: 'takenUp'; readonly id: TransactionId }
+  /** The only voter has stopped leading for good, because a participant holds a branch that is newer than its store (rule R15). */
+  | { readonly kind: 'outdatedStore'; readonly id: TransactionId; readonly participant: ParticipantName }
   | { readonly kind: 'settled'; readonly count: number }
   /** The epoch moved, and the horizon with it (rule R11). */
   | { readonly kind: 'advanced'; readonly epoch: Epoch; readonly horizon: Epoch }

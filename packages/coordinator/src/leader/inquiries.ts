@@ -92,6 +92,7 @@ export class Inquiries {
     const { space, group, publisher, stuck, afterLeadershipCheck } = this.#context
     const ofGroup = branches.filter(({ id }) => groupOf(id) === group)
     if (ofGroup.length === 0) return
+    this.#checkStoreAge(participant, ofGroup)
     const answers = ofGroup.flatMap((held) => {
       const answered: InquiryAnswer['answers'][number][] = []
       stuck.isolate(held.id, () => answered.push(this.#answerHolder(participant, held)))
@@ -104,6 +105,20 @@ export class Inquiries {
     }
     if (answers.every(restsOnRecord)) reply()
     else afterLeadershipCheck(reply)
+  }
+
+  /**
+   * A branch from an epoch that the group has not reached proves that its store is an old copy, which may lack the commit of that branch (rule R15). In a
+   * larger group the other replicas detect a copy, and one participant must not be able to stop it.
+   */
+  #checkStoreAge(participant: ParticipantName, branches: readonly HeldBranch[]): void {
+    const { space, replica, observe, afterLeadershipCheck } = this.#context
+    const findNewer = (): HeldBranch | undefined => branches.find(({ id }) => parseId(id).epoch > epochOf(space))
+    if (replica.membership().voters.length > 1 || findNewer() === undefined) return
+    afterLeadershipCheck(() => {
+      const newer = findNewer()
+      if (newer !== undefined) observe({ kind: 'outdatedStore', id: newer.id, participant })
+    })
   }
 
   #answerHolder(participant: ParticipantName, held: HeldBranch): InquiryAnswer['answers'][number] {

@@ -29,6 +29,7 @@ export interface InstanceState {
   readonly prepared: number
   readonly open: number
   readonly calls: OutboxBacklog | undefined
+  readonly orphansBeside: (group: GroupId) => InstanceFacts['orphans']
 }
 
 /** Describes an instance and its store to the leaders that request it, so that operators can see them. */
@@ -104,7 +105,8 @@ export class InstanceReporter {
     const { facts, publisher, world, recentBranches, isDraining } = this.#context
     const examined = isDraining() ? undefined : await this.#examine()
     if (this.#isStopped) return
-    const { prepared, open, calls } = this.#readState()
+    const { prepared, open, calls, orphansBeside } = this.#readState()
+    const orphans = orphansBeside(group)
     const pause = this.#context.pause()
     const lacking = world.bus.lacking?.()
     const failing = isDraining() ? undefined : this.#failingJobs.worst
@@ -117,6 +119,7 @@ export class InstanceReporter {
       ...(world.process !== undefined && { process: cutText(world.process) }),
       ...(facts.store && { store: cutText(facts.store.text) }),
       ...(pause && { pause }),
+      ...(orphans && { orphans }),
       ...(lacking !== undefined && { lacking: cutText(lacking) }),
       ...(calls && {
         calls: {

@@ -1,4 +1,11 @@
-import type { GroupId, TraceContext, TransactionId } from '@verdict/protocol'
+import {
+  type GroupId,
+  groupOf,
+  type InstanceFacts,
+  parseGroupId,
+  type TraceContext,
+  type TransactionId,
+} from '@verdict/protocol'
 import type { Timer } from '@verdict/runtime'
 import {
   advanceRecovery,
@@ -37,6 +44,18 @@ export class InDoubtBranches {
   /** The age of the oldest one, as far as this instance knows. 0 if there is none. */
   get oldestMs(): number {
     return oldestDoubtMs(this.#recovery, this.#context.world.clock.nowMs())
+  }
+
+  /** The branches that another group should have decided. A group with the same name has replaced theirs, and one with another name may be gone. */
+  orphansBeside(group: GroupId): InstanceFacts['orphans'] {
+    const { world, settings } = this.#context
+    const { name } = parseGroupId(group)
+    const groups = overdue(this.#recovery, world.clock.nowMs(), 0).flatMap(({ id, ageMs }) => {
+      const own = groupOf(id)
+      return own !== group && (parseGroupId(own).name === name || ageMs >= settings.alarmAfterMs) ? [own] : []
+    })
+    const [first] = groups
+    return first && { group: first, count: groups.filter((each) => each === first).length }
   }
 
   /** The trace context of a branch in doubt, if this instance or the resource knows it. */

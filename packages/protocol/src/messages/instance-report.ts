@@ -100,6 +100,17 @@ export interface InstanceFacts {
    * @since 0.5
    */
   readonly pause?: Pause
+  /**
+   * Prepared branches of another group that does not seem to exist any more.
+   * @since 0.5
+   */
+  readonly orphans?: Orphans
+}
+
+/** Prepared branches that wait for a group which has been replaced by one of the same name, or has not answered for long. */
+export interface Orphans {
+  readonly group: string
+  readonly count: number
 }
 
 /** A reason for which a running instance opens no new branch and runs no job. */
@@ -212,6 +223,7 @@ const facts = {
   lacking: z.exactOptional(note),
   isStopping: z.exactOptional(z.literal(true)),
   hasStopped: z.exactOptional(z.literal(true)),
+  orphans: z.exactOptional(objectOf<Orphans>()({ group: label(), count: index })),
   pause: z.exactOptional(objectOf<Pause>()({ code: label(), message: note })),
 }
 

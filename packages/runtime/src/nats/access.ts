@@ -4,12 +4,14 @@ import {
   type Authenticator,
   type ConnectionOptions,
   credsAuthenticator,
+  jwtAuthenticator,
   nkeyAuthenticator,
   nkeys,
   type TlsOptions,
 } from '@nats-io/transport-node'
 import { envText } from '../env-text.ts'
 import { type Content, contentIn, looksSecret, pem, readContent } from '../secret.ts'
+import { readToken } from './token.ts'
 
 /** The login for NATS: a user with a password, a token, an nkey, or the credentials that `nsc` writes. */
 export interface NatsCredentials {
@@ -27,7 +29,7 @@ export interface NatsCredentials {
 /** The addresses of NATS, and the login. Missing settings are taken from the environment: `natsVariables`. */
 export interface NatsAccess {
   /**
-   * The addresses of NATS servers, as an array or a comma-separated string. The other servers of a cluster are discovered automatically. `tls://`
+   * The output of `verdict token`, or the addresses of NATS servers as an array or a comma-separated string. The other servers of a cluster are discovered automatically. `tls://`
    * requires TLS. An address may include a login, as in `nats://user:password@host`. See docs/operate/security.md#logging-in-to-nats.
    * @default VERDICT_NATS_URL
    */
@@ -96,7 +98,10 @@ export interface Access {
   readonly loginName: string | undefined
   /** The same before a server has accepted the login. A user name without a password is left out, because it may be a token. */
   readonly attemptedLogin: string | undefined
-  readonly options: Pick<ConnectionOptions, 'authenticator' | 'user' | 'pass' | 'token' | 'tls'>
+  readonly options: Pick<
+    ConnectionOptions,
+    'authenticator' | 'user' | 'pass' | 'token' | 'tls' | 'pingInterval' | 'timeout'
+  >
 }
 
 /** Advice for a service without the address of a server. A new user has usually not started one yet. */
@@ -117,6 +122,7 @@ export function readAccess(options: NatsAccess, environment: Readonly<Record<str
   if (servers === undefined) {
     throw new NatsOptionsError(`no server is configured: ${howToNameServer}`)
   }
+  if (/^verdict:/i.test(split(servers)[0] ?? '')) return tokenAccess(servers)
   const addresses = readAddresses(servers)
   const login =
     loginOf(addresses) ??
@@ -135,6 +141,29 @@ export function readAccess(options: NatsAccess, environment: Readonly<Record<str
       ...(login && readLogin(login)),
       ...(tls && { tls: readingFiles({ ...checkingIdentity(addresses), ...tls }) }),
     },
+  }
+}
+
+/** With the usual limits, a server whose machine has frozen would keep its services for half a minute. */
+const tokenTiming = { pingInterval: 2_000, timeout: 5_000 }
+
+/** Returns the access in the output of `verdict token`. It has everything, so other logins and certificates are ignored. */
+function tokenAccess(servers: string | readonly string[]): Access {
+  const isComplete = split(servers).every((text) => parseAddress(text) !== undefined)
+  const addresses = isComplete ? readAddresses(servers) : []
+  const token = readToken(loginOf(addresses)?.token ?? '')
+  if (token === undefined)
+    throw new NatsOptionsError(
+      'the token is incomplete: expected the whole output of `verdict token`, which ends with the addresses of the servers',
+    )
+  const loginName = `the token of ${token.name}`
+  // Only servers have certificates of this authority, so any host name may lead to them, such as that of a tunnel.
+  const tls = { ca: token.ca, checkServerIdentity: () => undefined }
+  return {
+    addresses: addresses.map(({ address }) => address.replace(/^(\w+:\/\/)?/, 'verdict://')),
+    loginName,
+    attemptedLogin: loginName,
+    options: { authenticator: jwtAuthenticator(token.jwt), tls, ...tokenTiming },
   }
 }
 

@@ -102,7 +102,6 @@ export async function connectNats(options: NatsOptions): Promise<NatsBus> {
     }, silentMs)
     try {
       const connection = await connect({
-        ...access.options,
         servers: [...access.addresses],
         name,
         maxReconnectAttempts: -1,
@@ -111,7 +110,9 @@ export async function connectNats(options: NatsOptions): Promise<NatsBus> {
         reconnectJitter: reconnectJitterMs,
         pingInterval: pingIntervalMs,
         noAsyncTraces: true,
+        ...access.options,
       })
+      restoreServers(connection, access.addresses)
       return new ConnectedBus(connection, access, onStatus, permissions)
     } catch (cause) {
       const error = new NatsConnectionError(access.addresses, cause, access.attemptedLogin)
@@ -123,6 +124,14 @@ export async function connectNats(options: NatsOptions): Promise<NatsBus> {
       clearTimeout(silence)
     }
   }
+}
+
+/** The client library forgets the servers that were down at the first attempt, so it could never move to them. */
+function restoreServers(connection: NatsConnection, addresses: readonly string[]): void {
+  const known = connection.getServers()
+  if (known.filter(({ gossiped }) => !gossiped).length >= addresses.length) return
+  const discovered = known.filter(({ gossiped }) => gossiped).map(({ listen }) => listen)
+  connection.setServers([...addresses, ...discovered])
 }
 
 function accessOf(options: NatsAccess): Access {

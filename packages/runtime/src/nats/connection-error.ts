@@ -16,8 +16,21 @@ export class NatsConnectionError extends Error {
     const named = withoutLogins(servers)
     const location = cause instanceof NatsOptionsError ? '' : ` at ${named}`
     const start = isRefusedHere(cause, named) ? ' For development, `npx verdict dev` starts one.' : ''
-    super(`No connection to NATS${location}: ${explain(cause, login)}${start}`, { cause })
+    super(`No connection to NATS${location}: ${explainToken(cause, named) ?? `${explain(cause, login)}${start}`}`, {
+      cause,
+    })
   }
+}
+
+/** Returns the reason and what to do, if the address is a token. */
+function explainToken(cause: unknown, servers: string): string | undefined {
+  if (!servers.startsWith('verdict://') || cause instanceof NatsOptionsError) return undefined
+  const reason = cause instanceof Error ? cause.message : String(cause)
+  if (isRefusedLogin(cause))
+    return `the server rejected the token (${reason}). It was revoked, or made with another secret. Make a new one with \`verdict token\`.`
+  if (isUntrusted(codeOf(cause)))
+    return `the server has another secret than the token was made with (${reason}). Make a new token with \`verdict token\` and the secret of the servers.`
+  return `${reason}. Check that \`verdict server\` runs there, and that its port is reachable.`
 }
 
 /** Whether no process listens on this machine. Usually a new user has not started the server yet. */
@@ -76,7 +89,11 @@ export function isRefusal(error: unknown): error is Error {
 }
 
 function isRefusedLogin(error: unknown): boolean {
-  return error instanceof Error && /^(User)?Auth(orization|enticationExpired)Error$/.test(error.name)
+  return (
+    error instanceof Error &&
+    (/^(User)?Auth(orization|enticationExpired)Error$/.test(error.name) ||
+      /authentication revoked/i.test(error.message))
+  )
 }
 
 /** Whether the server ended TLS with a reason. It has sent its own certificate by then, so it refuses ours. */

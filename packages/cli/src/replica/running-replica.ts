@@ -1,0 +1,218 @@
+import {
+  type CoordinatorEvent,
+  groupIdOf,
+  type Manifest,
+  ManifestError,
+  parseManifest,
+  startCoordinator,
+} from '@verdict/coordinator'
+import { cutText, namespace, permissionsOf, type StatusReport } from '@verdict/protocol'
+import { identifyLmdbStore, type LogStore, openLmdbStore, type ReplicaId, type StoreIdentity } from '@verdict/raft'
+import {
+  connectNats,
+  type NatsAccess,
+  type NatsBus,
+  natsAccess,
+  readText,
+  systemClock,
+  systemProcess,
+  systemRandom,
+  withoutLogins,
+} from '@verdict/runtime'
+import { diskSpace } from '@verdict/runtime/internal'
+import type { Log, Telemetry } from '@verdict/telemetry'
+import { type Configuration, ConfigurationError } from './configuration.ts'
+import { EventLog, logStatus } from './event-log.ts'
+import type { ProcessState } from './health.ts'
+import { isMarkedOutdated, markOutdated, OutdatedStoreError } from './outdated-store.ts'
+import { hasName } from './replica-id.ts'
+
+export interface ReplicaContext {
+  readonly version: string
+  readonly log: Log
+  readonly telemetry: Telemetry
+}
+
+/** The open store of a replica. */
+interface ReplicaStore {
+  readonly manifest: Manifest
+  readonly identity: StoreIdentity
+  readonly store: LogStore
+}
+
+/** @throws ConfigurationError, ManifestError, OutdatedStoreError, StoreError */
+export async function openReplicaStore(settings: Configuration): Promise<ReplicaStore> {
+  const { dataFolder: path, maxStoreSize: maxMapBytes } = settings
+  const manifest = parseManifest(readManifest(settings.groupFile))
+  if (settings.group !== undefined && settings.group !== manifest.name) throw foreignGroup(settings, manifest.name)
+  if (isMarkedOutdated(path)) throw new OutdatedStoreError(path)
+  const identity = await identityOf(settings, manifest)
+  return { manifest, identity, store: await openLmdbStore({ path, ...identity, ...(maxMapBytes && { maxMapBytes }) }) }
+}
+
+/** Returns the address and the login of NATS in the settings. */
+export function accessOf(settings: Configuration): NatsAccess {
+  return natsAccess({
+    servers: settings.natsUrl,
+    user: settings.natsUser,
+    pass: settings.natsPassword,
+    token: settings.natsToken,
+    nkey: settings.natsNkey,
+    creds: settings.natsCreds,
+    ca: settings.natsTlsCa,
+    cert: settings.natsTlsCert,
+    key: settings.natsTlsKey,
+  })
+}
+
+/** A replica in this process: its store, its connection and its coordinator. */
+export class RunningReplica {
+  state: ProcessState = { phase: 'starting' }
+  /** Resolves when the replica serves, has failed, or was stopped while it connected. */
+  readonly started: Promise<void>
+  readonly #settings: Configuration
+  readonly #context: ReplicaContext
+  readonly #onFailed: (error: Error) => void
+  readonly #stopRequested = Promise.withResolvers<undefined>()
+  #release: (() => Promise<void>) | undefined
+
+  /**
+   * @param onFailed is called if the replica cannot start, or stops working
+   * @param store is opened by default
+   */
+  constructor(
+    settings: Configuration,
+    context: ReplicaContext,
+    access: NatsAccess,
+    onFailed: (error: Error) => void,
+    store?: ReplicaStore,
+  ) {
+    this.#settings = settings
+    this.#context = context
+    this.#onFailed = onFailed
+    this.started = this.#start(access, store).catch(onFailed)
+  }
+
+  async #start(access: NatsAccess, opened: ReplicaStore | undefined): Promise<void> {
+    const [settings, { version, log }] = [this.#settings, this.#context]
+    const { manifest, identity, store } = opened ?? (await openReplicaStore(settings))
+    const { replica } = identity
+    this.#release = () => store.close()
+    log.info({ servers: withoutLogins(access.servers ?? []) }, 'connecting to NATS')
+    const connecting = connectNats({
+      ...access,
+      name: `verdict coordinator ${settings.replica}`,
+      waitOnFirstConnect: true,
+      onStatus: (status) => {
+        logStatus(log, status)
+        if (status.kind === 'error' && this.state.phase === 'starting')
+          this.state = { phase: 'starting', why: status.error.message }
+      },
+      permissions: [
+        permissionsOf({ kind: 'replica', group: groupIdOf(manifest), replica }, namespace(settings.namespace)),
+      ],
+    })
+    const examined = connecting.then((connected) => connected.examine?.().then(() => connected) ?? connected)
+    const bus = await Promise.race([examined, this.#stopRequested.promise])
+    if (bus === undefined) return void connecting.then((late) => late.close()).catch(() => undefined)
+    const events = new EventLog(log)
+    const coordinator = await startCoordinator({
+      manifest,
+      replica,
+      store,
+      world: { clock: systemClock, random: systemRandom, process: systemProcess, bus },
+      namespace: settings.namespace,
+      version,
+      describeProcess: () => processFacts(settings.dataFolder, bus),
+      onEvent: (event) => {
+        events.write(event)
+        this.#checkEvent(event)
+      },
+    })
+    if (this.state.phase === 'starting') this.state = { phase: 'serving', coordinator, bus }
+    this.#release = async () => {
+      await coordinator.stop()
+      await bus.close()
+    }
+  }
+
+  #checkEvent(event: CoordinatorEvent): void {
+    const { dataFolder } = this.#settings
+    if (event.kind === 'raft' && event.event.kind === 'failed') {
+      this.state = { phase: 'stopping' }
+      this.#onFailed(event.event.error)
+    } else if (event.kind === 'outdatedStore') {
+      this.state = { phase: 'stopping' }
+      markOutdated(dataFolder, `${event.participant} holds ${event.id}.`).then(
+        () => this.#onFailed(new OutdatedStoreError(dataFolder)),
+        this.#onFailed,
+      )
+    }
+  }
+
+  /** Hands over the leadership, and closes the store and the connection. */
+  async stop(): Promise<void> {
+    this.state = { phase: 'stopping' }
+    this.#stopRequested.resolve(undefined)
+    await this.started
+    await this.#release?.()
+  }
+}
+
+/** Returns the identity of this replica: one that the group began with, or one that was added under this name, whose id is in its store. */
+async function identityOf(settings: Configuration, manifest: Manifest): Promise<StoreIdentity> {
+  const { replica: name, dataFolder } = settings
+  const found = await identifyLmdbStore(dataFolder)
+  const isJoined = found?.members.length === 0 && hasName(found.replica, name)
+  if (isJoined) return { ...found, group: groupIdOf(manifest) }
+  const replica = manifest.replicas.find((founder) => founder === name)
+  if (replica === undefined) throw foreignReplica(settings, manifest.replicas)
+  return { group: groupIdOf(manifest), replica, members: manifest.replicas }
+}
+
+function readManifest(file: string): string {
+  try {
+    return readText(file)
+  } catch (cause) {
+    throw new ManifestError(
+      `The group's manifest ${file} cannot be read: ${String(cause)}. Set VERDICT_GROUP_FILE to the file that \`verdict group init\` wrote. ` +
+        "If this replica's disk is lost, replace the replica with `verdict group add`. Do not create a new group, " +
+        'because it would not know the decisions of this group.',
+      { cause },
+    )
+  }
+}
+
+function foreignReplica({ replica, groupFile }: Configuration, replicas: readonly ReplicaId[]): ConfigurationError {
+  return new ConfigurationError(
+    `${replica} is not an original replica of the group in ${groupFile}, ` +
+      `and VERDICT_DATA_FOLDER has no store of a replica that was added under this name. Set VERDICT_REPLICA to one of ${replicas.join(', ')}, ` +
+      'or add a replica with `verdict group add`.',
+  )
+}
+
+function foreignGroup({ group, groupFile }: Configuration, name: string): ConfigurationError {
+  return new ConfigurationError(
+    `${groupFile} is the manifest of the group ${name}, but VERDICT_GROUP is ${group}. Set VERDICT_GROUP_FILE to the manifest of ${group}, ` +
+      'or unset VERDICT_GROUP.',
+  )
+}
+
+/** Describes the process of a replica and its machine for status reports. */
+export function processFacts(
+  dataFolder: string,
+  bus: Pick<NatsBus, 'lacking'>,
+): Pick<StatusReport, 'disk' | 'lacking' | 'startedBy'> {
+  const [disk, lacking, startedBy] = [diskSpace(dataFolder), bus.lacking(), supervisorOf(process)]
+  return {
+    ...(disk !== undefined && { disk }),
+    ...(lacking !== undefined && { lacking: cutText(lacking) }),
+    ...(startedBy !== undefined && { startedBy }),
+  }
+}
+
+/** Returns what starts a process again. A shell that systemd has started passes its variables on, but not its process id. */
+export function supervisorOf({ env, pid }: Pick<NodeJS.Process, 'env' | 'pid'>): 'systemd' | 'kubernetes' | undefined {
+  if (env.KUBERNETES_SERVICE_HOST !== undefined) return 'kubernetes'
+  return env.SYSTEMD_EXEC_PID === String(pid) ? 'systemd' : undefined
+}

@@ -1,0 +1,192 @@
+// What a server does next with its volume. DESIGN.md has the rules, whose numbers the comments name.
+import { hasName } from '../../replica/replica-id.ts'
+import type { Card } from './card.ts'
+
+/** The members of a group, as its leader has just reported them. */
+export interface Leadership {
+  readonly group: string
+  readonly voters: readonly string[]
+  readonly learners: readonly string[]
+  /** The members that the leader has not heard from for some time. */
+  readonly silent: readonly string[]
+}
+
+export interface Facts {
+  readonly me: Card
+  /** The other processes that were heard in the last seconds. */
+  readonly others: readonly Card[]
+  /** Whether the secret is new enough to found a group. */
+  readonly mayFound: boolean
+  /** Whether every service with a prepared branch has had time to inquire. */
+  readonly hasListened: boolean
+  /** Whether every peer that is running has had time to connect. */
+  readonly hasWaitedForPeers: boolean
+  /** Whether a participant has shown that this store is an old copy. */
+  readonly isOutdated: boolean
+  /** Undefined if no leader has answered. */
+  readonly leadership?: Leadership | undefined
+  /** Whether no leader has answered for longer than elections take. */
+  readonly isLeaderless: boolean
+  /** Whether leaders have not listed this replica for longer than a deposed leader can answer. */
+  readonly isUnlisted: boolean
+}
+
+/** Why a server cannot continue without an operator. */
+export type Problem =
+  | { readonly code: 'different-groups'; readonly groups: readonly string[] }
+  | { readonly code: 'different-peers' | 'restored-beside-old'; readonly peer: string }
+  | { readonly code: 'same-name' | 'old-secret' | 'outdated' | 'no-store' }
+  | { readonly code: 'earlier-group'; readonly group: string }
+  | { readonly code: 'lost-majority'; readonly lost: readonly string[] }
+
+/** What a server waits for. It needs no operator, unless a peer stays away. */
+export type Awaited =
+  | { readonly code: 'all-peers' | 'confirmation' | 'joining'; readonly peers: readonly string[] }
+  | { readonly code: 'founder' | 'former-self'; readonly name: string }
+  | { readonly code: 'leader' }
+
+export type Step =
+  /** `idle`: the replica runs and votes. */
+  | { readonly kind: 'found' | 'join' | 'run' | 'idle' }
+  | { readonly kind: 'remember'; readonly group: string }
+  | { readonly kind: 'remove'; readonly replica: string }
+  /** Once the replica has the log, it removes these voters and becomes one. */
+  | { readonly kind: 'promote'; readonly instead: readonly string[] }
+  /** `witness` has seen a later state of the store. Without one, the replica is no longer a member. */
+  | { readonly kind: 'set-aside'; readonly witness?: string }
+  | { readonly kind: 'wait'; readonly awaited: Awaited }
+  /** A running replica is stopped, unless `keepsRunning`. */
+  | { readonly kind: 'ask'; readonly problem: Problem; readonly keepsRunning?: true }
+
+const wait = (awaited: Awaited): Step => ({ kind: 'wait', awaited })
+
+const ask = (problem: Problem): Step => ({ kind: 'ask', problem })
+
+export function nextStep(facts: Facts): Step {
+  const { me, others, leadership } = facts
+  const groups = [...new Set([me, ...others, leadership].flatMap((each) => each?.group ?? []))].toSorted()
+  const problem: Problem | undefined =
+    groups.length > 1
+      ? { code: 'different-groups', groups }
+      : others.some(({ name }) => name === me.name)
+        ? { code: 'same-name' }
+        : undefined
+  // A mistake on one other machine must not stop a group that works.
+  if (problem !== undefined && !me.isRunning) return ask(problem)
+  const [group] = groups
+  if (group === undefined) return founding(facts)
+  if (me.group === undefined) return { kind: 'remember', group }
+  if (me.replica === undefined) return joining(facts)
+  const ofGroup = { ...facts, others: others.filter((other) => other.group === undefined || other.group === me.group) }
+  const stop = checkStore(ofGroup, me.replica)
+  if (stop !== undefined) return stop
+  if (problem !== undefined) return { kind: 'ask', problem, keepsRunning: true }
+  return me.isRunning ? tending(facts, me.replica) : starting(facts)
+}
+
+/** The peers that were not heard. */
+function missingPeers({ me, others }: Facts): readonly string[] {
+  return me.peers.filter((name) => name !== me.name && !others.some((other) => other.name === name))
+}
+
+function disagreeingPeer({ me, others }: Facts): string | undefined {
+  return others.find(({ peers }) => peers.join() !== me.peers.join())?.name
+}
+
+/** No volume that was heard knows of a group (rules 1 to 4). */
+function founding(facts: Facts): Step {
+  const { me, others, mayFound, hasListened } = facts
+  const wanted = [me, ...others].find((card) => card.wanted !== undefined)?.wanted
+  const [missing, peer] = [missingPeers(facts), disagreeingPeer(facts)]
+  if (peer !== undefined) return ask({ code: 'different-peers', peer })
+  if (missing.length > 0) return wait({ code: 'all-peers', peers: missing })
+  if (wanted !== undefined) return ask({ code: 'earlier-group', group: wanted })
+  if (!mayFound) return ask({ code: 'old-secret' })
+  const [founder = me.name] = me.peers
+  return founder === me.name && hasListened ? { kind: 'found' } : wait({ code: 'founder', name: founder })
+}
+
+/** The volume knows its group, and has no store (rule 5). */
+function joining(facts: Facts): Step {
+  const { me, leadership, isLeaderless } = facts
+  const peer = disagreeingPeer(facts)
+  if (peer !== undefined) return ask({ code: 'different-peers', peer })
+  if (leadership === undefined) {
+    const missing = missingPeers(facts)
+    if (missing.length > 0) return wait({ code: 'all-peers', peers: missing })
+    return isLeaderless ? ask({ code: 'no-store' }) : wait({ code: 'leader' })
+  }
+  const former = formerSelves(me, [...leadership.voters, ...leadership.learners])
+  const alive = former.find((id) => !leadership.silent.includes(id))
+  if (alive !== undefined) return wait({ code: 'former-self', name: alive })
+  // A crash has interrupted an earlier attempt to join.
+  const learner = former.find((id) => leadership.learners.includes(id))
+  return learner === undefined ? { kind: 'join' } : { kind: 'remove', replica: learner }
+}
+
+/** The other members with the name of this server. It never removes any others (rule 7). */
+function formerSelves({ name, replica }: Card, members: readonly string[]): readonly string[] {
+  return members.filter((id) => id !== replica && hasName(id, name))
+}
+
+/** Returns the step that keeps a store from running, if it must not run. */
+function checkStore({ me, others, leadership, isOutdated }: Facts, replica: string): Step | undefined {
+  if (isOutdated) return ask({ code: 'outdated' })
+  // Rule 8.
+  const witness = others.find(({ counts }) => (counts[replica] ?? 0) > (me.counts[replica] ?? 0))
+  if (witness !== undefined) return { kind: 'set-aside', witness: witness.name }
+  // Rule 9. Only a restore makes two stores of one group that do not know each other.
+  const stranger = others.find(
+    (other) => (other.isRunning || !me.isRunning) && excludes(me, other) && excludes(other, me),
+  )
+  if (stranger !== undefined) return ask({ code: 'restored-beside-old', peer: stranger.name })
+  if (leadership !== undefined || !knowsItself(me)) return undefined
+  // The replica stops, so that an operator can restore the group from its store.
+  const lost = me.voters.filter(
+    (id) => id !== replica && others.some((other) => hasName(id, other.name) && other.replica === undefined),
+  )
+  return lost.length > 0 && lost.length >= me.voters.length / 2 ? ask({ code: 'lost-majority', lost }) : undefined
+}
+
+/** A new store replays old members until it reaches the entry that has added it. */
+function knowsItself(card: Card): boolean {
+  return lists(card, card)
+}
+
+function lists({ voters, learners }: Card, { replica = '' }: Card): boolean {
+  return voters.includes(replica) || learners.includes(replica)
+}
+
+function excludes(card: Card, other: Card): boolean {
+  return knowsItself(card) && !lists(card, other)
+}
+
+/** A store runs once enough peers have had the chance to show that it is a copy (rules 4 and 8). */
+function starting(facts: Facts): Step {
+  const { me, others, hasWaitedForPeers } = facts
+  const heard = (has: (card: Card) => boolean): readonly string[] =>
+    me.peers.filter((name) => [me, ...others].some((card) => card.name === name && has(card)))
+  const knowing = heard(({ group }) => group === me.group)
+  const withStores = heard(({ replica }) => replica !== undefined)
+  const isConfirmed =
+    knowing.length === me.peers.length || (hasWaitedForPeers && withStores.length > me.peers.length / 2)
+  return isConfirmed
+    ? { kind: 'run' }
+    : wait({ code: 'confirmation', peers: me.peers.filter((name) => !knowing.includes(name)) })
+}
+
+/** The replica is running. It becomes a voter when all peers can (rule 6). */
+function tending({ me, others, leadership, isUnlisted }: Facts, replica: string): Step {
+  if (leadership === undefined) return wait({ code: 'leader' })
+  const { voters, learners, silent } = leadership
+  if (voters.includes(replica)) return { kind: 'idle' }
+  if (!learners.includes(replica)) return isUnlisted ? { kind: 'set-aside' } : wait({ code: 'leader' })
+  const hasJoined = (name: string): boolean =>
+    voters.some((id) => hasName(id, name)) ||
+    [me, ...others].some((card) => card.name === name && card.isRunning && learners.includes(card.replica ?? ''))
+  const absent = me.peers.filter((name) => !hasJoined(name))
+  if (absent.length > 0) return wait({ code: 'joining', peers: absent })
+  const instead = formerSelves(me, voters)
+  const alive = instead.find((id) => !silent.includes(id))
+  return alive === undefined ? { kind: 'promote', instead } : wait({ code: 'former-self', name: alive })
+}

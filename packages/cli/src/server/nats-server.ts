@@ -1,0 +1,142 @@
+import { generateKeyPairSync, randomBytes } from 'node:crypto'
+import { mkdtempSync, writeFileSync } from 'node:fs'
+import { isIP } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Namespace } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
+import type { Log } from '@verdict/telemetry'
+import { findNatsServer, type NatsProcess, startNatsProcess } from '../dev/nats-process.ts'
+import { CommandError } from '../terminal/exit-codes.ts'
+import { authorityCertificate, serverCertificate, toPem } from './access/certificates.ts'
+import { readRevocations } from './access/revocations.ts'
+import type { Secrets } from './access/secret.ts'
+import { type Revocations, type Trust, trustConfiguration } from './access/tokens.ts'
+import { addressOf, type Peer } from './peers.ts'
+
+/** How often the file of `--revoked` is read. Events of the file system miss the updates of a Kubernetes ConfigMap. */
+const revocationsMs = 1_000
+
+/** How long NATS may take to hand its clients to the other servers. */
+const lameDuckMs = 5_000
+
+export interface NatsServerOptions {
+  readonly secrets: Secrets
+  readonly namespace: Namespace
+  readonly self: Peer
+  readonly peers: readonly Peer[]
+  /** The address on which NATS listens. */
+  readonly listen: string | undefined
+  /** The file with the revoked names. */
+  readonly revoked: string | undefined
+}
+
+/** The `nats-server` of one server. It ends when this process does, however that ends. */
+export interface NatsServer extends Pick<NatsProcess, 'lost'> {
+  /** Where this process reaches it. */
+  readonly address: string
+  /** Lets the clients move to the other servers, and ends the program. */
+  stop(): Promise<void>
+}
+
+/** @throws CommandError if the program is missing or does not start */
+export async function startNatsServer(options: NatsServerOptions, log: Log): Promise<NatsServer> {
+  const { secrets, namespace, self, peers, revoked } = options
+  const program = findNatsServer()
+  if (program === undefined || process.platform === 'win32')
+    throw new CommandError(
+      'failure',
+      'verdict server needs the program nats-server, version 2.9 or later, on the PATH of a Linux or macOS machine. Install it with `apt install nats-server` ' +
+        "(which puts it in /usr/sbin; disable that package's own service) or `brew install nats-server`, or use the Docker image. To use a NATS that already runs, pass --nats.",
+    )
+  let revocations: Revocations = revoked === undefined ? new Map() : readRevocations(revoked)
+  const listen = options.listen ?? (isLoopback(self.host) ? self.host : '0.0.0.0')
+  // The key of the certificate must not get into a snapshot of the volume.
+  const folder = mkdtempSync(join(tmpdir(), 'verdict-nats-'))
+  const trust: Trust = { secrets, namespace, operator: generateKeyPairSync('ed25519').privateKey }
+  const network = networkConfiguration(options, listen, writeCertificates(options, folder))
+  const file = join(folder, 'nats.conf')
+  const configure = (): void =>
+    writeFileSync(file, JSON.stringify({ ...network, ...trustConfiguration(trust, revocations) }, undefined, 2))
+  configure()
+  const nats = await startNatsProcess(program, ['-c', file], { folder, onLine: (line) => logLine(log, line) })
+  log.info({ natsPid: nats.pid, port: self.port }, 'started nats-server')
+
+  let lastError: string | undefined
+  const reload = (path: string): void => {
+    try {
+      const latest = readRevocations(path)
+      lastError = undefined
+      if (String([...latest]) === String([...revocations])) return
+      revocations = latest
+      configure()
+      nats.signal('SIGHUP')
+      log.warn({ names: [...latest.keys()] }, 'applied the revoked tokens')
+    } catch (error) {
+      if (messageOf(error) !== lastError) log.error(`The earlier revocations stay in effect. ${messageOf(error)}`)
+      lastError = messageOf(error)
+    }
+  }
+  const watching = revoked === undefined ? undefined : setInterval(() => reload(revoked), revocationsMs).unref()
+  return {
+    address: addressOf({ host: ['0.0.0.0', '::'].includes(listen) ? '127.0.0.1' : listen, port: self.port }),
+    lost: nats.lost,
+    async stop() {
+      clearInterval(watching)
+      if (peers.length > 1) {
+        nats.signal('SIGUSR2')
+        await Promise.race([nats.lost.catch(() => undefined), sleep(lameDuckMs, undefined, { ref: false })])
+      }
+      await nats.kill()
+    },
+  }
+}
+
+function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
+}
+
+/** Returns the TLS options of NATS. */
+function writeCertificates({ secrets, peers }: NatsServerOptions, folder: string): object {
+  const hosts = peers.map(({ host }) => host)
+  const files = {
+    ...serverCertificate(secrets[0], hosts),
+    ca: secrets.map((each) => toPem(authorityCertificate(each))).join(''),
+  }
+  const entries = Object.entries(files).map(([name, text]) => {
+    const path = join(folder, `${name}.pem`)
+    writeFileSync(path, text, { mode: 0o600 })
+    return [`${name}_file`, path]
+  })
+  return { ...Object.fromEntries(entries), timeout: 5 }
+}
+
+function networkConfiguration({ self, peers }: NatsServerOptions, listen: string, tls: object): object {
+  const own = { host: listen, port: self.port }
+  return {
+    // NATS must connect two servers that have the same name by mistake, so that they can find out.
+    server_name: `${self.name}-${randomBytes(3).toString('hex')}`,
+    listen: addressOf(own),
+    tls,
+    ping_interval: '5s',
+    lame_duck_grace_period: '100ms',
+    lame_duck_duration: '30s', // the least that NATS accepts; it ends as soon as its clients have left
+    logtime: false,
+    cluster: {
+      name: 'verdict',
+      listen: addressOf(own, 1),
+      advertise: addressOf(self, 1),
+      no_advertise: true, // to clients, whose tokens have the addresses that work for them
+      routes: peers.filter((peer) => peer !== self).map((peer) => `nats://${addressOf(peer, 1)}`),
+      tls, // routes always verify both sides, so they need no password
+    },
+  }
+}
+
+function logLine(log: Log, line: string): void {
+  const [, level = '', text = line] = /^\[\d+\] \[(\w+)\] (.*)$/.exec(line) ?? []
+  // NATS recommends an account for its own monitoring, which a server does not use.
+  const isProblem = ['ERR', 'FTL', 'WRN'].includes(level) && !text.includes('System Account')
+  log[isProblem ? 'warn' : 'debug']({ source: 'nats-server' }, text)
+}

@@ -1,0 +1,81 @@
+import { type Namespace, parseGroupId } from '@verdict/protocol'
+import type { Subscription, World } from '@verdict/runtime'
+import { cardSubject, serviceSubjects } from './access/roles.ts'
+import { type Card, cardSchema } from './core/card.ts'
+
+/** A peer counts as heard for this long after its last card. */
+const heardMs = 3_000
+
+/** A service counts as running for this long after its last message. A participant with a prepared branch inquires at least every 15 s. */
+const wantedMs = 20_000
+
+/** Cards that are kept. A group has at most seven servers, and each restart leaves one card behind for a moment. */
+const maxCards = 64
+
+/** Exchanges cards with the other servers, and listens for services of an earlier group. */
+export class PeerWatch {
+  readonly #world: Pick<World, 'bus' | 'clock'>
+  readonly #namespace: Namespace
+  readonly #groupName: string
+  readonly #heard = new Map<string, { readonly card: Card; readonly atMs: number }>()
+  #wanted: { readonly group: string; readonly atMs: number } | undefined
+  #listeners: readonly Subscription[] = []
+  /** When another process was first heard. Only from then on do the messages of its services arrive here. */
+  lastNewcomerAtMs: number = Number.NEGATIVE_INFINITY
+
+  /** @param process that of this server's own cards */
+  constructor(world: Pick<World, 'bus' | 'clock'>, namespace: Namespace, groupName: string, process: string) {
+    this.#world = world
+    this.#namespace = namespace
+    this.#groupName = groupName
+    world.bus.subscribe(cardSubject(namespace, groupName), ({ payload }) => {
+      const card = readCard(payload)
+      if (card === undefined || card.process === process) return
+      if (!this.#heard.has(card.process)) this.lastNewcomerAtMs = world.clock.nowMs()
+      if (this.#heard.has(card.process) || this.#heard.size < maxCards)
+        this.#heard.set(card.process, { card, atMs: world.clock.nowMs() })
+    })
+  }
+
+  /** The cards of the other processes. */
+  get others(): readonly Card[] {
+    const nowMs = this.#world.clock.nowMs()
+    for (const [process, { atMs }] of this.#heard) if (nowMs - atMs >= heardMs) this.#heard.delete(process)
+    return [...this.#heard.values()].map(({ card }) => card)
+  }
+
+  /** The group with this name that a service has addressed lately. */
+  get wanted(): string | undefined {
+    return this.#wanted && this.#world.clock.nowMs() - this.#wanted.atMs < wantedMs ? this.#wanted.group : undefined
+  }
+
+  send(card: Card): void {
+    this.#world.bus.publish(cardSubject(this.#namespace, this.#groupName), Buffer.from(JSON.stringify(card)))
+  }
+
+  /** Listens only while the volume knows of no group, because another subscriber would hide from clients that their group has no leader. */
+  listenForServices(isNeeded: boolean): void {
+    if (isNeeded === this.#listeners.length > 0) return
+    for (const listener of this.#listeners) listener.unsubscribe()
+    const subjects = isNeeded ? serviceSubjects(this.#namespace) : []
+    this.#listeners = subjects.map((each) => this.#world.bus.subscribe(each, ({ subject }) => this.#addressed(subject)))
+    this.#wanted = undefined
+  }
+
+  #addressed(subject: string): void {
+    const [, , , group = ''] = subject.split('.')
+    try {
+      if (parseGroupId(group).name === this.#groupName) this.#wanted = { group, atMs: this.#world.clock.nowMs() }
+    } catch {
+      // A check of permissions uses a subject that names no group.
+    }
+  }
+}
+
+function readCard(payload: Uint8Array): Card | undefined {
+  try {
+    return cardSchema.parse(JSON.parse(Buffer.from(payload).toString()))
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,101 @@
+import { groupName, namespace } from '@verdict/protocol'
+import { connectNats, type NatsAccess, systemClock, systemRandom } from '@verdict/runtime'
+import type { Configuration } from '../replica/configuration.ts'
+import { logStatus } from '../replica/event-log.ts'
+import { answer, type ProcessState, serveHealth } from '../replica/health.ts'
+import { listen, stopOnSignal } from '../replica/run.ts'
+import { accessOf, type ReplicaContext, RunningReplica } from '../replica/running-replica.ts'
+import { GroupClient } from '../requests/group-client.ts'
+import { serverOwner, serverPermissions } from './access/roles.ts'
+import { mayFound } from './access/secret.ts'
+import { type Holder, makeToken } from './access/tokens.ts'
+import { type BackupSchedule, scheduleBackups } from './backups.ts'
+import { type NatsServer, type NatsServerOptions, startNatsServer } from './nats-server.ts'
+import { Server } from './server.ts'
+import { Volume } from './volume.ts'
+
+/** How long a request to the group may take. The server repeats it. */
+const requestMs = 1_500
+
+/** The replica needs up to 10 s to hand over the leadership and close its store, and NATS 5 s to let its clients go. */
+const maxStopMs = 18_000
+
+/** The checked options of `verdict server`. */
+export interface ServerSettings extends Omit<NatsServerOptions, 'namespace'> {
+  readonly data: string
+  /** The settings of its replica. Those for NATS count only with `usesOwnNats`. */
+  readonly replica: Configuration
+  /** Whether the operator runs NATS. */
+  readonly usesOwnNats: boolean
+  readonly backups: BackupSchedule | undefined
+  /** How long the founder listens for services of an earlier group. */
+  readonly listenMs: number
+}
+
+/**
+ * Runs a server. The process exits on a signal.
+ * @throws if NATS, the volume or the replica has failed
+ */
+export async function runServer(settings: ServerSettings, context: ReplicaContext): Promise<void> {
+  const { secrets, self, peers, data, replica: replicaSettings, backups, listenMs } = settings
+  const { log } = context
+  const within = namespace(replicaSettings.namespace)
+  const volume = new Volume(data, self.name)
+  const stopping = new AbortController()
+  let nats: NatsServer | undefined
+  let server: Server | undefined
+  let why = 'Connecting to NATS.'
+  const state = (): ProcessState => server?.state ?? { phase: 'starting', why }
+  const stop = async (): Promise<void> => {
+    stopping.abort()
+    await server?.stop()
+    await nats?.stop()
+    volume.release()
+  }
+  stopOnSignal(context, stop, maxStopMs)
+  await listen(serveHealth(state), replicaSettings)
+
+  if (!settings.usesOwnNats) nats = await startNatsServer({ ...settings, namespace: within }, log)
+  const accessAs = (holder: Holder): NatsAccess =>
+    nats === undefined ? accessOf(replicaSettings) : { servers: makeToken(secrets, [nats.address], holder, Date.now()) }
+  const lost = nats?.lost.catch((error: unknown) => {
+    if (!stopping.signal.aborted) throw error
+  })
+
+  const serve = async (): Promise<void> => {
+    const bus = await connectNats({
+      ...accessAs({ name: serverOwner, role: 'server' }),
+      name: `verdict server ${self.name}`,
+      waitOnFirstConnect: true,
+      permissions: [serverPermissions(within)],
+      onStatus: (status) => {
+        if (!stopping.signal.aborted) logStatus(log, status)
+        if (status.kind === 'error') why = status.error.message
+      },
+    })
+    await bus.examine?.()
+    server = new Server({
+      name: self.name,
+      peers: peers.map(({ name }) => name),
+      groupName: groupName(replicaSettings.group ?? 'main'),
+      client: new GroupClient({ bus, clock: systemClock, random: systemRandom }, within, serverOwner, requestMs),
+      mayFound: () => mayFound(secrets, Date.now()),
+      startReplica: (name, group, onFailed) =>
+        new RunningReplica(replicaSettings, context, accessAs({ name, role: 'replica', group }), onFailed),
+      data,
+      volume,
+      log,
+      listenMs,
+    })
+    const readyGroup = (): string | undefined => {
+      const now = state()
+      return now.phase === 'serving' && answer('GET', '/readyz', now).code === 200
+        ? now.coordinator.status().group
+        : undefined
+    }
+    if (backups !== undefined)
+      scheduleBackups(backups, { ...volume.location, name: self.name, readyGroup }, log, stopping.signal)
+    await server.run()
+  }
+  await Promise.all([serve(), lost])
+}

@@ -1,0 +1,48 @@
+import { outdatedStoreProblem } from '../replica/outdated-store.ts'
+import type { Card } from './core/card.ts'
+import type { Awaited, Problem } from './core/next-step.ts'
+
+const manual = 'docs/operate/runbooks/server-stopped.md'
+
+/** Says what has stopped a server, and what the operator has to do. */
+export function describeProblem(problem: Problem, { name, group }: Card, data: string): string {
+  const restore = (from: string): string => `verdict group restore ${name} --from ${from} --folder ${data} --yes`
+  const fromOwnStore = `mv ${data}/${name} ${data}/${name}-old && ${restore(`${data}/${name}-old`)}`
+  switch (problem.code) {
+    case 'different-groups':
+      return `The volumes of the servers belong to different groups: ${problem.groups.join(', ')}. This one belongs to ${group ?? 'none'}. Correct --peers or --data, or give the server of the wrong group an empty volume. See ${manual}.`
+    case 'different-peers':
+      return `The server ${problem.peer} has other names in --peers than this one. Start all servers with the same list. See ${manual}.`
+    case 'same-name':
+      return `Another running server is also named ${name}. Stop it, or correct --name. See ${manual}.`
+    case 'old-secret':
+      return `All volumes are empty, but the secret is over an hour old, so a group may have existed. If its volumes are lost, restore it from a backup: ${restore('BACKUP')}. If this is the first start, replace the secret with the output of \`verdict secret --renew\`, which keeps all tokens valid. See ${manual}.`
+    case 'earlier-group':
+      return `All volumes are empty, but a service still uses the group ${problem.group}. Restore that group from a backup: ${restore('BACKUP')}. If it is no longer needed, stop that service. See ${manual}.`
+    case 'no-store':
+      return `This volume has no store, and the group ${group} has no leader that could give it one. If most volumes are lost, restore the group on a server that still has its store, or from a backup: ${restore('BACKUP')}. See ${manual}.`
+    case 'lost-majority':
+      return `The volumes of ${problem.lost.join(' and ')} are empty, so the group has no majority. If they can be mounted again, do that. If they are lost, restore the group from the newest remaining store, such as this one: ${fromOwnStore}. See ${manual}.`
+    case 'restored-beside-old':
+      return `The stores of ${name} and ${problem.peer} do not know each other, so one of them is from before a restore. Give every server except the restored one an empty volume. See ${manual}.`
+    case 'outdated':
+      return `${outdatedStoreProblem} On this server, run: ${fromOwnStore}`
+  }
+}
+
+export function describeAwaited(awaited: Awaited): string {
+  switch (awaited.code) {
+    case 'all-peers':
+      return `This volume has no store, and is waiting for ${awaited.peers.join(', ')}. Check that they run with the same secret, and that their ports are reachable.`
+    case 'confirmation':
+      return `Waiting for ${awaited.peers.join(', ')} to confirm that this volume is current.`
+    case 'joining':
+      return `Waiting for ${awaited.peers.join(', ')} to join the group.`
+    case 'founder':
+      return `All volumes are empty. ${awaited.name} founds the group after it has listened for services of an earlier one.`
+    case 'former-self':
+      return `Waiting until the leader finds that ${awaited.name}, the former replica of this server, is silent.`
+    case 'leader':
+      return 'Waiting for a leader of the group.'
+  }
+}
