@@ -1,4 +1,4 @@
-# Runs a group of three replicas, NATS and PostgreSQL on one machine. See docs/operate/deployment.md for the steps.
+# Runs a group of three replicas, NATS and PostgreSQL on one machine. See docs/operate/platforms.md for the steps.
 name: verdict
 
 x-replica: &replica

@@ -86,7 +86,7 @@ function verdictIn([program = '', ...words]: readonly string[]): readonly string
 }
 
 test.each([
-  ['docs/operate/deployment.md', 25],
+  ['docs/operate/platforms.md', 25],
   ['docs/operate/monitoring.md', 4],
   ['docs/operate/security.md', 4],
   ['docs/operate/replicas.md', 8],

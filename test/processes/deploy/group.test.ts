@@ -40,7 +40,7 @@ afterEach(() => folder.remove())
 test("the manual's commands for Compose make a group, add users, update, save and replace", {
   timeout: 300_000, // it starts some forty processes
 }, async () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/deployment.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/platforms.md'), 'utf8')
   await using engine = await Engine.start(folder.path, at('bin'))
   const step = (name: string): Promise<string> => engine.sh(shown(page, `compose: ${name}`))
 

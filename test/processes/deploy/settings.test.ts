@@ -67,7 +67,7 @@ describe('a replica can use its settings', () => {
 })
 
 test('every setting that a file or its manual names exists', () => {
-  const files = [...sources('infra/deploy/**/*'), ...sources('docs/operate/deployment.md')]
+  const files = [...sources('infra/deploy/**/*'), ...sources('docs/operate/platforms.md')]
   const named = files.flatMap(({ text }) => text.match(/\bVERDICT_\w+/g) ?? [])
   const known = [...Object.values(settings), configurationFile].map(({ variable }) => variable)
   expect(named.length).toBeGreaterThan(0)
