@@ -1,0 +1,44 @@
+import { connect, defineParticipant } from 'verdict'
+import { memoryResource } from 'verdict/testing'
+import { expect, test } from 'vitest'
+import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { until } from '../end-to-end/until.ts'
+import { Fleet } from './servers.ts'
+
+test.skipIf(whyNoNatsServer() !== undefined)(
+  'one server forms a group, takes its NATS with it when it is killed, and keeps its decisions',
+  async () => {
+    await using fleet = await Fleet.create('a')
+    const server = fleet.server('a')
+    await fleet.start()
+    const { group } = await server.status()
+    const resources = { north: memoryResource({ cents: 0 }), south: memoryResource({ cents: 0 }) }
+    await using stack = new AsyncDisposableStack()
+    const [north, south] = await Promise.all([fleet.token('north'), fleet.token('south')])
+    const define = (name: keyof typeof resources) =>
+      defineParticipant({
+        name,
+        resource: resources[name],
+        operations: { add: (cents: number, { table }) => table.add('cents', cents) },
+      })
+    type Bank = ReturnType<typeof define>
+    stack.use(await define('north').serve({ servers: north, onEvent() {} }))
+    stack.use(await define('south').serve({ servers: south, onEvent() {} }))
+    const client = stack.use(await connect({ owner: 'north', servers: north }))
+    const transfer = (id: string) =>
+      client.submit([client.call<Bank>('north').add(-1), client.call<Bank>('south').add(1)], { id })
+    const first = client.newId()
+    await transfer(first)
+
+    await server.kill() // returns when the port of NATS is closed
+    await fleet.start()
+
+    expect(await server.status()).toMatchObject({ group })
+    const second = client.newId()
+    await until(() => transfer(second).then(Boolean, () => false))
+    await transfer(first) // its decision is kept, so it does not run again
+    await until(() => resources.north.prepared() + resources.south.prepared() === 0)
+    expect([resources.north.value('cents'), resources.south.value('cents')]).toEqual([-2, 2])
+    expect(await server.stop()).toBe(0)
+  },
+)
