@@ -89,7 +89,7 @@ test.each([
   ['docs/operate/platforms.md', 25],
   ['docs/operate/monitoring.md', 4],
   ['docs/operate/security.md', 4],
-  ['docs/operate/replicas.md', 8],
+  ['docs/operate/own-nats.md', 8],
   ['docs/operate/backup-and-restore.md', 7],
   ['docs/operate/upgrading.md', 2],
   ['docs/operate/runbooks/*.md', 18],

@@ -21,7 +21,7 @@ test('a lost disk is replaced under load, and no transaction fails for it', { ti
   await using load = await Load.start(site.place)
   await goesOn(load)
   await site.lose('n2')
-  // As docs/operate/replicas.md has it, with this test as the supervisor.
+  // As docs/operate/own-nats.md has it, with this test as the supervisor.
   for (const [program, ...words] of documentedCommands('replace')) {
     if (program === 'systemctl') await site.start('n2')
     else await site.command(...words.map((word) => word.replace('/var/lib/verdict', site.folder)))
