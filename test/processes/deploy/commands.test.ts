@@ -22,7 +22,8 @@ const note = `#!/bin/sh
 { printf '%s' "\${0##*/}"; for word; do printf '\\t%s' "$word"; done; echo; } >> ${calls}
 echo ID
 `
-for (const program of [...noted, ...others]) writeFileSync(join(folder.path, program), note, { mode: 0o755 })
+for (const program of [...noted, ...others, 'apt', 'mv'])
+  writeFileSync(join(folder.path, program), note, { mode: 0o755 })
 
 /** The commands of a page, each as its words: run by a shell, where every program but the shell's own only notes them. */
 function commandsOf(page: string): readonly (readonly string[])[] {
@@ -88,6 +89,7 @@ function verdictIn([program = '', ...words]: readonly string[]): readonly string
 test.each([
   ['docs/operate/platforms.md', 25],
   ['docs/operate/monitoring.md', 4],
+  ['docs/operate/deployment.md', 10],
   ['docs/operate/security.md', 4],
   ['docs/operate/own-nats.md', 8],
   ['docs/operate/backup-and-restore.md', 7],
