@@ -32,7 +32,7 @@ function commandsOf(page: string): readonly (readonly string[])[] {
   writeFileSync(calls, '')
   writeFileSync(typed, 'secret\n')
   for (const block of blocks) {
-    const env = { PATH: folder.path, DATABASE: 'payments' }
+    const env = { PATH: folder.path, DATABASE: 'payments', DATABASE_URL: 'payments' }
     const stdio = [openSync(typed, 'r'), 'ignore', 'inherit'] as const
     execFileSync('/bin/bash', ['-euc', block], { cwd: folder.path, env, stdio: [...stdio] })
     closeSync(stdio[0])
