@@ -84,6 +84,9 @@ export async function installStore(
 ): Promise<void> {
   const store = join(dataFolder, storeFile)
   await copyOwner(dataFolder, join(draft, storeFile))
+  // A server and `verdict group restore` may work in one folder at the same time.
+  if (existsSync(store))
+    throw new CommandError('failure', `Another process has just created a store in ${dataFolder}, which was kept.`)
   await rename(join(draft, storeFile), store)
   if (existsSync(manifest)) return
   try {

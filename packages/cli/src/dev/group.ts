@@ -4,6 +4,7 @@ import { systemClock, systemProcess, systemRandom, type World } from '@verdict/r
 import type { Log } from '@verdict/telemetry'
 import type { DecidedTransaction } from '../console/subject-pages.ts'
 import { EventLog } from '../replica/event-log.ts'
+import { isMarkedOutdated, markOutdated, OutdatedStoreError } from '../replica/outdated-store.ts'
 import { version } from '../version.ts'
 import type { DevFolder } from './dev-folder.ts'
 
@@ -47,7 +48,9 @@ export async function startGroup({ manifest, home, log, namespace, bus }: GroupO
   }
   try {
     for (const replica of manifest.replicas) {
-      const store = await openLmdbStore({ path: home.storeOf(replica), group, replica, members: manifest.replicas })
+      const path = home.storeOf(replica)
+      if (isMarkedOutdated(path)) throw new OutdatedStoreError(path)
+      const store = await openLmdbStore({ path, group, replica, members: manifest.replicas })
       const events = new EventLog(log.child({ replica }))
       const coordinator = await startCoordinator({
         manifest,
@@ -65,6 +68,8 @@ export async function startGroup({ manifest, home, log, namespace, bus }: GroupO
           if (event.kind === 'decided') latest.unshift(event)
           latest.splice(maxLatest)
           if (event.kind === 'raft' && event.event.kind === 'failed') fail(event.event.error)
+          if (event.kind === 'outdatedStore')
+            markOutdated(path, event).then(() => fail(new OutdatedStoreError(path)), fail)
         },
       })
       coordinators.push(coordinator)

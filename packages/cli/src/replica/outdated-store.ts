@@ -25,8 +25,13 @@ export function isMarkedOutdated(dataFolder: string): boolean {
   return existsSync(join(dataFolder, markFile))
 }
 
-/** @param evidence which participant has reported which transaction */
-export async function markOutdated(dataFolder: string, evidence: string): Promise<void> {
-  writeFileSync(join(dataFolder, markFile), `${outdatedStoreProblem}\n${evidence}\n`, { flush: true })
+/** Which participant has reported which transaction. */
+interface Evidence {
+  readonly participant: string
+  readonly id: string
+}
+
+export async function markOutdated(dataFolder: string, { participant, id }: Evidence): Promise<void> {
+  writeFileSync(join(dataFolder, markFile), `${outdatedStoreProblem}\n${participant} holds ${id}.\n`, { flush: true })
   await flushNames(dataFolder)
 }

@@ -143,10 +143,7 @@ export class RunningReplica {
       this.#onFailed(event.event.error)
     } else if (event.kind === 'outdatedStore') {
       this.state = { phase: 'stopping' }
-      markOutdated(dataFolder, `${event.participant} holds ${event.id}.`).then(
-        () => this.#onFailed(new OutdatedStoreError(dataFolder)),
-        this.#onFailed,
-      )
+      markOutdated(dataFolder, event).then(() => this.#onFailed(new OutdatedStoreError(dataFolder)), this.#onFailed)
     }
   }
 

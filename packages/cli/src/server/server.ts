@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { makeManifest } from '@verdict/coordinator'
 import { type GroupId, type GroupName, type MemberChange, parseGroupId } from '@verdict/protocol'
-import { messageOf } from '@verdict/protocol/internal'
 import { StoreError } from '@verdict/raft'
 import type { Log } from '@verdict/telemetry'
 import { addReplica } from '../commands/add-replica.ts'
@@ -11,7 +10,7 @@ import type { RunningReplica } from '../replica/running-replica.ts'
 import { findGroup, requestStatus } from '../requests/group.ts'
 import type { GroupClient } from '../requests/group-client.ts'
 import { reconfigure, requestMembers, waitForLog } from '../requests/members.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
+import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import { type Card, mergeCounts } from './core/card.ts'
 import { type Facts, type Leadership, nextStep, type Step } from './core/next-step.ts'
 import { PeerWatch } from './peer-watch.ts'
@@ -93,7 +92,7 @@ export class Server {
    * @throws if the volume or the replica has failed, so that the process has to end
    */
   async run(): Promise<void> {
-    if (this.#ports.volume.isUnfinished) await this.#setAside('a crash has interrupted its creation')
+    if (await this.#ports.volume.isUnfinished()) await this.#setAside('a crash has interrupted its creation')
     await this.#readVolume()
     await Promise.all([this.#repeat(() => this.#inTurn(() => this.#announce())), this.#repeat(() => this.#step())])
   }
@@ -143,7 +142,7 @@ export class Server {
     const state = this.#replica?.state
     const { voters = this.#card.voters, learners = this.#card.learners } =
       state?.phase === 'serving' ? state.coordinator.status() : {}
-    const counts = { ...mergeCounts(this.#card, this.#watch.others) }
+    const counts = { ...mergeCounts({ ...this.#card, ...changes }, this.#watch.others) }
     const { replica, isRunning } = this.#card
     if (replica !== undefined && (isRunning || changes.isRunning)) counts[replica] = (counts[replica] ?? 0) + 1
     const card = { ...this.#card, voters, learners, counts, wanted: this.#watch.wanted, ...changes }
@@ -164,7 +163,9 @@ export class Server {
       await this.#changeMembers(step)
     } catch (cause) {
       if (!(cause instanceof CommandError)) throw cause
-      this.#report('info', `Joining the group is not complete yet. ${messageOf(cause)}`)
+      // Waiting does not cure a fault of the volume.
+      if (cause.exitCode === exitCodes.failure) this.#report('error', `This server needs an operator. ${cause.message}`)
+      else this.#report('info', `Joining the group is not complete yet. ${cause.message}`)
     }
   }
 
@@ -179,6 +180,7 @@ export class Server {
       hasListened: nowMs - Math.max(this.#connectedAtMs, this.#watch.lastNewcomerAtMs) >= listenMs,
       hasWaitedForPeers: nowMs - this.#connectedAtMs >= peersMs,
       isOutdated: isMarkedOutdated(volume.location.dataFolder),
+      hasManifest: volume.hasManifest,
       isLeaderless: nowMs - this.#leaderAtMs >= settledMs,
       isUnlisted: nowMs - this.#listedAtMs >= settledMs,
     }
@@ -285,12 +287,13 @@ export class Server {
     if (replica === undefined) return
     this.#replica = undefined
     await replica.stop()
+    // It must not be taken for a failure of the next store.
+    this.#replicaError = undefined
     await this.#announce({ isRunning: false })
   }
 
   /** An old copy of a store is the server's own business. After any other failure the replica needs a new process. */
   async #replicaFailed(error: Error): Promise<void> {
-    this.#replicaError = undefined
     if (error instanceof StoreError && error.code === 'outdated')
       await this.#setAside(`it is an old copy: ${error.message}`)
     else if (error instanceof OutdatedStoreError) await this.#stopReplica()

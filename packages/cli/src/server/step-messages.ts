@@ -20,9 +20,11 @@ export function describeProblem(problem: Problem, { name, group }: Card, data: s
     case 'earlier-group':
       return `All volumes are empty, but a service still uses the group ${problem.group}. Restore that group from a backup: ${restore('BACKUP')}. If it is no longer needed, stop that service. See ${manual}.`
     case 'no-store':
-      return `This volume has no store, and the group ${group} has no leader that could give it one. If most volumes are lost, restore the group on a server that still has its store, or from a backup: ${restore('BACKUP')}. See ${manual}.`
+      return `This volume has no store, and the group ${group} has no leader that could give it one. If most volumes are lost, restore the group on a server that still has its store, or from a backup: ${restore('BACKUP')}. If the group has never been used, empty all volumes. See ${manual}.`
+    case 'no-manifest':
+      return `${data}/${name} has a store of the group ${group}, but ${data}/manifest.json is missing. Copy that file from another server or from a backup. If \`verdict group restore\` was interrupted, move the store away and repeat the command. See ${manual}.`
     case 'lost-majority':
-      return `The volumes of ${problem.lost.join(' and ')} are empty, so the group has no majority. If they can be mounted again, do that. If they are lost, restore the group from the newest remaining store, such as this one: ${fromOwnStore}. See ${manual}.`
+      return `The stores of ${problem.lost.join(' and ')} are gone, so the group has no majority. If their volumes can be mounted again, do that. If they are lost, restore the group from the newest remaining store, such as this one: ${fromOwnStore}. See ${manual}.`
     case 'restored-beside-old':
       return `The stores of ${name} and ${problem.peer} do not know each other, so one of them is from before a restore. Give every server except the restored one an empty volume. See ${manual}.`
     case 'outdated':

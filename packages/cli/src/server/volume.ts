@@ -35,6 +35,8 @@ export class Volume {
   /** Identifies the files that `read` has seen. */
   #seen: string | undefined
   #written = ''
+  /** The count in the folder of the store. */
+  #count = 0
 
   /** @throws CommandError if the folder cannot be written, OwnedElsewhereError if another server uses it */
   constructor(data: string, name: string) {
@@ -76,20 +78,30 @@ export class Volume {
     const seen = this.#fileIds()
     const state = this.#readState()
     const identity = await identifyLmdbStore(dataFolder)
-    if (identity === undefined) await this.#refuseOtherName()
-    const group = existsSync(manifest) ? groupIdOf(readManifest(manifest)) : state.group
+    const group = existsSync(manifest) ? groupIdOf(readManifest(manifest)) : (identity?.group ?? state.group)
+    if (identity === undefined) await this.#refuseOtherStores(group)
     const content = { group, counts: state.counts, voters: [], learners: [] }
-    // The manifest is written after the store. If it is missing, `isUnfinished` decides.
-    const stored = identity && existsSync(manifest) ? await this.#readStore(identity, group) : undefined
+    const stored = identity && (await this.#readStore(identity, group))
     this.#seen = seen
+    this.#count = stored?.count ?? 0
     if (stored === undefined) return content
     const { count, ...store } = stored
     return { ...content, ...store, counts: { ...state.counts, [store.replica]: count } }
   }
 
-  /** Whether there is a store without a manifest, which a crash has left before the store ever ran. */
-  get isUnfinished(): boolean {
-    return existsSync(join(this.location.dataFolder, storeFile)) && !existsSync(this.location.manifest)
+  get hasManifest(): boolean {
+    return existsSync(this.location.manifest)
+  }
+
+  /** Whether a crash has left a new store without its manifest, which is written last. A store with a log is never taken for that. */
+  async isUnfinished(): Promise<boolean> {
+    const path = this.location.dataFolder
+    const identity = this.hasManifest ? undefined : await identifyLmdbStore(path)
+    if (identity === undefined) return false
+    const store = await openLmdbStore({ path, ...identity })
+    const isBlank = store.lastIndex === 0
+    await store.close()
+    return isBlank
   }
 
   #readState(): z.infer<typeof stateSchema> {
@@ -127,14 +139,22 @@ export class Volume {
     }
   }
 
-  /** A volume that seems empty under this name may be that of another server. */
-  async #refuseOtherName(): Promise<void> {
-    for (const entry of readdirSync(this.#data).filter((name) => existsSync(join(this.#data, name, storeFile)))) {
+  /** A volume that seems empty under this name may be that of another server, or have a store in another place. */
+  async #refuseOtherStores(group: string | undefined): Promise<void> {
+    const entries = ['.', ...readdirSync(this.#data)].filter(
+      (entry) => entry !== this.#name && existsSync(join(this.#data, entry, storeFile)),
+    )
+    for (const entry of entries) {
       const other = await identifyLmdbStore(join(this.#data, entry)).catch(() => undefined)
-      if (other !== undefined && hasName(other.replica, entry) && entry !== this.#name)
+      if (other !== undefined && hasName(other.replica, entry))
         throw new CommandError(
           'usage',
           `${this.#data} is the volume of the server ${entry}, but this server is named ${this.#name}. Keep the name, as in --peers ${entry}=HOST, or mount the right volume.`,
+        )
+      if (other !== undefined && group === undefined)
+        throw new CommandError(
+          'usage',
+          `${join(this.#data, entry)} has the store of ${other.replica} in ${other.group}, so this volume is not empty. A server expects its store in ${this.location.dataFolder}, and the manifest in ${this.location.manifest}. Move them there, or correct --data.`,
         )
     }
   }
@@ -143,8 +163,10 @@ export class Volume {
   async write({ group, replica, counts }: Card): Promise<void> {
     const text = JSON.stringify({ version: 1, group, counts })
     if (text === this.#written) return
-    if (replica !== undefined)
-      await replaceFile(join(this.location.dataFolder, countFile), String(counts[replica] ?? 0))
+    // While the replica is stopped, nothing is written to its folder, because an operator may be moving it.
+    const count = counts[replica ?? ''] ?? 0
+    if (count !== this.#count) await replaceFile(join(this.location.dataFolder, countFile), String(count))
+    this.#count = count
     await replaceFile(join(this.#data, stateFile), text)
     this.#written = text
   }

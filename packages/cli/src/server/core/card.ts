@@ -45,12 +45,17 @@ export const cardSchema: z.ZodType<Card> = z.object({
 /** Counts that a volume keeps. Each replacement of a volume adds one, and the oldest are dropped. */
 const maxCounts = 256
 
-/** Adds what the peers know to the counts of a volume. The count of its own replica comes only from its own store. */
-export function mergeCounts({ counts, replica }: Card, others: readonly Card[]): Card['counts'] {
+/**
+ * Adds what the peers know to the counts of a volume. The count of its own replica comes only from its own store. Other groups are ignored, because their
+ * founder may have the same replica id.
+ */
+export function mergeCounts(me: Card, heard: readonly Card[]): Card['counts'] {
+  const { group, counts, replica, voters, learners } = me
+  const others = heard.filter((other) => other.group === group)
   const merged = new Map(Object.entries(counts))
   for (const [id, count] of others.flatMap((other) => Object.entries(other.counts)))
     if (id !== replica && count > (merged.get(id) ?? 0)) merged.set(id, count)
-  const current = new Set([replica, ...others.map((other) => other.replica)])
+  const current = new Set([replica, ...voters, ...learners, ...others.map((other) => other.replica)])
   const former = [...merged.keys()].filter((id) => !current.has(id))
   for (const id of former.slice(0, Math.max(0, merged.size - maxCounts))) merged.delete(id)
   return Object.fromEntries(merged)

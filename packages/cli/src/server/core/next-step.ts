@@ -23,6 +23,7 @@ export interface Facts {
   readonly hasWaitedForPeers: boolean
   /** Whether a participant has shown that this store is an old copy. */
   readonly isOutdated: boolean
+  readonly hasManifest: boolean
   /** Undefined if no leader has answered. */
   readonly leadership?: Leadership | undefined
   /** Whether no leader has answered for longer than elections take. */
@@ -35,7 +36,7 @@ export interface Facts {
 export type Problem =
   | { readonly code: 'different-groups'; readonly groups: readonly string[] }
   | { readonly code: 'different-peers' | 'restored-beside-old'; readonly peer: string }
-  | { readonly code: 'same-name' | 'old-secret' | 'outdated' | 'no-store' }
+  | { readonly code: 'same-name' | 'old-secret' | 'outdated' | 'no-store' | 'no-manifest' }
   | { readonly code: 'earlier-group'; readonly group: string }
   | { readonly code: 'lost-majority'; readonly lost: readonly string[] }
 
@@ -50,9 +51,9 @@ export type Step =
   | { readonly kind: 'found' | 'join' | 'run' | 'idle' }
   | { readonly kind: 'remember'; readonly group: string }
   | { readonly kind: 'remove'; readonly replica: string }
-  /** Once the replica has the log, it removes these voters and becomes one. */
+  /** Once the replica has the log, it removes these members and becomes a voter. */
   | { readonly kind: 'promote'; readonly instead: readonly string[] }
-  /** `witness` has seen a later state of the store. Without one, the replica is no longer a member. */
+  /** `witness` has seen a later state of the store, or runs a copy of it. Without one, the replica is no longer a member. */
   | { readonly kind: 'set-aside'; readonly witness?: string }
   | { readonly kind: 'wait'; readonly awaited: Awaited }
   /** A running replica is stopped, unless `keepsRunning`. */
@@ -77,6 +78,7 @@ export function nextStep(facts: Facts): Step {
   if (group === undefined) return founding(facts)
   if (me.group === undefined) return { kind: 'remember', group }
   if (me.replica === undefined) return joining(facts)
+  if (!facts.hasManifest && !me.isRunning) return ask({ code: 'no-manifest' })
   const ofGroup = { ...facts, others: others.filter((other) => other.group === undefined || other.group === me.group) }
   const stop = checkStore(ofGroup, me.replica)
   if (stop !== undefined) return stop
@@ -132,8 +134,10 @@ function formerSelves({ name, replica }: Card, members: readonly string[]): read
 /** Returns the step that keeps a store from running, if it must not run. */
 function checkStore({ me, others, leadership, isOutdated }: Facts, replica: string): Step | undefined {
   if (isOutdated) return ask({ code: 'outdated' })
-  // Rule 8.
-  const witness = others.find(({ counts }) => (counts[replica] ?? 0) > (me.counts[replica] ?? 0))
+  // Rule 8. Two copies that have started at the same moment may have equal counts.
+  const witness =
+    others.find(({ counts }) => (counts[replica] ?? 0) > (me.counts[replica] ?? 0)) ??
+    others.find((other) => other.replica === replica && other.isRunning && me.isRunning)
   if (witness !== undefined) return { kind: 'set-aside', witness: witness.name }
   // Rule 9. Only a restore makes two stores of one group that do not know each other.
   const stranger = others.find(
@@ -142,10 +146,16 @@ function checkStore({ me, others, leadership, isOutdated }: Facts, replica: stri
   if (stranger !== undefined) return ask({ code: 'restored-beside-old', peer: stranger.name })
   if (leadership !== undefined || !knowsItself(me)) return undefined
   // The replica stops, so that an operator can restore the group from its store.
-  const lost = me.voters.filter(
-    (id) => id !== replica && others.some((other) => hasName(id, other.name) && other.replica === undefined),
-  )
+  const lost = me.voters.filter((id) => id !== replica && isLost(id, others))
   return lost.length > 0 && lost.length >= me.voters.length / 2 ? ask({ code: 'lost-majority', lost }) : undefined
+}
+
+/** Whether the server of a voter is heard, and has neither that store nor another one that votes. */
+function isLost(voter: string, others: readonly Card[]): boolean {
+  const servers = others.filter(({ name }) => hasName(voter, name))
+  return (
+    servers.length > 0 && servers.every(({ replica = '', voters }) => replica !== voter && !voters.includes(replica))
+  )
 }
 
 /** A new store replays old members until it reaches the entry that has added it. */
@@ -167,7 +177,8 @@ function starting(facts: Facts): Step {
   const heard = (has: (card: Card) => boolean): readonly string[] =>
     me.peers.filter((name) => [me, ...others].some((card) => card.name === name && has(card)))
   const knowing = heard(({ group }) => group === me.group)
-  const withStores = heard(({ replica }) => replica !== undefined)
+  // A store from the other side of a restore confirms nothing.
+  const withStores = heard((card) => card === me || lists(me, card) || lists(card, me))
   const isConfirmed =
     knowing.length === me.peers.length || (hasWaitedForPeers && withStores.length > me.peers.length / 2)
   return isConfirmed
@@ -186,7 +197,8 @@ function tending({ me, others, leadership, isUnlisted }: Facts, replica: string)
     [me, ...others].some((card) => card.name === name && card.isRunning && learners.includes(card.replica ?? ''))
   const absent = me.peers.filter((name) => !hasJoined(name))
   if (absent.length > 0) return wait({ code: 'joining', peers: absent })
-  const instead = formerSelves(me, voters)
+  // A request to join that timed out may have left a learner.
+  const instead = formerSelves(me, [...voters, ...learners])
   const alive = instead.find((id) => !silent.includes(id))
   return alive === undefined ? { kind: 'promote', instead } : wait({ code: 'former-self', name: alive })
 }
