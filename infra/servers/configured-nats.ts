@@ -9,6 +9,7 @@ import { ended, Guard, lineOf } from './process.ts'
 /** A NATS server on 127.0.0.1 that runs with a configuration: users, permissions, certificates. */
 export interface ConfiguredNats extends AsyncDisposable {
   readonly port: number
+  readonly pid: number | undefined
   /** Reads another configuration, as the server does on SIGHUP; resolves once it is in effect. */
   reconfigure(configuration: string): Promise<void>
   /** Ends the server as `kill -9` does; returns when it is gone. */
@@ -40,6 +41,7 @@ export async function startConfiguredNats(configuration: string): Promise<Config
   }
   return {
     port: Number(port),
+    pid: child.pid,
     kill,
     async reconfigure(next) {
       writeFileSync(file, next)

@@ -28,6 +28,7 @@ import { runtimeMutants } from './runtime-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
 import { snapshotMutants } from './snapshot-mutants.ts'
+import { tokenMutants } from './token-mutants.ts'
 import { valueMutants } from './value-mutants.ts'
 
 /** All mutants, by the names that `npm run mutants` takes. */
@@ -41,6 +42,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...serviceMutants,
     ...chainToolMutants,
     ...permissionMutants,
+    ...tokenMutants,
     ...consoleMutants,
     ...reportMutants,
     ...rehearsalMutants,

@@ -67,7 +67,7 @@ function folderOf(path: string): string {
 /** Whether a name, such as that of a host, looks like a login or a key that was given by mistake. */
 export function looksSecret(name: string): boolean {
   return [...textsIn(name)].some(
-    (text) => /:\/\/|-----|^S[UAOCNX][A-Z2-7]{40}/i.test(text) || /^eyJ[\w-]{17}/.test(text),
+    (text) => /:\/\/|-----|^S[UAOCNX][A-Z2-7]{40}|verdict-secret-\d+-\d+-/i.test(text) || /^eyJ[\w-]{17}/.test(text),
   )
 }
 

@@ -7,7 +7,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { startNats } from '../../../infra/servers/nats.ts'
+import { makeCertificates } from '../../../infra/servers/nats-keys.ts'
 import { mysqlOrMariaDb } from '../chaos/database.ts'
 import { accounts, banks, openingCents } from './bank.ts'
 import { type BankStore, postgresStore } from './bank-store.ts'
@@ -22,7 +24,7 @@ import { measureSnapshots } from './snapshots.ts'
 import { sumUp } from './summary.ts'
 import { type Figures, System, warmUpTransfers } from './system.ts'
 
-const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--reads] [--calls] [--load-only] [--contended 5,10 | --snapshots]
+const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --snapshots]
 
 verdict is measured up to the decision (wait: 'decided'), and visible with the client's default, until plain reads see the transfer.
 Prints for each number of transfers in flight: rate, its ratio to the floor's, median and 99th percentile, milliseconds of CPU for a transfer
@@ -36,6 +38,7 @@ CPU to it: medians over the rounds, with the least and the greatest, each of two
 --mysql and --mariadb measure the transfer and its floor on these servers instead of PostgreSQL.
 --saga also measures what is used without an atomic commit: a saga that requests a step of each service, on a library that keeps its state in PostgreSQL.
 It prints the ratios of rates and of CPU to the saga's.
+--tls also measures Verdict on a NATS server with TLS, and prints the ratios of rates and of CPU to Verdict without it.
 --reads also measures transactions that read at one service and write at the other: read-write, which the writer decides alone, and logged, where
 the log decides the same ones; and prints the ratios of rates and of CPU between the two. With --before it also compares read-write with the older checkout.
 --calls also measures transactions that write at one service: one-phase, and deferring, which also defer a call of that service. It prints the ratios of
@@ -61,6 +64,7 @@ const { values } = parseArgs({
     mysql: { type: 'boolean', default: false },
     mariadb: { type: 'boolean', default: false },
     saga: { type: 'boolean', default: false },
+    tls: { type: 'boolean', default: false },
     reads: { type: 'boolean', default: false },
     calls: { type: 'boolean', default: false },
     'load-only': { type: 'boolean', default: false },
@@ -106,7 +110,7 @@ else {
   await run(numbersIn(values['in-flight'] ?? levels), Number(values.seconds) * 1_000, Number(values.rounds))
 }
 
-type Name = 'floor' | 'before' | 'saga' | 'verdict'
+type Name = 'floor' | 'before' | 'saga' | 'verdict' | 'tls'
 type Load = keyof typeof loads
 type Row = Name | Load
 
@@ -118,7 +122,7 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
   const systems = new Map<Name, System>()
   // Each system has a separate NATS server, because groups and services with the same names would receive each other's messages.
   await using servers = new AsyncDisposableStack()
-  const start = async (name: Name, checkout?: string): Promise<void> => {
+  const start = async (name: Exclude<Name, 'tls'>, checkout?: string): Promise<void> => {
     const nats = servers.use(await startNats())
     const options = checkout === undefined ? { store } : { store, checkout: resolve(checkout) }
     systems.set(name, await System.start(name === 'before' ? 'verdict' : name, nats, folder, options))
@@ -128,6 +132,14 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
     if (values.before !== undefined) await start('before', values.before)
     if (values.saga) await start('saga')
     await start('verdict')
+    if (values.tls) {
+      const { ca, server } = makeCertificates(folder, 'IP:127.0.0.1')
+      const { port, pid } = servers.use(
+        await startConfiguredNats(`tls { cert_file: "${server.cert}", key_file: "${server.key}" }`),
+      )
+      const options = { store, environment: { VERDICT_NATS_TLS_CA: ca } }
+      systems.set('tls', await System.start('verdict', { url: `tls://127.0.0.1:${port}`, pid }, folder, options))
+    }
     for (const system of systems.values()) await system.warmUp(Number(values['warm-up']))
     if (!values.json) console.log(headings.replace('PostgreSQL', store.kind.padStart('PostgreSQL'.length)))
     const ours = systems.get('verdict')
@@ -199,8 +211,8 @@ async function benchSnapshots(levels: readonly number[], measureMs: number, roun
 
 /** Runs the workload of an option that needs no baseline system, and checks the books afterwards. */
 async function withVerdictAlone(option: string, work: (system: System) => Promise<void>): Promise<void> {
-  if (values.before !== undefined || values.saga || values.reads || values.calls)
-    throw new Error(`${option} cannot be combined with --before, --saga, --reads or --calls.`)
+  if (values.before !== undefined || values.saga || values.tls || values.reads || values.calls)
+    throw new Error(`${option} cannot be combined with --before, --saga, --tls, --reads or --calls.`)
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))
@@ -236,6 +248,8 @@ function report(inFlight: number, measured: ReadonlyMap<Row, readonly Figures[]>
   const [before, logged, onePhase] = [measured.get('before'), measured.get('logged'), measured.get('one-phase')]
   const printing = { inFlight, json: values.json }
   if (before !== undefined) reportRatios({ system: 'verdict', ...printing }, measured.get('verdict') ?? [], before)
+  const tls = measured.get('tls')
+  if (tls !== undefined) reportRatios({ system: 'tls', ...printing }, tls, measured.get('verdict') ?? [], 'verdict')
   const oldReads = measured.get('old reads')
   if (oldReads !== undefined)
     reportRatios({ system: 'read-write', ...printing }, measured.get('read-write') ?? [], oldReads)

@@ -9,7 +9,13 @@ export function programIn(checkout: string, path: string): string {
 }
 
 /** What ratios are called in JSON, by what they refer to. */
-const fields = { before: 'ofBefore', logged: 'ofLogged', 'one-phase': 'ofOnePhase', saga: 'ofSaga' } as const
+const fields = {
+  before: 'ofBefore',
+  logged: 'ofLogged',
+  'one-phase': 'ofOnePhase',
+  saga: 'ofSaga',
+  verdict: 'ofVerdict',
+} as const
 
 /** What two systems are compared by. */
 type Compared = Readonly<Record<'perSecond' | 'cpuSecondsPer1000', number>>

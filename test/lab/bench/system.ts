@@ -18,6 +18,8 @@ export const warmUpTransfers = 10_000
 const [warmUpInFlight, warmUpTurnMs] = [64, 2_000]
 const longestRunMs = 60_000
 
+type NatsAddress = Pick<NatsServer, 'url' | 'pid'>
+
 /** What was measured of one system at one load. */
 export interface Figures {
   readonly perSecond: number
@@ -72,13 +74,13 @@ export interface SystemOptions {
  */
 export class System {
   readonly databases: readonly BankDatabase[]
-  readonly #nats: NatsServer
+  readonly #nats: NatsAddress
   readonly #services: readonly Service[]
   readonly #generator: Generator
   readonly #beside: ReadonlyMap<string, number>
 
   private constructor(
-    nats: NatsServer,
+    nats: NatsAddress,
     databases: readonly BankDatabase[],
     services: readonly Service[],
     generator: Generator,
@@ -93,7 +95,7 @@ export class System {
 
   static async start(
     name: 'floor' | 'saga' | 'verdict',
-    nats: NatsServer,
+    nats: NatsAddress,
     parent: string,
     { environment = {}, checkout = root, beside = new Map(), store = postgresStore }: SystemOptions = {},
   ): Promise<System> {
@@ -198,7 +200,7 @@ export class System {
 }
 
 /** A group alone: its replicas, started. */
-export async function startGroup(nats: NatsServer, folder: string): Promise<readonly Service[]> {
+export async function startGroup(nats: NatsAddress, folder: string): Promise<readonly Service[]> {
   const replicas = (await initialiseGroup(nats, folder, root)).map(
     ([name, environment]) =>
       new Service({ name, program: 'services/coordinator/src/main.ts', environment, logFolder: folder }),
@@ -209,7 +211,7 @@ export async function startGroup(nats: NatsServer, folder: string): Promise<read
 
 /** Creates a group with the programs of a checkout, and returns how each of its replicas is started. */
 async function initialiseGroup(
-  nats: NatsServer,
+  nats: NatsAddress,
   folder: string,
   checkout: string,
 ): Promise<[name: string, environment: Record<string, string>][]> {

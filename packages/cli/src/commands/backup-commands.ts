@@ -4,6 +4,7 @@ import { type CommandContext, print } from '../command-context.ts'
 import { settings } from '../replica/configuration.ts'
 import { replicaName } from '../replica/replica-id.ts'
 import { leaderStatus } from '../requests/group.ts'
+import { storeOfMachine } from '../server/machine-token.ts'
 import { describeAge } from '../terminal/age.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { type RestoredReplica, restoreReplica, type SavedGroup, type SavedReplica, saveGroup } from './backup.ts'
@@ -98,10 +99,12 @@ export function withSaveOptions(command: Command): Command {
 export function replicaToSave(options: SaveOptions): SavedReplica {
   const dataFolder = options.dataFolder ?? process.env[settings.dataFolder.variable]
   const groupFile = options.groupFile ?? process.env[settings.groupFile.variable]
+  const own = (dataFolder ?? groupFile) === undefined ? storeOfMachine(process.env) : undefined
+  if (own !== undefined) return { dataFolder: own.dataFolder, groupFile: own.manifest }
   if (dataFolder === undefined || groupFile === undefined)
     throw new CommandError(
       'usage',
-      'Pass --data-folder DIR and --group-file FILE, with the values that the replica was started with. For `verdict dev`, they are .verdict/group/n1 and .verdict/group/manifest.json by default.',
+      'Pass --data-folder DIR and --group-file FILE, with the values that the replica was started with. For `verdict server --data DIR`, they are DIR/NAME and DIR/manifest.json. For `verdict dev`, they are .verdict/group/n1 and .verdict/group/manifest.json by default.',
     )
   return { dataFolder, groupFile }
 }

@@ -19,6 +19,7 @@ import {
   passwordOf,
   type ServiceNames,
   usersOf,
+  usersOfServers,
 } from './permissions.ts'
 import { type UpgradedGroup, upgradeGroup } from './upgrade.ts'
 
@@ -35,6 +36,7 @@ interface PermissionOptions extends ServiceNames, GroupOptions {
   readonly manifest?: string
   readonly for: 'server' | 'nsc'
   readonly passwords?: string
+  readonly serverLogin?: true
 }
 
 const permissionsHelp = `
@@ -47,7 +49,8 @@ Call chains:
 
 Examples:
   verdict group permissions --manifest main/manifest.json --participants payments,stock --clients checkout --operators ops
-  verdict group permissions --participants stock,ledger,mail --clients orders --calls orders=stock,ledger`
+  verdict group permissions --participants stock,ledger,mail --clients orders --calls orders=stock,ledger
+  verdict group permissions --server-login --participants payments,stock --clients checkout --operators ops`
 
 /** Adds `verdict group` with its subcommands. */
 export function addGroupCommand(program: Command, context: CommandContext): void {
@@ -92,6 +95,12 @@ export function addGroupCommand(program: Command, context: CommandContext): void
     .option('--operators <names>', '`--owner` names that may also run commands that change state', list)
     .option('--no-replica-operator', "do not give each replica's login the rights of an operator")
     .addOption(
+      new Option(
+        '--server-login',
+        'print one user for all servers of `verdict server --nats` instead of one per replica; needs no running group',
+      ).conflicts(['manifest', 'replicas', 'replicaOperator']),
+    )
+    .addOption(
       new Option('--for <what>', 'output format: a server configuration file, or nsc commands for operator mode')
         .choices(['server', 'nsc'])
         .default('server'),
@@ -102,12 +111,16 @@ export function addGroupCommand(program: Command, context: CommandContext): void
     )
     .addHelpText('after', permissionsHelp)
     .action(async (options: PermissionOptions) => {
-      const { passwords } = options
+      const { passwords, serverLogin } = options
       if (passwords !== undefined && options.for === 'nsc')
         throw new CommandError('usage', 'nsc users have keys instead of passwords. Omit --passwords.')
-      const { founded, replicas } = await currentMembers(context, options)
+      const members = serverLogin ? undefined : await currentMembers(context, options)
+      const users =
+        members === undefined
+          ? usersOfServers(groupName(options.group), options)
+          : usersOf(members.founded, { ...options, replicas: members.replicas })
       const forServer = (all: GroupUsers): string => {
-        if (passwords === undefined) return describeForServer(all)
+        if (passwords === undefined) return describeForServer(all, undefined, serverLogin)
         const { lines, added } = passwordLines(passwords, all.users.map(passwordOf), context.random)
         if (added.length > 0) {
           const names = added.join(', ')
@@ -115,14 +128,9 @@ export function addGroupCommand(program: Command, context: CommandContext): void
             `${passwords} has new passwords: ${names}. Any old passwords of these users stop working once a NATS server loads this configuration.\n`,
           )
         }
-        return describeForServer(all, lines)
+        return describeForServer(all, lines, serverLogin)
       }
-      print(
-        context,
-        options.json,
-        usersOf(founded, { ...options, replicas }),
-        options.for === 'nsc' ? describeForNsc : forServer,
-      )
+      print(context, options.json, users, options.for === 'nsc' ? describeForNsc : forServer)
     })
   withGroupOptions(group.command('upgrade'))
     .description('raise the group to the newest format that all its replicas support; cannot be undone')

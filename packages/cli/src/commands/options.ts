@@ -29,7 +29,7 @@ export interface DecisionOptions extends RequestOptions {
 export function withRequestOptions(command: Command): Command {
   return command
     .addOption(
-      new Option('--servers <urls>', 'comma-separated URLs of NATS servers')
+      new Option('--servers <urls>', 'a token from `verdict token`, or comma-separated URLs of NATS servers')
         .env('VERDICT_NATS_URL')
         .default('nats://127.0.0.1:4222'),
     )
@@ -41,7 +41,10 @@ export function withRequestOptions(command: Command): Command {
     .option('--tls-key <file>', 'private key of the client certificate')
     .addOption(namespaceOption())
     .addOption(
-      new Option('--owner <name>', 'owner name to send requests as; must match the NATS permissions of the login')
+      new Option(
+        '--owner <name>',
+        'owner name to send requests as; must match the NATS permissions of the login; not needed with a token',
+      )
         .env('VERDICT_OWNER')
         .argParser(typedName)
         .default('cli'),
@@ -58,7 +61,8 @@ export function withRequestOptions(command: Command): Command {
 /** On the machine of a server, commands need no address. With a token they need no `--owner`, because the token has a name. */
 function useToken(command: Command): void {
   const isDefault = (option: string): boolean => command.getOptionValueSource(option) === 'default'
-  const own = isDefault('servers') ? tokenOfMachine(process.env, command.getOptionValue('owner')) : undefined
+  const hasAddress = !isDefault('servers') && command.getOptionValue('servers') !== ''
+  const own = hasAddress ? undefined : tokenOfMachine(process.env, command.getOptionValue('owner'))
   if (own !== undefined) command.setOptionValueWithSource('servers', own, 'implied')
   const name = isDefault('owner') ? nameInToken(command.getOptionValue('servers')) : undefined
   if (name !== undefined) command.setOptionValueWithSource('owner', name, 'implied')

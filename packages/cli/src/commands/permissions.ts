@@ -1,5 +1,6 @@
 import type { Manifest } from '@verdict/coordinator'
 import {
+  type GroupName,
   groupId,
   namespace,
   ownerName,
@@ -10,6 +11,7 @@ import {
 } from '@verdict/protocol'
 import { relayOwnerOf } from '@verdict/protocol/internal'
 import { hasName, nameOf } from '../replica/replica-id.ts'
+import { serverOwner, sharedLoginPermissions } from '../server/access/roles.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 
 /** Owner of the commands that log in as a replica, for example inside its container. */
@@ -63,22 +65,49 @@ export interface GroupUsers {
  */
 export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUsers {
   const group = groupId(manifest.name, manifest.incarnation)
-  const { replicas = manifest.replicas, participants = [], clients = [], tools = [], operators = [] } = parts
+  const { replicas = manifest.replicas } = parts
   // All replicas with the same name share one user.
   const loginOf = (replica: string): string =>
     `${manifest.name}-${manifest.replicas.find((founder) => hasName(replica, founder)) ?? nameOf(replica)}`
-  const owners = (kind: 'tool' | 'operator', names: readonly string[]): [string, Role][] =>
-    names.map((name) => [name, { kind, owner: ownerName(name) }])
-  checkCalls(parts)
   const operatingReplicas = parts.replicaOperator === false ? [] : replicas
-  const roles: readonly (readonly [user: string, role: Role])[] = [
+  const roles: readonly UserRole[] = [
     ...replicas.map((replica) => [loginOf(replica), { kind: 'replica', group, replica }] as const),
     ...operatingReplicas.map((replica) => [loginOf(replica), { kind: 'operator', owner: commandsOfReplicas }] as const),
+    ...rolesOfServices(parts),
+  ]
+  return { group, users: mergeRoles(roles, parts) }
+}
+
+/**
+ * Returns the NATS users for `verdict server --nats` and all that use it. The servers share one user, and the group need not exist yet.
+ * @throws ProtocolError for an invalid name, CommandError if `calls` has a name that is not listed, or a service has a name of the servers
+ */
+export function usersOfServers(group: GroupName, parts: ServiceNames): GroupUsers {
+  const user = `${group}-${serverOwner}`
+  const others = mergeRoles(rolesOfServices(parts), parts)
+  const taken = others.find((each) => each.user === user || each.user === serverOwner)
+  if (taken !== undefined)
+    throw new CommandError('usage', `The name ${taken.user} is reserved for the servers. Choose another one.`)
+  const permissions = sharedLoginPermissions(group, namespace(parts.namespace))
+  return { group, users: [{ user, roles: ['replica'], additionalRoles: ['operator'], ...permissions }, ...others] }
+}
+
+type UserRole = readonly [user: string, role: Role]
+
+function rolesOfServices(parts: ServiceNames): readonly UserRole[] {
+  const { participants = [], clients = [], tools = [], operators = [] } = parts
+  const owners = (kind: 'tool' | 'operator', names: readonly string[]): UserRole[] =>
+    names.map((name) => [name, { kind, owner: ownerName(name) }])
+  checkCalls(parts)
+  return [
     ...participants.map((name) => [name, { kind: 'participant', participant: participantName(name) }] as const),
     ...clients.map((name) => [name, clientRole(name, parts)] as const),
     ...owners('tool', tools),
     ...owners('operator', operators),
   ]
+}
+
+function mergeRoles(roles: readonly UserRole[], parts: ServiceNames): readonly NatsUser[] {
   const users = new Map<string, NatsUser>()
   for (const [user, role] of roles) {
     const { publish, subscribe } = permissionsOf(role, namespace(parts.namespace))
@@ -92,7 +121,7 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
       subscribe: [...new Set([...(existing?.subscribe ?? []), ...subscribe])],
     })
   }
-  return { group, users: [...users.values()] }
+  return [...users.values()]
 }
 
 /** @throws CommandError `usage`, because a misspelled client would otherwise keep the permission to call every participant */
@@ -143,8 +172,13 @@ export function passwordOf({ user }: Pick<NatsUser, 'user'>): string {
 /**
  * Prints the users for the configuration file of a server.
  * @param passwords lines that define the password variables, if the server's environment does not have them
+ * @param isShared whether all replicas have the same user
  */
-export function describeForServer({ group, users }: GroupUsers, passwords?: readonly string[]): string {
+export function describeForServer(
+  { group, users }: GroupUsers,
+  passwords?: readonly string[],
+  isShared = false,
+): string {
   const listOf = (subjects: readonly string[]): string =>
     subjects.map((subject) => `          ${JSON.stringify(subject)}\n`).join('')
   const blocks = users.map(
@@ -163,7 +197,7 @@ ${listOf(each.subscribe)}        ]
   )
   return `# NATS users and their permissions for the Verdict group ${group}.
 ${passwords?.join('\n') ?? describeVariables(users)}
-# Each replica has its own permissions, so generate this again when a replica joins.
+# ${isShared ? 'All servers share the first user.' : 'Each replica has its own permissions, so generate this again when a replica joins.'}
 authorization {
   users: [
 ${blocks.join('')}  ]

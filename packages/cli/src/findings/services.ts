@@ -1,5 +1,6 @@
 import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
 import type { KnownService, RecentFailures } from '@verdict/protocol/internal'
+import { concernsToken } from '@verdict/runtime/internal'
 import { count, type Finding, manualFinishWarning } from './finding.ts'
 import { leaderReport, type Observation } from './observation.ts'
 import { pausedInstances } from './stores.ts'
@@ -221,11 +222,21 @@ function lacking(service: ObservedService): readonly Finding[] {
       data: safe,
       blocked: describeImpact(service, 'Transactions that need this permission fail.'),
       recovery: 'The service recovers once it has the permission.',
-      action: `Grant this NATS permission to the login of ${participant}, and reload the NATS servers:`,
-      command: {
-        text: 'verdict group permissions --participants NAMES --clients NAMES --operators NAMES',
-        effect: 'Changes nothing. Prints all users for the NATS configuration.',
-      },
+      ...(concernsToken(text)
+        ? {
+            action: `Restart ${participant} with a new token in VERDICT_NATS_URL:`,
+            command: {
+              text: `verdict token ${participant} --peers HOSTS`,
+              effect: 'Changes nothing. Prints a token, and needs VERDICT_SECRET.',
+            },
+          }
+        : {
+            action: `Grant this NATS permission to the login of ${participant}, and reload the NATS servers:`,
+            command: {
+              text: 'verdict group permissions --participants NAMES --clients NAMES --operators NAMES',
+              effect: 'Changes nothing. Prints all users for the NATS configuration.',
+            },
+          }),
       manual: 'docs/operate/runbooks/service-down.md',
     },
   ]

@@ -1,3 +1,4 @@
+import { withoutLogin } from '@verdict/protocol/internal'
 import type { Random } from '@verdict/runtime'
 import { typedName } from '../requests/typed-names.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
@@ -58,6 +59,6 @@ export function replicaName(text: string): string {
   if (/^[a-z0-9-]+$/.test(name) && name.length <= maxIdLength) return name
   throw new CommandError(
     'usage',
-    `${JSON.stringify(text)} cannot be the name of a replica: expected 1 to ${maxIdLength} characters from a-z, 0-9 and "-".`,
+    `${JSON.stringify(withoutLogin(text))} cannot be the name of a replica: expected 1 to ${maxIdLength} characters from a-z, 0-9 and "-".`,
   )
 }

@@ -17,6 +17,7 @@ import {
   WireError,
 } from '@verdict/protocol'
 import type { BusMessage, Subscription, World } from '@verdict/runtime'
+import { concernsToken } from '@verdict/runtime/internal'
 import { CommandError } from '../terminal/exit-codes.ts'
 
 /** Pause before a request is sent again. Messages may be lost, and a new leader gets none from before its election. */
@@ -156,10 +157,12 @@ export function noReplyError(
 
 /** The NATS permission to send requests or to receive replies is missing. */
 export function permissionError(refusal: Error, owner: OwnerName): CommandError {
+  const advice = concernsToken(refusal.message)
+    ? 'Use a token with --role operator, and omit --owner and VERDICT_OWNER.'
+    : 'If the login belongs to another owner, set that name with --owner or VERDICT_OWNER.'
   return new CommandError(
     'unavailable',
-    `${refusal.message} This command sends requests as the owner ${owner}. If the login belongs to another owner, ` +
-      'set that name with --owner or VERDICT_OWNER.',
+    `${refusal.message} This command sends requests as the owner ${owner}. ${advice}`,
     { cause: refusal },
   )
 }

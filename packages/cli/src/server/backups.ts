@@ -53,6 +53,11 @@ async function saveIfDue(
   const own = (await readdir(folder)).filter((name) => name.startsWith(prefix)).toSorted()
   const saved = own.filter((name) => !Number.isNaN(timeOf(name.slice(prefix.length))))
   if (saved.some((name) => Math.abs(Date.now() - timeOf(name.slice(prefix.length))) < everyMs)) return
+  const remove = async (names: readonly string[]): Promise<void> => {
+    for (const each of names) await rm(join(folder, each), { recursive: true, force: true })
+  }
+  // What a crash has left goes first, because it may have filled the disk.
+  await remove(own.filter((each) => /^\d{8}T\d{6}Z\.draft-/.test(each.slice(prefix.length))))
   const name = `${prefix}${new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '')}`
   // Another process copies the store, so that commits do not wait for it.
   const command = [
@@ -70,9 +75,7 @@ async function saveIfDue(
     timeout: saveMs,
   })
   log.info({ folder: join(folder, name) }, 'saved the group')
-  const drafts = own.filter((each) => /^\d{8}T\d{6}Z\.draft-/.test(each.slice(prefix.length)))
-  const surplus = saved.slice(0, Math.max(0, saved.length + 1 - kept))
-  for (const old of [...drafts, ...surplus]) await rm(join(folder, old), { recursive: true, force: true })
+  await remove(saved.slice(0, Math.max(0, saved.length + 1 - kept)))
 }
 
 /** Reads a time such as 20260131T120000Z. NaN for any other text. */

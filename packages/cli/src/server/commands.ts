@@ -66,7 +66,10 @@ export function addServerCommands(program: Command, context: CommandContext): vo
     )
     .addOption(peersOption())
     .addOption(new Option('--role <role>', 'what the holder may do').choices(tokenRoles).default(tokenRoles[0]))
-    .option('--calls <names>', 'the only services that it may call', list)
+    .option('--calls <names>', 'the only services that it may call', (text, earlier: readonly string[] = []) => [
+      ...earlier,
+      ...list(text),
+    ])
     .addHelpText('after', '\nExample:\n  verdict token orders --peers a,b,c')
     .action((name: string, options: TokenOptions) => {
       const addresses = readPeers(options.peers).map((peer) => addressOf(peer))
@@ -77,8 +80,8 @@ export function addServerCommands(program: Command, context: CommandContext): vo
 
 /** @throws ProtocolError, CommandError */
 function holderOf(name: string, { role, calls }: TokenOptions): Holder {
-  if (role === 'participant') participantName(name)
-  else ownerName(name)
+  if (role === 'participant' || role === 'service') participantName(name)
+  if (role !== 'participant') ownerName(name)
   if (name === serverOwner)
     throw new CommandError('usage', `The name ${name} is reserved for the servers. Choose another one.`)
   if (calls !== undefined && (role === 'participant' || role === 'tool'))

@@ -1,3 +1,6 @@
+import { existsSync } from 'node:fs'
+import { envOf } from '@verdict/runtime'
+import { type StoreLocation, storeLocation } from '../commands/store-location.ts'
 import { serverVariables } from '../replica/configuration.ts'
 import { readSecrets, secretVariable } from './access/secret.ts'
 import { makeToken } from './access/tokens.ts'
@@ -12,4 +15,17 @@ export function tokenOfMachine(environment: NodeJS.ProcessEnv, name: string): st
   if (!peers || !secret || environment[serverVariables.nats]) return undefined
   const addresses = readPeers(peers).map((peer) => addressOf(peer))
   return makeToken(readSecrets(secret), addresses, { name, role: 'operator' }, Date.now())
+}
+
+/**
+ * Returns the store of the server on this machine, if the environment has its volume and the peers.
+ * @throws CommandError if the peers cannot be read
+ */
+export function storeOfMachine(environment: NodeJS.ProcessEnv): StoreLocation | undefined {
+  const { [serverVariables.peers]: peers, [serverVariables.data]: data } = envOf(environment)
+  if (peers === undefined || data === undefined) return undefined
+  const [store, another] = readPeers(peers)
+    .map(({ name }) => storeLocation(data, name))
+    .filter(({ dataFolder }) => existsSync(dataFolder))
+  return another === undefined ? store : undefined
 }

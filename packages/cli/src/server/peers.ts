@@ -2,7 +2,6 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { withoutLogin } from '@verdict/protocol/internal'
-import { envText } from '@verdict/runtime'
 import { maxNameLength, replicaName } from '../replica/replica-id.ts'
 import { typedName } from '../requests/typed-names.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
@@ -25,7 +24,8 @@ export interface Peer {
  * @throws CommandError
  */
 export function readPeers(text: string): readonly Peer[] {
-  const items = envText(text)
+  const items = text
+    .replaceAll(/["']/g, '')
     .replaceAll(/\s*=\s*/g, '=')
     .split(/[\s,;]+/)
     .filter((item) => item !== '')
@@ -53,7 +53,9 @@ function readPeer(text: string): Peer {
   const [, name, bracketed, plain, port = defaultPort] =
     /^(?:([\w-]+)=)?(?:\[([\da-f:.]+)\]|([a-z\d._-]{1,253}))(?::(\d{1,5}))?$/i.exec(text) ?? []
   const host = (bracketed ?? plain)?.toLowerCase()
-  if (host === undefined || (bracketed !== undefined && isIP(host) !== 6) || Number(port) < 1 || Number(port) > 65_534)
+  const isBadAddress =
+    bracketed === undefined ? /^[\d.]+$/.test(plain ?? '') && isIP(plain ?? '') === 0 : isIP(bracketed) !== 6
+  if (host === undefined || isBadAddress || Number(port) < 1 || Number(port) > 65_534)
     throw new CommandError(
       'usage',
       `${JSON.stringify(withoutLogin(text))} in --peers cannot be used: expected a host, as in a.example.com, 10.0.0.1:4222 or a=[fd00::1].`,
@@ -76,7 +78,10 @@ export async function findSelf(peers: readonly Peer[], given: string | undefined
   if (given !== undefined) {
     const named = peers.find(({ name, host }) => [name, host].includes(typedName(given)))
     if (named !== undefined) return named
-    throw new CommandError('usage', `--name is ${typedName(given)}, but the servers in --peers are named ${names}.`)
+    throw new CommandError(
+      'usage',
+      `--name is ${withoutLogin(typedName(given))}, but the servers in --peers are named ${names}.`,
+    )
   }
   const [machine] = hostname().toLowerCase().split('.')
   const byName = peers.filter(

@@ -21,7 +21,7 @@ import {
   type WithdrawalResult,
   withStoringParticipant,
 } from '@verdict/protocol/internal'
-import { inRootContext } from '@verdict/runtime/internal'
+import { concernsToken, inRootContext } from '@verdict/runtime/internal'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Destination } from '../core/job-types.ts'
 import { WakeTimer } from '../wake-timer.ts'
@@ -341,9 +341,12 @@ function unconnected(group: GroupId, error?: unknown): Reason {
 }
 
 function mayNotPassOn(participant: ParticipantName, { message }: Error): Reason {
+  const advice = concernsToken(message)
+    ? `Give it the token that \`verdict token ${participant}\` prints without --role.`
+    : `Give its NATS user the permissions that \`verdict group permissions --participants ${participant} --clients ${participant}\` prints.`
   return cutReason({
     code: reasonCodes.mayNotPassOn,
-    message: `${participant} cannot store deferred calls for other participants, because it is not permitted to begin transactions. Give its NATS user the permissions that \`verdict group permissions --participants ${participant} --clients ${participant}\` prints. ${message}`,
+    message: `${participant} cannot store deferred calls for other participants, because it is not permitted to begin transactions. ${advice} ${message}`,
     retryable: true,
   })
 }

@@ -8,7 +8,7 @@ export function kindOf(value: unknown): string {
 
 /** A text for a message, without the login of an address: a user may have passed a database's address to the wrong option. */
 export function withoutLogin(text: string): string {
-  return text.replace(/:\/\/.*@/gs, '://…@')
+  return text.replace(/:\/\/.*@/gs, '://…@').replace(/(verdict:\/\/(?=eyJ)|verdict-secret-(?=\d+-\d))[\w.~-]+/gi, '$1…') // a token that is cut off, or the secret of the servers
 }
 
 /** The value of an option that is no secret, for a message. */

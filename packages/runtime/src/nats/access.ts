@@ -11,7 +11,7 @@ import {
 } from '@nats-io/transport-node'
 import { envText } from '../env-text.ts'
 import { type Content, contentIn, looksSecret, pem, readContent } from '../secret.ts'
-import { readToken } from './token.ts'
+import { describeToken, isToken, readToken, unwrap } from './token.ts'
 
 /** The login for NATS: a user with a password, a token, an nkey, or the credentials that `nsc` writes. */
 export interface NatsCredentials {
@@ -119,10 +119,19 @@ export function readAccess(options: NatsAccess, environment: Readonly<Record<str
     Object.fromEntries(Object.entries(natsVariables).map(([setting, variable]) => [setting, environment[variable]])),
   )
   const servers = options.servers ?? fromEnv.servers
+  const text = String(servers ?? '')
+  if (isToken(text)) return tokenAccess(unwrap(text))
+  if (isToken(String(options.credentials?.token ?? fromEnv.credentials?.token)))
+    throw new NatsOptionsError(
+      `the output of \`verdict token\` is an address: put it in ${natsVariables.servers} or servers, not in ${natsVariables.token} or credentials`,
+    )
+  if (/verdict-secret-\d+-\d+-/i.test(text.replace(/.*@/s, '')))
+    throw new NatsOptionsError(
+      'the address is the secret of the servers: expected the output of `verdict token NAME`, which is made with that secret',
+    )
   if (servers === undefined) {
     throw new NatsOptionsError(`no server is configured: ${howToNameServer}`)
   }
-  if (/^verdict:/i.test(split(servers)[0] ?? '')) return tokenAccess(servers)
   const addresses = readAddresses(servers)
   const login =
     loginOf(addresses) ??
@@ -148,15 +157,15 @@ export function readAccess(options: NatsAccess, environment: Readonly<Record<str
 const tokenTiming = { pingInterval: 2_000, timeout: 5_000 }
 
 /** Returns the access in the output of `verdict token`. It has everything, so other logins and certificates are ignored. */
-function tokenAccess(servers: string | readonly string[]): Access {
-  const isComplete = split(servers).every((text) => parseAddress(text) !== undefined)
+function tokenAccess(servers: string): Access {
+  const isComplete = /^["']?verdict:/i.test(servers) && split(servers).every((text) => parseAddress(text) !== undefined)
   const addresses = isComplete ? readAddresses(servers) : []
   const token = readToken(loginOf(addresses)?.token ?? '')
   if (token === undefined)
     throw new NatsOptionsError(
-      'the token is incomplete: expected the whole output of `verdict token`, which ends with the addresses of the servers',
+      'the token is incomplete: expected the whole output of `verdict token`, which begins with verdict:// and ends with the addresses of the servers',
     )
-  const loginName = `the token of ${token.name}`
+  const loginName = describeToken(token)
   // Only servers have certificates of this authority, so any host name may lead to them, such as that of a tunnel.
   const tls = { ca: token.ca, checkServerIdentity: () => undefined }
   return {

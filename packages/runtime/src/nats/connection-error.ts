@@ -27,7 +27,7 @@ function explainToken(cause: unknown, servers: string): string | undefined {
   if (!servers.startsWith('verdict://') || cause instanceof NatsOptionsError) return undefined
   const reason = cause instanceof Error ? cause.message : String(cause)
   if (isRefusedLogin(cause))
-    return `the server rejected the token (${reason}). It was revoked, or made with another secret. Make a new one with \`verdict token\`.`
+    return `the server rejected the token (${reason}). It was revoked, damaged, or made with another secret. Make a new one with \`verdict token\`, after the time in the file of --revoked if there is one.`
   if (isUntrusted(codeOf(cause)))
     return `the server has another secret than the token was made with (${reason}). Make a new token with \`verdict token\` and the secret of the servers.`
   return `${reason}. Check that \`verdict server\` runs there, and that its port is reachable.`
@@ -65,7 +65,7 @@ function explain(cause: unknown, login: string | undefined): string {
     return `the server's certificate is for another name (${reason}). Use an address that the certificate names.`
   }
   if (isUntrusted(code)) {
-    return `the server's certificate is not trusted (${reason}). Set tls.caFile, or ${ca}, to the certificate of the authority that signed it.`
+    return `the server's certificate is not trusted (${reason}). Set tls.caFile, or ${ca}, to the certificate of the authority that signed it. For \`verdict server\`, use the output of \`verdict token\` as the address instead.`
   }
   if (/'tls'/.test(reason)) {
     return `the server does not offer TLS (${reason}). Enable TLS on the server, or remove the option tls and use nats:// instead of tls://.`

@@ -1,6 +1,7 @@
 import { Empty, headers, type NatsConnection, type PermissionViolationError } from '@nats-io/transport-node'
 import { matches } from '../bus.ts'
 import { nowMs, setImmediate, setTimeout } from '../timers.ts'
+import { concernsToken } from './token.ts'
 
 /** The subjects that a role needs at NATS, with `*` for any token and a last `>` for the rest. */
 export interface NatsPermissions {
@@ -43,6 +44,9 @@ type RefusedUse =
   /** NATS does not allow this user to publish to a subject that `serve` or `connect` needs. Grant the permissions that the message lists. */
   | 'may-not-publish'
 
+const tokenRemedy =
+  '. A token works only for its own name, role and --calls, and in the namespace of the servers. Make one for this name with `verdict token NAME`'
+
 /** The server refuses this connection a subject. */
 export class NatsPermissionError extends Error {
   override readonly name = 'NatsPermissionError'
@@ -65,7 +69,7 @@ export class NatsPermissionError extends Error {
       holder === undefined
         ? '. Give it this permission'
         : `, which ${holder} needs to do. \`verdict group permissions\` prints what each user needs`
-    super(`NATS does not let ${login} ${acts}${remedy}.`, { cause })
+    super(`NATS does not let ${login} ${acts}${concernsToken(login) ? tokenRemedy : remedy}.`, { cause })
     this.code = published ? 'may-not-publish' : 'may-not-listen'
   }
 }

@@ -9,9 +9,9 @@ export interface Token {
   readonly ca: string
 }
 
-/** Returns undefined if a part is missing or damaged. A token may have been wrapped into several lines. */
+/** Returns undefined if a part is missing or damaged. */
 export function readToken(text: string): Token | undefined {
-  const [jwt = '', ...authorities] = text.replaceAll(/\s/g, '').split('~')
+  const [jwt = '', ...authorities] = text.split('~')
   try {
     const { name }: { readonly name?: unknown } = JSON.parse(
       Buffer.from(jwt.split('.')[1] ?? '', 'base64url').toString(),
@@ -23,8 +23,28 @@ export function readToken(text: string): Token | undefined {
   }
 }
 
+/** Joins the lines into which a terminal or a mail program has wrapped a token. */
+export function unwrap(text: string): string {
+  return text.replaceAll(/\s/g, '')
+}
+
+/** Whether an address is a token, or the rest of one whose beginning is missing. */
+export function isToken(servers: string): boolean {
+  return /^["']?verdict:\/\/|~MI[\w-]{300,}@/i.test(unwrap(servers))
+}
+
+/** Describes the login of a token for messages. */
+export function describeToken({ name }: Token): string {
+  return `the token of ${name}`
+}
+
+/** Whether a login, or a message about one, is that of a token. Advice about NATS users would then mislead. */
+export function concernsToken(text: string): boolean {
+  return /\bthe token of [a-z0-9-]/.test(text)
+}
+
 /** Returns the name of the holder if the address of NATS is a token. */
 export function nameInToken(servers: string): string | undefined {
-  const [, text] = /verdict:\/\/([^@]*)@/i.exec(servers) ?? []
+  const [, text] = /verdict:\/\/([^@]*)@/i.exec(unwrap(servers)) ?? []
   return text === undefined ? undefined : readToken(text)?.name
 }

@@ -1,10 +1,11 @@
-import { messageOf } from '@verdict/protocol/internal'
+import { messageOf, withoutLogin } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
 import { CommandError } from '../../terminal/exit-codes.ts'
 import type { Revocations } from './tokens.ts'
 
 /** A time without a zone would mean something else on each server. */
-const line = /^([a-z0-9-]{1,30})[\s,:=]+(\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?\s*(?:Z|[+-]\d\d:?\d\d))$/i
+const line =
+  /^([a-z0-9-]{1,30})[\s,;:=]+(\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?\s*(?:Z|[+-]\d\d:?\d\d))[\s,;]*$/i
 
 /**
  * Reads the file of `--revoked`. Each line has a name and a time, and `#` begins a comment.
@@ -15,21 +16,29 @@ export function readRevocations(file: string): Revocations {
   for (const [index, text] of textOf(file)
     .split(/\r\n|\r|\n/)
     .entries()) {
-    const content = text.replace(/#.*/, '').trim()
+    const content = text
+      .replaceAll(/#.*|["']/g, '')
+      .trim()
+      .replace(/UTC$/i, 'Z')
     if (content === '') continue
     const [, typedName = '', time = ''] = line.exec(content) ?? []
     const [name, atMs] = [
       typedName.toLowerCase(),
       Date.parse(time.toUpperCase().replace(' ', 'T').replaceAll(/\s/g, '')),
     ]
-    if (Number.isNaN(atMs))
+    if (Number.isNaN(atMs) || !isDay(time.slice(0, 10)))
       throw new CommandError(
         'usage',
-        `Line ${index + 1} of ${file} cannot be used: expected a name and a time, such as orders 2026-01-31T12:00:00Z.`,
+        `Line ${index + 1} of ${file} cannot be used: expected a name and a time with its zone, such as orders 2026-01-31T12:00:00Z.`,
       )
     revocations.set(name, Math.max(atMs, revocations.get(name) ?? 0))
   }
   return revocations
+}
+
+/** `Date.parse` reads 31 February as a day in March. */
+function isDay(day: string): boolean {
+  return new Date(day).toISOString().startsWith(day)
 }
 
 function textOf(file: string): string {
@@ -38,7 +47,7 @@ function textOf(file: string): string {
   } catch (cause) {
     throw new CommandError(
       'usage',
-      `The file of --revoked cannot be read: ${messageOf(cause)}. Create it, even if it is empty.`,
+      `The file of --revoked cannot be read: ${withoutLogin(messageOf(cause))}. Create it, even if it is empty.`,
       { cause },
     )
   }

@@ -1,5 +1,6 @@
 import {
   type GroupId,
+  type GroupName,
   type Namespace,
   type OwnerName,
   ownerName,
@@ -45,12 +46,25 @@ export function serverPermissions(namespace: Namespace): Permissions {
   }
 }
 
+/** What the one login of all servers needs at a NATS that the operator runs. It has wildcards, because the ids of the group and its replicas are random. */
+export function sharedLoginPermissions(
+  group: GroupName,
+  namespace: Namespace,
+): Pick<Permissions, 'publish' | 'subscribe'> {
+  const id = `${group}_zzzzzzzzzzzzz` as GroupId
+  const all = [permissionsOf({ kind: 'replica', group: id, replica: '*' }, namespace), serverPermissions(namespace)]
+  const listOf = (kind: 'publish' | 'subscribe'): readonly string[] => [
+    ...new Set(all.flatMap((each) => each[kind]).map((subject) => subject.replace(id, '*'))),
+  ]
+  return { publish: listOf('publish'), subscribe: listOf('subscribe') }
+}
+
 /** Valid names that occur in no other subject, and the parts of a token that NATS puts in their places. */
 const placeholders = {
   zname: '{{name()}}',
   zcalls: '{{tag(calls)}}',
   zgroup_zzzzzzzzzzzzz: '{{tag(group)}}',
-  zgroup: '*',
+  zgroup: '{{tag(hello)}}',
 } as const
 
 const participant: Role = { kind: 'participant', participant: 'zname' as ParticipantName }

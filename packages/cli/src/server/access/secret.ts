@@ -1,5 +1,5 @@
 import { hkdfSync } from 'node:crypto'
-import { envText, type Random } from '@verdict/runtime'
+import type { Random } from '@verdict/runtime'
 import { CommandError } from '../../terminal/exit-codes.ts'
 
 export const secretVariable = 'VERDICT_SECRET'
@@ -29,7 +29,8 @@ export function formatSecret({ generation, madeMs, key }: Secret): string {
 
 /** @throws CommandError, whose message does not contain the text */
 export function readSecrets(text: string | undefined): Secrets {
-  const parts = envText(text ?? '').split(/[\s,]+/)
+  // A secret may be in quotes, or wrapped into several lines.
+  const parts = (text ?? '').replaceAll(/[\s"']/g, '').split(/[,;]|(?=verdict-secret-)/i)
   const [first, ...others] = parts.filter((part) => part !== '').map(readSecret)
   if (first === undefined)
     throw new CommandError(
@@ -41,11 +42,17 @@ export function readSecrets(text: string | undefined): Secrets {
       'usage',
       `${secretVariable} has more than two secrets. A rotation needs only the old and the new one.`,
     )
+  // Otherwise it is not known which one signs the tokens, and they might all end with the rotation.
+  if (others[0]?.generation === first.generation)
+    throw new CommandError(
+      'usage',
+      `${secretVariable} has two secrets of the same generation. Make the new one with \`verdict secret --rotate\` while the variable has only the old one.`,
+    )
   return [first, ...others]
 }
 
 function readSecret(text: string): Secret {
-  const [, generation, seconds, key] = /^verdict-secret-(\d{1,6})-(\d{1,12})-([\da-f]{64})$/i.exec(envText(text)) ?? []
+  const [, generation, seconds, key] = /^verdict-secret-(\d{1,6})-(\d{1,12})-([\da-f]{64})$/i.exec(text) ?? []
   if (key === undefined)
     throw new CommandError(
       'usage',

@@ -1,5 +1,5 @@
 import type { KeyObject } from 'node:crypto'
-import type { Namespace } from '@verdict/protocol'
+import { type Namespace, parseGroupId } from '@verdict/protocol'
 import { authorityCertificate } from './certificates.ts'
 import { keyFromSeed, labelKey, nkeyOf, signJwt } from './keys.ts'
 import { type RoleName, roles, templatesOf } from './roles.ts'
@@ -33,7 +33,10 @@ const seconds = (ms: number): number => Math.floor(ms / 1_000)
 /** Returns a URL with the login, the certificates of the authorities, and the addresses. `readAccess` in the runtime reads it. */
 export function makeToken(secrets: Secrets, addresses: readonly string[], holder: Holder, wallMs: number): string {
   const { name, role, calls = ['*'], group } = holder
-  const tags = group === undefined ? calls.map((called) => `calls:${called}`) : [`group:${group}`]
+  const tags =
+    group === undefined
+      ? calls.map((called) => `calls:${called}`)
+      : [`group:${group}`, `hello:${parseGroupId(group).name}`]
   const nats = { type: 'user', issuer_account: account, tags } as const
   const jwt = signJwt({ sub: userKey(name, role), name, iat: seconds(wallMs), nats }, signerOf(newestOf(secrets), role))
   const authorities = secrets.map((secret) => authorityCertificate(secret).toString('base64url'))
