@@ -6,6 +6,7 @@ import { changedStoreMutants } from './changed-store-mutants.ts'
 import { consoleMutants } from './console-mutants.ts'
 import { followMutants } from './follow-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
+import { formingMutants } from './forming-mutants.ts'
 import { guardMutants } from './guard-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
 import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
@@ -37,6 +38,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   protocol: [...protocolMutants, ...chainHistoryMutants, ...deadlockMutants],
   model: modelMutants,
   formats: formatMutants,
+  forming: formingMutants,
   values: valueMutants,
   services: [
     ...serviceMutants,

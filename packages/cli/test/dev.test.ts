@@ -17,6 +17,7 @@ import type { RunningDev } from '../src/dev/run.ts'
 import { logIn } from './console-login.ts'
 import { FakeGroup } from './fake-group.ts'
 import { documentedFields, fieldsIn } from './reference.ts'
+import { inquireAboutNewerBranch } from './replica/newer-branch.ts'
 import { verdict } from './replica/replica.ts'
 
 const main = join(import.meta.dirname, '..', 'src', 'main.ts')
@@ -275,6 +276,16 @@ test('verdict dev prefers a nats-server on PATH, stops it on exit, and reports i
   process.kill(Number(readFileSync(pidFile, 'utf8')), 'SIGKILL')
   expect(await missing.code()).toBe(1)
   expect(await missing.err).toContain('nats-server has exited')
+})
+
+test('verdict dev exits if its store is an old copy, and does not start on it again', async () => {
+  const args = [...own, String(await freePort())]
+  const dev = start(...args)
+  const { url, group } = await dev.ready()
+  await inquireAboutNewerBranch(url, group)
+  expect([await dev.code(), await dev.err]).toEqual([1, expect.stringContaining('the store is an old copy')])
+  const again = start(...args)
+  expect([await again.code(), await again.err]).toEqual([1, expect.stringMatching(/old copy.*--fresh/)])
 })
 
 async function freeAgain(port: number): Promise<boolean> {

@@ -335,6 +335,20 @@ describeBrokers('the NATS bus', (start) => {
       await server.restart()
     })
 
+    test('a bus moves to a server that was down when it connected', async () => {
+      await using other = await start()
+      await server.kill()
+      // The client tries the servers in a random order, so all but one in a million runs meet the one that is down.
+      const connecting = Array.from({ length: 20 }, () =>
+        connectNats({ servers: [server.url, other.url], name: 'alice' }),
+      )
+      const buses = await Promise.all(connecting)
+      opened.push(...buses)
+      await server.restart()
+      await other.kill()
+      await until(() => buses.every(({ counters }) => counters.reconnects === 1))
+    })
+
     test('connecting fails, unless waitOnFirstConnect is set', async () => {
       await server.kill()
       await expect(connectNats({ servers: server.url, name: 'alice' })).rejects.toThrow(NatsConnectionError)

@@ -27,9 +27,11 @@ export interface GroupOptions {
   readonly retention?: Retention | undefined
   /** The format with which the group was created. The default is the newest format. */
   readonly format?: number | undefined
+  /** The number of replicas. The default is 3. */
+  readonly size?: number | undefined
 }
 
-/** Three replicas that a script may kill, partition and inspect. */
+/** Replicas that a script may kill, partition and inspect. */
 export class Group {
   readonly manifest: Manifest
   replicas: readonly SimulatedProcess[]
@@ -46,10 +48,15 @@ export class Group {
   readonly #leading = new Map<string, number>()
 
   /** `prefix` begins the names of the replicas' processes. */
-  constructor(simulation: Simulation, name: string, prefix: string, { retention, format }: GroupOptions = {}) {
+  constructor(
+    simulation: Simulation,
+    name: string,
+    prefix: string,
+    { retention, format, size = 3 }: GroupOptions = {},
+  ) {
     this.#simulation = simulation
     this.#retention = retention
-    const names = [1, 2, 3].map((number) => `${prefix}${number}`)
+    const names = Array.from({ length: size }, (_, index) => `${prefix}${index + 1}`)
     const random = simulation.random.fork(`manifest of ${prefix}`)
     const manifest = makeManifest(name, names, random, retention?.keptEpochs)
     this.manifest = format === undefined ? manifest : { ...manifest, format }
@@ -163,6 +170,7 @@ export class Group {
         if (event.kind === 'leading') this.#leading.set(world.name, event.term)
         if (event.kind === 'steppedDown') this.#leading.delete(world.name)
         if (event.kind === 'raft' && event.event.kind === 'failed') this.failures.set(world.name, event.event.error)
+        if (event.kind === 'outdatedStore') this.failures.set(world.name, new Error(`outdated by ${event.participant}`))
       },
     }
     await startCoordinator(options, this.releases.get(world.name)).then(

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type NatsServer, startNats } from '../../../../infra/servers/nats.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
 import { cleanEnvironment, ended, lineOf, startOptions } from '../../../../infra/servers/process.ts'
+import { inquireAboutNewerBranch } from './newer-branch.ts'
 import { ReplicaProcess, runReplica, verdict } from './replica.ts'
 
 const names = ['n1', 'n2', 'n3'] as const
@@ -102,6 +103,32 @@ describe('a replica does not start', () => {
     const { code, err } = await runReplica({ ...environmentOf('n1'), VERDICT_HTTP_PORT: 'http' })
     expect(code).toBe(2)
     expect(err).toContain('VERDICT_HTTP_PORT')
+  })
+})
+
+test('a lone replica exits if a participant holds a newer branch than its store, and does not start again', async () => {
+  const home = join(folder, 'lone')
+  const made = await verdict('group', 'init', '--name', 'lone', '--replicas', 'n1', '--folder', home, '--json')
+  await using nats = await startNats()
+  const environment = {
+    ...environmentOf('n1'),
+    ...{ VERDICT_GROUP_FILE: join(home, 'manifest.json'), VERDICT_DATA_FOLDER: join(home, 'n1') },
+    ...{ VERDICT_NATS_URL: nats.url, VERDICT_HTTP_PORT: '0' },
+  }
+  const replica = new ReplicaProcess(environment)
+  try {
+    await replica.start('leading')
+    await vi.waitFor(async () => {
+      await inquireAboutNewerBranch(nats.url, (JSON.parse(made.out) as MadeGroup).group, namespace)
+      expect(replica.exitCode).toBe(1)
+    }, patience)
+    expect(replica.lines).toContainEqual(expect.objectContaining({ msg: expect.stringContaining('old copy') }))
+  } finally {
+    await replica.discard()
+  }
+  expect(await runReplica(environment)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('verdict group restore'),
   })
 })
 

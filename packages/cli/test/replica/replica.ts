@@ -86,6 +86,11 @@ export class ReplicaProcess {
     return this.child?.pid
   }
 
+  /** The exit code of the process started last, once it has ended. */
+  get exitCode(): number | undefined {
+    return this.child?.exitCode ?? undefined
+  }
+
   /** Starts the process and waits until it logs that it serves, or another message. */
   async start(message = 'serving'): Promise<void> {
     const child = spawn(process.execPath, [...startOptions, join(root, 'services/coordinator/src/main.ts')], {

@@ -27,6 +27,8 @@ export class InDoubtBranches {
   readonly #context: InstanceContext
   readonly #missed: (doubt: InDoubtBranch) => Promise<boolean>
   readonly #recovery: Recovery = newRecovery()
+  /** When its group last answered an inquiry about a branch. */
+  readonly #answeredAtMs = new Map<TransactionId, number>()
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #sweep: Timer | undefined
   #stopped = false
@@ -46,13 +48,15 @@ export class InDoubtBranches {
     return oldestDoubtMs(this.#recovery, this.#context.world.clock.nowMs())
   }
 
-  /** The branches that another group should have decided. A group with the same name has replaced theirs, and one with another name may be gone. */
+  /** The branches that another group should have decided. A group with the same name has replaced theirs, and one with another name is gone if it does not answer. */
   orphansBeside(group: GroupId): InstanceFacts['orphans'] {
     const { world, settings } = this.#context
     const { name } = parseGroupId(group)
-    const groups = overdue(this.#recovery, world.clock.nowMs(), 0).flatMap(({ id, ageMs }) => {
+    const nowMs = world.clock.nowMs()
+    const groups = [...this.#recovery.watched].flatMap(([id, { sinceMs }]) => {
       const own = groupOf(id)
-      return own !== group && (parseGroupId(own).name === name || ageMs >= settings.alarmAfterMs) ? [own] : []
+      const silentMs = nowMs - (this.#answeredAtMs.get(id) ?? sinceMs)
+      return own !== group && (parseGroupId(own).name === name || silentMs >= settings.alarmAfterMs) ? [own] : []
     })
     const [first] = groups
     return first && { group: first, count: groups.filter((each) => each === first).length }
@@ -74,7 +78,13 @@ export class InDoubtBranches {
     if (!this.#recovery.watched.has(doubt.id)) this.#context.instrumentation.refused('maxDoubts')
   }
 
+  /** Its group has answered an inquiry about the branch, with or without an outcome. */
+  answered(id: TransactionId): void {
+    if (this.#recovery.watched.has(id)) this.#answeredAtMs.set(id, this.#context.world.clock.nowMs())
+  }
+
   ended(id: TransactionId): void {
+    this.#answeredAtMs.delete(id)
     this.#context.stuckBranches.ended(id)
     this.#apply({ kind: 'ended', id })
   }

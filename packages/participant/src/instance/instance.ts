@@ -571,6 +571,7 @@ export class Instance {
 
   #answered(answer: InquiryAnswer['answers'][number]): void {
     const { id, trace } = answer
+    this.#inDoubt.answered(id)
     const groupAnswer = groupAnswerOf(answer)
     if (groupAnswer !== undefined)
       this.#phaseTwo.apply(id, groupAnswer, { trace: this.#inDoubt.traceOf(id) ?? trace, awaited: false })
