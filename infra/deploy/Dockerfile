@@ -1,6 +1,9 @@
-# An image that runs the `verdict` command. It starts a replica by default. To build it, run this in a clone:
+# An image that runs the `verdict` command. Pass `server` to start a server. To build it, run this in a clone:
 #   npm run pack && docker build --file infra/deploy/Dockerfile --tag verdict .
 FROM node:24-bookworm-slim
+
+# `verdict server` starts this program. It is linked statically, so it also runs on Debian.
+COPY --from=nats:2.10.27-alpine /usr/local/bin/nats-server /usr/local/bin/nats-server
 
 WORKDIR /opt/verdict
 # Installs the tarball of this clone's version, because packed/ may also hold other versions. OpenTelemetry is loaded
@@ -13,17 +16,20 @@ RUN --mount=type=bind,source=packed,target=/packed --mount=type=bind,source=pack
     && install --directory --owner node --group node /data /backup
 ENV PATH=/opt/verdict/node_modules/.bin:$PATH
 
-# Mount a volume at /data. It holds the group's manifest, and the replica's store in the folder VERDICT_DATA_FOLDER.
+# Mount a volume at /data. It holds the group's manifest, and the store in a folder with the name of the server.
 # `::` listens on all IPv6 and IPv4 addresses.
-ENV VERDICT_GROUP_FILE=/data/manifest.json \
+ENV VERDICT_DATA=/data \
+    VERDICT_GROUP_FILE=/data/manifest.json \
     VERDICT_HTTP_HOST=:: \
     VERDICT_HTTP_PORT=8081 \
     OTEL_EXPORTER_PROMETHEUS_HOST=::
-EXPOSE 8081
+# Services connect to 4222, and the other servers to 4223.
+EXPOSE 4222 4223 8081
 
 # This is the user `node`. Kubernetes needs a numeric id to verify that it is not root.
 USER 1000:1000
 ENTRYPOINT ["verdict"]
+# Deployments of `verdict replica` pass no command, so the default must not change.
 CMD ["replica"]
 
 # Docker only displays the health status. Swarm restarts unhealthy containers, which does not help a group that has lost

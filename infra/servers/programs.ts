@@ -70,6 +70,17 @@ export function condaForgeCommands(packageName: string, version?: string): strin
 }
 
 /**
+ * The path of Helm: from `PATH`, or else from conda-forge. Undefined where no `micromamba` is on `PATH` either.
+ * @throws Error when it cannot be fetched.
+ */
+export function helmProgram(): string | undefined {
+  const installed = installedProgram('helm')
+  if (installed !== undefined) return installed
+  const commands = condaForgeCommands('kubernetes-helm')
+  return commands && join(commands, 'helm')
+}
+
+/**
  * The folder of a package from npm's registry that only some machines need, cached in .tools/.
  * @throws Error when it cannot be fetched.
  */

@@ -16,7 +16,20 @@ const calls = join(folder.path, 'calls')
 const typed = join(folder.path, 'typed')
 
 /** Stub programs that record their arguments, one call per line, and print one word. */
-const noted = ['chown', 'cp', 'curl', 'date', 'docker', 'helm', 'install', 'jq', 'kubectl', 'nats-server', 'node']
+const noted = [
+  'cat',
+  'chown',
+  'cp',
+  'curl',
+  'date',
+  'docker',
+  'helm',
+  'install',
+  'jq',
+  'kubectl',
+  'nats-server',
+  'node',
+]
 const others = ['npm', 'openssl', 'pg_restore', 'psql', 'rm', 'sh', 'systemctl', 'tr', 'useradd', 'verdict']
 const note = `#!/bin/sh
 { printf '%s' "\${0##*/}"; for word; do printf '\\t%s' "$word"; done; echo; } >> ${calls}
@@ -63,17 +76,18 @@ async function problemOf(words: readonly string[]): Promise<string | undefined> 
   return unknown.length === 0 ? undefined : `verdict ${path.join(' ')} has no ${unknown.join(', ')}`
 }
 
-const services = Object.keys(compose().services)
+const services = Object.keys(compose({}, 'compose.replicas.yaml').services)
 const values = parse(deployed('helm/values.yaml')) as Record<string, object>
 
 /** The words of `verdict` that a command runs here or in a container; undefined where it runs none. @throws Error for what is not there */
 function verdictIn([program = '', ...words]: readonly string[]): readonly string[] | undefined {
   const inside = words.indexOf('verdict')
   if (program === 'verdict') return words
+  if (program === 'docker' && words[0] === 'run' && inside > 0) return words.slice(inside + 1)
   if (program === 'docker' && words[0] === 'compose') {
     const named = words.filter((word) => /^(n\d|make-\w+|nats|postgres)$/.test(word.split(':')[0] ?? ''))
     const unknown = named.map((word) => word.split(':')[0] ?? '').filter((name) => !services.includes(name))
-    if (unknown.length > 0) throw new Error(`compose.yaml has no ${unknown.join(', ')}`)
+    if (unknown.length > 0) throw new Error(`No Compose file has ${unknown.join(', ')}`)
     if (words[1] === 'run' && words[4] !== undefined) return words.slice(4)
     return words[1] === 'exec' ? words.slice(inside + 1) : undefined
   }
@@ -96,6 +110,7 @@ test.each([
   ['docs/operate/upgrading.md', 2],
   ['docs/operate/runbooks/*.md', 18],
   ['infra/deploy/helm/README.md', 10],
+  ['infra/deploy/replicas.md', 20],
 ])('every command that %s shows is valid', async (path, least) => {
   const commands = commandsOf(
     sources(path)

@@ -1,16 +1,13 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'yaml'
+import { sources, valueBehind } from '../../repository/sources.ts'
 
 const folder = join(import.meta.dirname, '../../../infra/deploy')
 
 /** Reads a file of infra/deploy. */
 export function deployed(file: string): string {
   return readFileSync(join(folder, file), 'utf8')
-}
-
-export function filesIn(path: string): readonly string[] {
-  return readdirSync(join(folder, path))
 }
 
 /** Variables of a process. */
@@ -20,6 +17,8 @@ export type Environment = Readonly<Record<string, string>>
 export function image(): {
   readonly instructions: Readonly<Record<'USER' | 'EXPOSE' | 'ENTRYPOINT' | 'CMD' | 'HEALTHCHECK', string>>
   readonly environment: Environment & { readonly VERDICT_GROUP_FILE: string; readonly VERDICT_HTTP_PORT: string }
+  /** The default arguments of `verdict`. */
+  readonly command: readonly string[]
   /** The command of the health check. */
   readonly healthCheck: readonly string[]
 } {
@@ -33,15 +32,16 @@ export function image(): {
   return {
     instructions,
     environment: Object.fromEntries(variables.map((variable) => variable.split('=', 2))),
+    command: JSON.parse(instructions.CMD),
     healthCheck: JSON.parse(instructions.HEALTHCHECK.replace(/^.*? CMD /, '')),
   }
 }
 
-/** The replicas of compose.yaml. */
+/** The servers or replicas of the Compose files. */
 export const replicas = ['n1', 'n2', 'n3'] as const
 type Replica = (typeof replicas)[number]
 
-/** A service of compose.yaml, as far as tests look into it. */
+/** A service of a Compose file, as far as tests look into it. */
 export interface ComposeService {
   readonly image: string
   readonly environment: Environment & { readonly VERDICT_DATA_FOLDER: string }
@@ -49,17 +49,28 @@ export interface ComposeService {
   readonly ports: readonly string[]
   readonly entrypoint?: readonly string[]
   readonly command?: readonly string[]
+  readonly working_dir?: string
+  readonly profiles?: readonly string[]
   readonly stop_grace_period: string
 }
 
-/** compose.yaml, under variables that its file `.env` has. */
-export function compose(variables: Environment = {}): {
+/**
+ * A Compose file, under variables that its file `.env` has.
+ * @throws Error with the file's message if a required variable is missing
+ */
+export function compose(
+  variables: Environment = {},
+  file = 'compose.yaml',
+): {
+  readonly name: string
   readonly services: Readonly<Record<Replica | 'make-group' | 'make-users' | 'nats' | 'postgres', ComposeService>>
   readonly volumes: object
 } {
-  const text = deployed('compose.yaml').replaceAll(/\$(?:\$|\{(\w+):-\})/g, (_, name?: string) =>
-    name === undefined ? '$' : JSON.stringify(variables[name] ?? ''),
-  )
+  const text = deployed(file).replaceAll(/\$(?:\$|\{(\w+):(?:-|\?(.*))\})/g, (_, name?: string, refusal?: string) => {
+    if (name === undefined) return '$'
+    if (refusal !== undefined && !variables[name]) throw new Error(`${name} is missing: ${refusal}`)
+    return JSON.stringify(variables[name] ?? '')
+  })
   return parse(text, { merge: true })
 }
 
@@ -70,8 +81,22 @@ export function shown(page: string, name: string): string {
   return commands
 }
 
-/** The values of a key in the unit of systemd, for a replica. */
-export function unit(key: string, replica: string): readonly string[] {
-  const lines = deployed('systemd/verdict-replica@.service').replaceAll('%i', replica).split('\n')
-  return lines.filter((line) => line.startsWith(`${key}=`)).map((line) => line.slice(key.length + 1))
+/** The values of a key in a unit of systemd: that of a replica, or without one that of a server. */
+export function unit(key: string, replica?: string): readonly string[] {
+  const text =
+    replica === undefined
+      ? deployed('systemd/verdict-server.service')
+      : deployed('systemd/verdict-replica@.service').replaceAll('%i', replica)
+  return text
+    .split('\n')
+    .filter((line) => line.startsWith(`${key}=`))
+    .map((line) => line.slice(key.length + 1))
+}
+
+/** How long a command may take to exit after SIGTERM, including the export of its last telemetry. */
+export function longestStopSeconds(command: 'server' | 'replica'): number {
+  const [source] = sources(`packages/cli/src/${command}/run.ts`)
+  const [, ms] = /const max\w*StopMs = ([\d_]+)/.exec(source?.text ?? '') ?? []
+  if (ms === undefined) throw new Error(`The source of verdict ${command} has no maxStopMs.`)
+  return (Number(ms.replaceAll('_', '')) + Number(valueBehind('const maxStopMs = ', 'telemetry'))) / 1000
 }

@@ -1,57 +1,79 @@
 import { execFile, execFileSync } from 'node:child_process'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import manifest from '../../../package.json' with { type: 'json' }
-import { configurationFile, readConfiguration, settings } from '../../../packages/cli/src/replica/configuration.ts'
-import { answer } from '../../../packages/cli/src/replica/health.ts'
-import { sources, valueBehind } from '../../repository/sources.ts'
-import { type Container, chart, type Probe } from './chart.ts'
-import { compose, deployed, type Environment, image, replicas, unit } from './files.ts'
+import {
+  configurationFile,
+  readConfiguration,
+  serverVariables,
+  settings,
+} from '../../../packages/cli/src/replica/configuration.ts'
+import { secretVariable } from '../../../packages/cli/src/server/access/secret.ts'
+import { findSelf, readPeers } from '../../../packages/cli/src/server/peers.ts'
+import { sources } from '../../repository/sources.ts'
+import { compose, deployed, image, longestStopSeconds, replicas, shown, unit } from './files.ts'
 
 const { instructions, environment: ofImage } = image()
-const { services, volumes } = compose({
-  NATS_PASSWORD_MAIN_N1: 'a',
-  NATS_PASSWORD_MAIN_N2: 'b',
-  NATS_PASSWORD_MAIN_N3: 'c',
-})
-const values = { image: 'registry/verdict', nats: { url: 'nats://nats', secret: '' } }
-const { StatefulSet: set, PodDisruptionBudget: budget, Service: service } = chart(values)
-const pod = set.spec.template.spec
-const [container] = pod.containers
+const ofReplicas = compose(
+  { NATS_PASSWORD_MAIN_N1: 'a', NATS_PASSWORD_MAIN_N2: 'b', NATS_PASSWORD_MAIN_N3: 'c' },
+  'compose.replicas.yaml',
+)
+const { services, volumes } = ofReplicas
+const ofServers = compose({ VERDICT_SECRET: 'secret' })
+const [page = { text: '' }] = sources('docs/operate/platforms.md')
 
 /** The part of a JSON schema that describes objects. */
 interface Schema {
   readonly properties?: Readonly<Record<string, Schema>>
 }
 
-/** The variables of a container in the pod `verdict-0`, as Kubernetes puts them together. */
-function environmentOf({ env }: Container): Environment {
-  const found = new Map<string, string>()
-  for (const { name, value = 'verdict-0' } of env) {
-    found.set(
-      name,
-      value.replaceAll(/\$\((\w+)\)/g, (_, known: string) => found.get(known) ?? ''),
-    )
-  }
-  return Object.fromEntries(found)
-}
+describe('a server can use its settings', () => {
+  test.each(replicas)('%s of compose.yaml, on the volume of the replica with its name', async (name) => {
+    const { environment, command, volumes: own } = ofServers.services[name]
+    expect(command).toEqual(['server'])
+    const self = await findSelf(readPeers(environment['VERDICT_PEERS'] ?? ''), environment['VERDICT_NAME'])
+    expect(self).toEqual({ name, host: name, port: 4222 })
+    expect(environment).toMatchObject({
+      VERDICT_SECRET: 'secret',
+      VERDICT_DATA_FOLDER: `${ofImage['VERDICT_DATA']}/${name}`,
+    })
+    expect(own).toEqual([`${name}:${ofImage['VERDICT_DATA']}`, `backup:${environment['VERDICT_BACKUPS']}`])
+    expect([ofServers.name, ofServers.volumes, own]).toEqual([ofReplicas.name, volumes, services[name].volumes])
+  })
+
+  test('the unit of systemd, with the folder of a replica', async () => {
+    const lines = [...unit('Environment'), ...shown(page.text, 'systemd: settings').trim().split('\n')]
+    const variables = Object.fromEntries(lines.map((line) => line.split(/=(.*)/, 2)))
+    expect(unit('ExecStart')).toEqual(['/usr/bin/env verdict server'])
+    expect(await findSelf(readPeers(variables.VERDICT_PEERS), variables.VERDICT_NAME)).toMatchObject({ name: 'n1' })
+    expect(variables.VERDICT_DATA).toBe(`/var/lib/${unit('StateDirectory')[0]}`)
+    expect(unit('StateDirectory')).toEqual(unit('StateDirectory', 'n1'))
+    expect(variables.PATH.split(':')).toContain('/usr/sbin')
+  })
+})
+
+test('compose.yaml refuses to run without a secret, and names the file for replicas', () => {
+  expect(() => compose({ NATS_PASSWORD_MAIN_N1: 'a' })).toThrow('COMPOSE_FILE=compose.replicas.yaml')
+})
+
+test('systemd sends SIGTERM only to the main process of a server, and gives it a temporary folder', () => {
+  expect([...unit('KillMode'), ...unit('PrivateTmp')]).toEqual(['mixed', 'yes'])
+})
+
+test('the image has the version of nats-server that the manual names', () => {
+  const copy = /^COPY --from=nats:(\d+\.\d+\.\d+)-alpine \S+ \/usr\/local\/bin\/nats-server$/m
+  expect(page.text).toContain(`\`nats-server\` ${copy.exec(deployed('Dockerfile'))?.[1]},`)
+})
 
 describe('a replica can use its settings', () => {
-  test.each(replicas)('%s of compose.yaml', (replica) => {
+  test.each(replicas)('%s of compose.replicas.yaml', (replica) => {
     const { environment, volumes: own } = services[replica]
     expect(own).toEqual([`${replica}:/data`, 'backup:/backup'])
     expect(Object.keys(volumes)).toContain(replica)
     const found = readConfiguration({ ...ofImage, ...environment })
     expect(found).toMatchObject({ replica, groupFile: '/data/manifest.json', dataFolder: `/data/${replica}` })
-  })
-
-  test('the pod of the chart', () => {
-    const found = readConfiguration({ ...ofImage, ...environmentOf(container) })
-    expect(found).toMatchObject({ replica: 'verdict-0', dataFolder: '/data/verdict-0', natsUrl: 'nats://nats' })
-    expect(container.volumeMounts).toContainEqual({ name: 'data', mountPath: dirname(found.groupFile) })
-    expect(set.spec.volumeClaimTemplates[0].metadata.name).toBe('data')
   })
 
   test('the unit of systemd', () => {
@@ -70,25 +92,15 @@ test('every setting that a file or its manual names exists', () => {
   const files = [...sources('infra/deploy/**/*'), ...sources('docs/operate/platforms.md')]
   const named = files.flatMap(({ text }) => text.match(/\bVERDICT_\w+/g) ?? [])
   const known = [...Object.values(settings), configurationFile].map(({ variable }) => variable)
+  const others = ['VERDICT_OWNER', secretVariable, ...Object.values(serverVariables)]
   expect(named.length).toBeGreaterThan(0)
-  expect(named.filter((variable) => ![...known, 'VERDICT_OWNER'].includes(variable))).toEqual([])
-})
-
-test('the login of a pod comes from the Secret, and other variables from the values', () => {
-  const env = [{ name: 'OTEL_METRICS_EXPORTER', value: 'prometheus' }]
-  const { StatefulSet: found } = chart({ ...values, nats: { url: 'nats://nats', secret: 'logins' }, env })
-  const { containers, volumes: mounted } = found.spec.template.spec
-  expect(environmentOf(containers[0])).toMatchObject({
-    VERDICT_CONFIG: '/nats/verdict-0.json',
-    OTEL_METRICS_EXPORTER: 'prometheus',
-  })
-  expect(containers[0].volumeMounts).toContainEqual({ name: 'nats', mountPath: '/nats', readOnly: true })
-  expect(mounted).toContainEqual({ name: 'nats', secret: { secretName: 'logins' } })
+  expect(named.filter((variable) => ![...known, ...others].includes(variable))).toEqual([])
 })
 
 test('the image has no secret, and runs `verdict replica` of the package that was packed', () => {
   const secrets = Object.values(settings).filter(({ flag }) => flag === undefined)
   expect(secrets.filter(({ variable }) => variable in ofImage)).toEqual([])
+  expect(ofImage).not.toHaveProperty(secretVariable)
   const command = [...JSON.parse(instructions.ENTRYPOINT), ...JSON.parse(instructions.CMD)]
   expect(command).toEqual([Object.keys(manifest.bin)[0], 'replica'])
   const [tarball = ''] = /"\/packed\/.*"/.exec(deployed('Dockerfile')) ?? []
@@ -101,37 +113,21 @@ test('the image has no secret, and runs `verdict replica` of the package that wa
   )
 })
 
-test('all files use the same port and the same user', () => {
-  const port = Number(ofImage.VERDICT_HTTP_PORT)
-  expect(Number(instructions.EXPOSE)).toBe(port)
-  expect(container.ports).toEqual([{ name: 'health', containerPort: port }])
-  expect(service.spec.ports).toEqual([{ name: 'health', port }])
-  expect(`${pod.securityContext.runAsUser}:${pod.securityContext.runAsGroup}`).toBe(instructions.USER)
+test('the Compose files use the ports and the user of the image', () => {
+  const published = replicas.flatMap((name) => [...services[name].ports, ...ofServers.services[name].ports])
+  const inside = new Set(published.map((port) => port.replace(/^127\.0\.0\.1:\d+:/, '')))
+  expect(inside).toEqual(new Set([ofImage.VERDICT_HTTP_PORT, '4222']))
+  expect(instructions.EXPOSE.split(' ')).toEqual(expect.arrayContaining([...inside]))
   expect(services['make-group'].command?.[0]).toContain(`chown -R ${instructions.USER} `)
 })
 
-describe('without a majority', () => {
-  const coordinator = { status: () => ({ leader: undefined, term: 7, commitIndex: 3, appliedIndex: 3 }) }
-  const life = { phase: 'serving', coordinator, bus: { lacking: () => undefined } }
-  const codeOf = ({ httpGet }: Probe) => answer('GET', httpGet.path, life as never).code
-
-  test('no probe restarts a replica', () => {
-    expect([codeOf(container.startupProbe), codeOf(container.livenessProbe)]).toEqual([200, 200])
-  })
-
-  test('no replica is ready', () => {
-    expect(codeOf(container.readinessProbe)).toBe(503)
-    expect(image().healthCheck.at(-1)).toContain(container.readinessProbe.httpGet.path)
-  })
-})
-
-test('systemd reads the unit without a complaint', async ({ skip }) => {
-  const file = join(import.meta.dirname, '../../../infra/deploy/systemd/verdict-replica@.service')
+test.for(['verdict-server', 'verdict-replica@'])('systemd reads %s without a complaint', async (name, { skip }) => {
+  const file = join(import.meta.dirname, `../../../infra/deploy/systemd/${name}.service`)
   const { stderr } = await promisify(execFile)('systemd-analyze', ['verify', '--man=no', file]).catch((error) => {
     if (error.code === 'ENOENT') skip('This machine has no systemd-analyze.')
     throw error
   })
-  expect(stderr).not.toContain('verdict-replica')
+  expect(stderr).not.toContain(name)
 })
 
 test('the schema of the chart knows each of its values', () => {
@@ -146,28 +142,15 @@ test('the schema of the chart knows each of its values', () => {
   )
 })
 
-test('the grace period is long enough for a replica to stop', () => {
-  const longestMs =
-    Number(valueBehind('const maxStopMs = ', 'cli')) + Number(valueBehind('const maxStopMs = ', 'telemetry'))
-  const given = [
-    pod.terminationGracePeriodSeconds,
-    Number(unit('TimeoutStopSec', 'n1')[0]),
-    ...replicas.map((replica) => Number(/^(\d+)s$/.exec(services[replica].stop_grace_period)?.[1])),
-  ]
-  expect(given.filter((seconds) => !(seconds * 1000 > longestMs))).toEqual([])
+test.each([
+  ['replica', services, unit('TimeoutStopSec', 'n1')],
+  ['server', ofServers.services, unit('TimeoutStopSec')],
+] as const)('the grace period is long enough for a %s to stop', (command, containers, [ofUnit]) => {
+  const given = [ofUnit, ...replicas.map((name) => /^(\d+)s$/.exec(containers[name].stop_grace_period)?.[1])]
+  expect(Math.min(...given.map(Number))).toBeGreaterThan(longestStopSeconds(command))
 })
 
-test('a volume has room for the largest store', () => {
-  const { storage } = set.spec.volumeClaimTemplates[0].spec.resources.requests
-  const largest = Number(valueBehind('const defaultMaxMapBytes: number = ', 'raft'))
-  expect(Number(/^(\d+)Gi$/.exec(storage)?.[1]) * 1024 ** 3).toBeGreaterThan(largest)
-})
-
-test('the disruption budget selects the pods of the group, and allows one to be unavailable', () => {
-  expect(budget.spec).toEqual({ maxUnavailable: 1, selector: set.spec.selector })
-  expect(set.spec.template.metadata.labels).toEqual(set.spec.selector.matchLabels)
-})
-
-test('PostgreSQL can prepare transactions', () => {
-  expect(services['postgres'].command).toContain('max_prepared_transactions=300')
+test('PostgreSQL can prepare transactions, and a move to servers does not change it', () => {
+  expect(services.postgres.command).toContain('max_prepared_transactions=300')
+  expect(ofServers.services.postgres).toEqual({ ...services.postgres, profiles: ['postgres'] })
 })

@@ -1,3 +1,4 @@
+{{- include "verdict.check" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -16,7 +17,7 @@ spec:
     metadata:
       labels: *labels
     spec:
-      terminationGracePeriodSeconds: 30 # a replica needs up to 12 seconds to hand over the leadership and close its store
+      terminationGracePeriodSeconds: 30 # a server needs up to 20 seconds to hand over its leadership and its clients
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -38,8 +39,9 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: *labels
+      {{- if not .Values.secret }}
       initContainers:
-        # Waits until an operator provides the store, as the chart's README.md describes. A pod never creates its own store,
+        # Waits until an operator provides the store, as infra/deploy/replicas.md describes. A replica never creates its own store,
         # because a replica that lost its volume and got a new store could vote twice (rule R15).
         - name: store
           image: {{ .Values.image | quote }}
@@ -84,13 +86,74 @@ spec:
               mountPath: /nats
               readOnly: true
             {{- end }}
+      {{- end }}
       containers:
+        {{- if .Values.secret }}
+        - name: server
+          image: {{ .Values.image | quote }}
+          args: [server]
+          env:
+            - name: VERDICT_SECRET
+              valueFrom:
+                secretKeyRef:
+                  name: {{ .Values.secret | quote }}
+                  key: secret
+            - name: VERDICT_PEERS
+              value: {{ include "verdict.peers" . | quote }}
+            - name: VERDICT_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            # For commands in the pod, such as `verdict group save`.
+            - name: VERDICT_DATA_FOLDER
+              value: /data/$(VERDICT_NAME)
+            {{- if .Values.backupClaim }}
+            - name: VERDICT_BACKUPS
+              value: /backup
+            {{- end }}
+            {{- if .Values.revokedConfigMap }}
+            - name: VERDICT_REVOKED
+              value: /revoked/revoked
+            {{- end }}
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /data
+            - name: tmp
+              mountPath: /tmp
+            {{- if .Values.backupClaim }}
+            - name: backup
+              mountPath: /backup
+            {{- end }}
+            {{- if .Values.revokedConfigMap }}
+            # Kubernetes does not update a file that is mounted with subPath, so this mounts the whole ConfigMap.
+            - name: revoked
+              mountPath: /revoked
+              readOnly: true
+            {{- end }}
+        {{- else }}
         - name: replica
           image: {{ .Values.image | quote }}
           env: *env
+          securityContext: *confined
+          volumeMounts: *mounts
+        {{- end }}
           ports:
             - name: health
               containerPort: 8081
+            {{- if .Values.secret }}
+            - name: nats
+              containerPort: 4222
+            - name: peers
+              containerPort: 4223
+            {{- end }}
           # /livez reports that the process runs, even without a leader. Kubernetes therefore does not restart replicas
           # when the group has lost its majority.
           startupProbe:
@@ -114,8 +177,6 @@ spec:
             timeoutSeconds: 5
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
-          securityContext: *confined
-          volumeMounts: *mounts
       volumes:
         - name: tmp
           emptyDir: {}
@@ -123,6 +184,16 @@ spec:
         - name: nats
           secret:
             secretName: {{ . }}
+        {{- end }}
+        {{- with .Values.backupClaim }}
+        - name: backup
+          persistentVolumeClaim:
+            claimName: {{ quote . }}
+        {{- end }}
+        {{- with .Values.revokedConfigMap }}
+        - name: revoked
+          configMap:
+            name: {{ quote . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:

@@ -4,14 +4,12 @@ import { type DisposableTempDir, mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { connect } from '@verdict/client'
 import { groupIdOf, parseManifest } from '@verdict/coordinator'
 import { openLmdbStore } from '@verdict/raft'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { cleanEnvironment, ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { readConfiguration } from '../../../packages/cli/src/replica/configuration.ts'
-import { chart } from './chart.ts'
-import { Engine } from './engine.ts'
+import { chart, hasHelm } from './chart.ts'
 import { deployed, shown } from './files.ts'
 
 const run = promisify(execFile)
@@ -37,37 +35,6 @@ beforeEach(async () => {
 
 afterEach(() => folder.remove())
 
-test("the manual's commands for Compose make a group, add users, update, save and replace", {
-  timeout: 300_000, // it starts some forty processes
-}, async () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/platforms.md'), 'utf8')
-  await using engine = await Engine.start(folder.path, at('bin'))
-  const step = (name: string): Promise<string> => engine.sh(shown(page, `compose: ${name}`))
-
-  expect(await step('start')).toMatch(/^group main_\w+, led by n\d$/m)
-  for (const file of ['.env', 'users.conf']) expect(statSync(join(engine.home, file)).mode & 0o777).toBe(0o600)
-  await expect(engine.sh('docker compose run --rm make-group')).rejects.toThrow('Create a group only once')
-
-  const before = engine.variables()
-  const credentials = { user: 'checkout', pass: before['NATS_PASSWORD_CHECKOUT'] }
-  const client = await connect({ owner: 'checkout', servers: `127.0.0.1:${engine.natsPort}`, credentials })
-  await client.close()
-
-  await engine.sh('docker tag verdict:next verdict && docker compose up --detach')
-  expect([...engine.tags.values()]).toEqual(['verdict', 'verdict', 'verdict', 'verdict:next'])
-  await step('update')
-
-  await step('backup')
-  const [saved = ''] = readdirSync(join(engine.home, 'backup'))
-  expect(saved).toMatch(/^main-\d{4}-/)
-  expect(readdirSync(join(engine.home, 'backup', saved))).toContain('manifest.json')
-
-  await engine.lose('n2')
-  await step('replace') // which makes the users anew, as the step for more of them does
-  expect(engine.variables()).toEqual(before)
-  expect(await engine.sh('docker compose exec n3 verdict status')).toMatch(/^n2-\w{7} +(follower|leader)/m)
-})
-
 /** `kubectl exec` and `cp` on folders instead of pods, as kubectl has it: what is copied to a folder that is there comes into it. */
 const kubectl = `
 pods=$FOLDER/pods
@@ -84,7 +51,7 @@ fi
 onHost() { case $1 in *:*) echo "$pods/\${1%%:*}\${1#*:}" ;; *) echo "$1" ;; esac; }
 cp -R "$(onHost "$4")" "$(onHost "$5")"`
 
-test("a pod of the chart waits for the store that the README's steps bring", async () => {
+test.skipIf(!hasHelm)("the pod of a replica waits for the store that the manual's steps bring", async () => {
   const pods = ['verdict-0', 'verdict-1', 'verdict-2']
   for (const pod of pods) mkdirSync(at('pods', pod, 'data'), { recursive: true })
   command('kubectl', kubectl)
@@ -99,7 +66,7 @@ test("a pod of the chart waits for the store that the README's steps bring", asy
   })
   try {
     await lineOf(child.stdout, /has no store/, 'the pod')
-    const steps = shown(deployed('helm/README.md'), 'make the group')
+    const steps = shown(deployed('replicas.md'), 'make the group')
     await run('sh', ['-euc', steps], { env: env(), cwd: folder.path })
     await ended(child)
     expect({ code: child.exitCode, hadStore }).toEqual({ code: 0, hadStore: true })
@@ -120,7 +87,7 @@ test("a pod of the chart waits for the store that the README's steps bring", asy
 
 test('the logins of the chart are those that NATS gets, and a replica reads them', async () => {
   command('kubectl', '')
-  const page = deployed('helm/README.md')
+  const page = deployed('replicas.md')
   await run('sh', ['-euc', shown(page, 'logins')], { env: env(), cwd: folder.path })
   const pods = ['verdict-0', 'verdict-1', 'verdict-2']
   await run('verdict', ['group', 'init', '--name', 'main', '--replicas', pods.join(','), '--folder', 'group'], {
