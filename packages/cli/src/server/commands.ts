@@ -66,10 +66,7 @@ export function addServerCommands(program: Command, context: CommandContext): vo
     )
     .addOption(peersOption())
     .addOption(new Option('--role <role>', 'what the holder may do').choices(tokenRoles).default(tokenRoles[0]))
-    .option('--calls <names>', 'the only services that it may call', (text, earlier: readonly string[] = []) => [
-      ...earlier,
-      ...list(text),
-    ])
+    .option('--calls <names>', 'the only services that it may call', addNames)
     .addHelpText('after', '\nExample:\n  verdict token orders --peers a,b,c')
     .action((name: string, options: TokenOptions) => {
       const addresses = readPeers(options.peers).map((peer) => addressOf(peer))
@@ -183,6 +180,11 @@ function addServerCommand(program: Command): void {
         ),
     )
   })
+}
+
+/** Reads a list that may be given several times. */
+function addNames(text: string, earlier?: readonly string[]): readonly string[] {
+  return [...(earlier ?? []), ...list(text)]
 }
 
 function count(text: string): number {
