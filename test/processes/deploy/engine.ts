@@ -222,7 +222,7 @@ export class Engine implements AsyncDisposable {
   }
 
   /** A text that names folders of a container, with those of this machine instead. */
-  #onHost({ volumes = [] }: ComposeService, text: string): string {
+  #onHost({ volumes }: ComposeService, text: string): string {
     const mounts = volumes.map((volume) =>
       typeof volume === 'string' ? volume.split(':') : [volume.source, volume.target],
     )
