@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { ended, Guard, lineOf, startOptions } from './process.ts'
-import { debianProgram } from './programs.ts'
+import { debianProgram, debianReleaseProgram } from './programs.ts'
 
 const executable = process.platform === 'win32' ? 'nats-server.exe' : 'nats-server'
 
@@ -53,7 +53,7 @@ export function whyNoNatsServer(): string | undefined {
     natsProgram()
     return undefined
   } catch (error) {
-    if (chosen === 'nats-server') throw error
+    if (chosen === 'nats-server' || process.env['NATS_VERSION']) throw error
     process.env[choice] = 'own' // for the processes that this one starts, too: looking for it takes a while
     const why = `${error instanceof Error ? error.message : String(error)} The small broker of this repository stands in for it.`
     console.error(`setup: ${why}`)
@@ -63,12 +63,20 @@ export function whyNoNatsServer(): string | undefined {
 
 const smallBroker: Command = [process.execPath, ...startOptions, join(import.meta.dirname, 'broker.ts')]
 
+/** The versions that `NATS_VERSION` can choose, and the releases of Debian that have them. */
+const debianReleases: Readonly<Record<string, string>> = { '2.9.10': 'bookworm', '2.10.27': 'trixie' }
+
 /**
  * The path of the program, which may be fetched.
  * @throws Error when there is none.
  */
 export function natsProgram(): string {
-  return debianProgram('nats-server', `usr/sbin/${executable}`)
+  const [path, version] = [`usr/sbin/${executable}`, process.env['NATS_VERSION']]
+  if (!version) return debianProgram('nats-server', path)
+  const release = debianReleases[version]
+  if (release === undefined)
+    throw new Error(`NATS_VERSION is ${version}: expected ${Object.keys(debianReleases).join(' or ')}.`)
+  return debianReleaseProgram('nats-server', path, release, version)
 }
 
 class OwnServer implements NatsServer {

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs'
-import { basename, delimiter, join } from 'node:path'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, delimiter, dirname, join } from 'node:path'
 
 const tools = join(import.meta.dirname, '..', '..', '.tools')
 
@@ -32,6 +32,25 @@ export function debianProgram(packageName: string, path: string): string {
 }
 
 /**
+ * The path of a program from the given release of Debian, which need not be that of this machine. It comes from the mirror that this machine uses.
+ * @param version - The version that the release has. It names the folder in .tools/.
+ * @throws Error when it cannot be fetched.
+ */
+export function debianReleaseProgram(packageName: string, path: string, release: string, version: string): string {
+  const home = cached(`${packageName}-${version}`, "Debian's packages", (draft) => {
+    const format = ['--no-release-info', '--format', '$(REPO_URI)', 'Component: main', 'Created-By: Packages']
+    const mirrors = execFileSync('apt-get', ['indextargets', ...format], { encoding: 'utf8' }).split('\n')
+    const mirror = mirrors.find((uri) => /\/debian\/?$/.test(uri))
+    if (mirror === undefined) throw new Error('apt knows no mirror of Debian')
+    const list = join(draft, 'sources.list')
+    writeFileSync(list, `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${mirror} ${release} main\n`)
+    const sources = ['-o', `Dir::Etc::SourceList=${list}`, '-o', 'Dir::Etc::SourceParts=-']
+    return dirname(unpacked(`${packageName}=${version}*`, draft, path, sources))
+  })
+  return join(home, basename(path))
+}
+
+/**
  * The folder of a Debian package with all packages that it needs and this system lacks, unpacked in .tools/. Neither root nor a change of the system is
  * needed.
  * @throws Error when it cannot be fetched.
@@ -41,7 +60,7 @@ export function debianFolder(packageName: string): string {
     const archives = join(draft, 'archives')
     mkdirSync(join(archives, 'partial'), { recursive: true })
     const here = ['-o', 'Debug::NoLocking=1', '-o', `Dir::Cache::archives=${archives}`]
-    apt(draft, ...here, 'install', '--yes', '--no-install-recommends', '--download-only', packageName)
+    apt(draft, here, 'install', '--yes', '--no-install-recommends', '--download-only', packageName)
     const root = join(draft, packageName)
     for (const file of readdirSync(archives).filter((name) => name.endsWith('.deb')))
       run(draft, 'dpkg-deb', '-x', join(archives, file), root)
@@ -110,16 +129,16 @@ function cached(name: string, source: string, fetch: (draft: string) => string):
   return home
 }
 
-function unpacked(packageName: string, draft: string, path: string): string {
-  apt(draft, 'download', packageName)
+function unpacked(packageName: string, draft: string, path: string, options: readonly string[] = []): string {
+  apt(draft, options, 'download', packageName)
   const archive = readdirSync(draft).find((name) => name.endsWith('.deb'))
   if (!archive) throw new Error('apt-get downloaded no package')
   run(draft, 'dpkg-deb', '-x', archive, 'root')
   return join(draft, 'root', path)
 }
 
-function apt(draft: string, ...args: string[]): void {
-  const common = ['-qq', '-o', 'APT::Sandbox::User=root']
+function apt(draft: string, options: readonly string[], ...args: string[]): void {
+  const common = ['-qq', '-o', 'APT::Sandbox::User=root', ...options]
   try {
     run(draft, 'apt-get', ...common, ...args)
   } catch {
