@@ -6,7 +6,7 @@ import { until } from '../end-to-end/until.ts'
 import { Fleet } from './servers.ts'
 
 test.skipIf(whyNoNatsServer() !== undefined)(
-  'one server forms a group, takes its NATS with it when it is killed, and keeps its decisions',
+  'one server forms a group, keeps its decisions after kill -9, and ends together with its NATS',
   async () => {
     await using fleet = await Fleet.create('a')
     const server = fleet.server('a')
@@ -39,6 +39,10 @@ test.skipIf(whyNoNatsServer() !== undefined)(
     await transfer(first) // its decision is kept, so it does not run again
     await until(() => resources.north.prepared() + resources.south.prepared() === 0)
     expect([resources.north.value('cents'), resources.south.value('cents')]).toEqual([-2, 2])
-    expect(await server.stop()).toBe(0)
+
+    // A supervisor restarts both only if the server ends with its NATS.
+    process.kill(server.natsPid ?? Number.NaN, 'SIGKILL')
+    expect(await server.exited()).toBe(1)
+    await server.says(/nats-server has exited/)
   },
 )

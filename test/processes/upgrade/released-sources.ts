@@ -67,7 +67,7 @@ export async function startRelease<C extends Commands>(
  * Writes the packages of an earlier commit into a folder. A program in that folder imports them as `@verdict/*`. They use the libraries of this clone, so
  * nothing is installed.
  */
-function checkOutSources(commit: string, folder: string): void {
+export function checkOutSources(commit: string, folder: string): void {
   const paths = [':(glob)packages/*/package.json', ':(glob)packages/*/src/**']
   const input = execFileSync('git', ['archive', commit, ...paths], { cwd: root, maxBuffer: 64 * 1024 * 1024 })
   execFileSync('tar', ['-x', '-C', folder], { input })

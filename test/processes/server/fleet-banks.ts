@@ -1,0 +1,151 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect } from 'vitest'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
+import { Service } from '../../../infra/shop/service-process.ts'
+import { until } from '../end-to-end/until.ts'
+import type { Fleet } from './servers.ts'
+
+const banks = ['north', 'south'] as const
+const kinds = ['http', 'operation', 'one-shot'] as const
+
+/** The entries have no unique key, so that a duplicate write is visible. */
+const schema = `
+  create table entry (transfer text not null, cents integer not null);
+  create table account (name text primary key, cents integer not null);
+  insert into account select unnest('{${kinds.join()}}'::text[]), 0`
+
+/** The pause of a caller between two transfers. */
+const pauseMs = 150
+
+/** The load ends by itself after this many transfers. */
+const maxTransfers = 10_000
+
+interface Result {
+  readonly transfer: string
+  readonly kind: string
+  readonly code: string
+  readonly message?: string
+}
+
+/** Two services on PostgreSQL, and one caller for each kind of transaction, which moves cents from one to the other. */
+export class Banks implements AsyncDisposable {
+  readonly #fleet: Fleet
+  readonly #database: PostgresServer
+  readonly #results: Result[] = []
+  #services: readonly Service[] = []
+  #northPort = 0
+  #callers: readonly Promise<void>[] = []
+  #isLoaded = true
+  #begun = 0
+
+  private constructor(fleet: Fleet, database: PostgresServer) {
+    this.#fleet = fleet
+    this.#database = database
+  }
+
+  /** Creates the databases. The services start with `deploy`. */
+  static async create(fleet: Fleet): Promise<Banks> {
+    const made = new Banks(fleet, await startPostgres())
+    for (const bank of banks) {
+      await query(made.#database, `create database ${bank}`)
+      await query(made.#databaseOf(bank), schema)
+    }
+    return made
+  }
+
+  /** Starts an instance of each service with a new token, directs the load to them, and stops the earlier instances. */
+  async deploy(): Promise<void> {
+    const earlier = this.#services
+    const south = await this.#start('south', {})
+    const north = await this.#start('north', { SOUTH_URL: `http://127.0.0.1:${south.port}` })
+    this.#northPort = north.port
+    if (earlier.length === 0) this.#callers = kinds.map((kind) => this.#call(kind))
+    await this.commitsContinue()
+    for (const service of earlier.toReversed()) await service.stop()
+    this.#services = [south, north]
+  }
+
+  /** Waits until transfers of every kind have committed that began after this call. */
+  async commitsContinue(): Promise<void> {
+    const begun = this.#begun
+    const hasCommitted = (kind: string): boolean =>
+      this.#results.filter((each) => each.kind === kind && each.code === 'committed' && Number(each.transfer) > begun)
+        .length >= 2
+    await until(() => kinds.every(hasCommitted), 60_000).catch((cause: unknown) => {
+      throw new Error(`Commits have stopped: ${JSON.stringify(this.#results.slice(-6))}\n${this.#fleet.logs}`, {
+        cause,
+      })
+    })
+  }
+
+  /** Returns the transfers that have failed during `work`, or while commits resumed after it. */
+  async failuresDuring(work: () => Promise<void>): Promise<readonly Result[]> {
+    await this.commitsContinue()
+    const from = this.#results.length
+    await work()
+    await this.commitsContinue()
+    return this.#results.slice(from).filter(({ code }) => code !== 'committed')
+  }
+
+  /** Ends the load, and compares both databases with each other and with what the callers were told. */
+  async expectBalancedBooks(): Promise<void> {
+    await this.#stopLoad()
+    await until(async () => (await query(this.#database, 'select gid from pg_prepared_xacts')).length === 0, 60_000)
+    const transfersOf = async (bank: string): Promise<string[]> =>
+      (await query(this.#databaseOf(bank), 'select transfer from entry order by transfer::integer')).map((row) =>
+        String(row['transfer']),
+      )
+    const booked = await transfersOf('north')
+    expect(await transfersOf('south')).toEqual(booked)
+    const committed = this.#results
+      .filter(({ code, transfer }) => code === 'committed' || (code === 'in-doubt' && booked.includes(transfer)))
+      .map(({ transfer }) => transfer)
+    expect(booked).toEqual(committed.toSorted((one, other) => Number(one) - Number(other)))
+    const sums = banks.map((bank) => query(this.#databaseOf(bank), 'select sum(cents)::integer from account'))
+    expect((await Promise.all(sums)).flat()).toEqual([{ sum: -booked.length }, { sum: booked.length }])
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isLoaded = false
+    await Promise.all(this.#services.map((service) => service.kill().then(() => service.stop())))
+    await Promise.allSettled(this.#callers)
+    await this.#database[Symbol.asyncDispose]()
+  }
+
+  async #stopLoad(): Promise<void> {
+    this.#isLoaded = false
+    await Promise.all(this.#callers)
+  }
+
+  async #start(bank: string, settings: Readonly<Record<string, string>>): Promise<Service> {
+    const own = { BANK: bank, DATABASE_URL: this.#databaseOf(bank).url, ...settings }
+    const service = new Service({
+      name: bank,
+      program: 'test/processes/server/fleet-bank.ts',
+      environment: { ...own, VERDICT_NATS_URL: await this.#fleet.token(bank) },
+      logFolder: this.#fleet.folder,
+    })
+    this.#services = [...this.#services, service]
+    await service.start()
+    return service
+  }
+
+  async #call(kind: string): Promise<void> {
+    while (this.#isLoaded && this.#begun < maxTransfers) {
+      this.#begun += 1
+      const transfer = String(this.#begun)
+      const result = await fetch(`http://127.0.0.1:${this.#northPort}/transfers/${kind}/${transfer}`, {
+        method: 'POST',
+      })
+        .then((response) => response.json() as Promise<Pick<Result, 'code' | 'message'>>)
+        .catch((error: unknown) => ({ code: 'in-doubt', message: String(error) }))
+      this.#results.push({ transfer, kind, ...result })
+      await sleep(pauseMs)
+    }
+  }
+
+  #databaseOf(bank: string): { readonly url: string } {
+    return { url: this.#database.url.replace(/postgres$/, bank) }
+  }
+}

@@ -1,0 +1,207 @@
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { Ledgers } from './ledgers.ts'
+import { Fleet, type Machine, shell, verdict } from './servers.ts'
+
+/** The wait of production, which is long enough to hear a service with a prepared branch. */
+const fullWait = { args: ['--founding-wait', '20'] }
+
+/** Waits until the server has stopped for this reason, in its log and in `/readyz`, and returns the message. */
+async function expectStop(server: Machine, reason: RegExp): Promise<string> {
+  const message = await server.says(reason)
+  expect(message).toMatch(/^This server needs an operator\./)
+  expect(await server.readiness()).toEqual({ code: 503, text: expect.stringMatching(reason) })
+  return message
+}
+
+/** Runs the restore that a message prints. */
+async function restoreAsPrinted(message: string, backup = ''): Promise<void> {
+  const [command] = /(mv \S+ \S+ && )?verdict group restore \S+ --from .*? --yes/.exec(message) ?? ['false']
+  await shell(command.replace('BACKUP', backup))
+}
+
+async function save(fleet: Fleet, { data, name }: Machine): Promise<string> {
+  const to = join(fleet.folder, 'backup')
+  const source = ['--data-folder', join(data, name), '--group-file', join(data, 'manifest.json')]
+  await verdict({}, 'group', 'save', '--to', to, ...source)
+  return to
+}
+
+async function loseVolumes(servers: readonly Machine[]): Promise<void> {
+  await Promise.all(servers.map((server) => server.kill()))
+  for (const server of servers) server.wipe()
+}
+
+/** The same secret, made two hours earlier. */
+function aged(secret: string): string {
+  return secret.replace(/-(\d{10})-/, (_, seconds: string) => `-${Number(seconds) - 7_200}-`)
+}
+
+describe.skipIf(whyNoNatsServer() !== undefined)('a server that needs an operator', () => {
+  test('an old secret founds no group until it is renewed, and its tokens stay valid', async () => {
+    await using fleet = await Fleet.create('a')
+    const server = fleet.server('a')
+    fleet.secret = aged(fleet.secret)
+    const tokens = await Promise.all([fleet.token('north'), fleet.token('south')])
+    server.start()
+    const message = await expectStop(server, /secret is over an hour old/)
+
+    const [, renew = 'false'] = /`(verdict secret.*?)`/.exec(message) ?? []
+    fleet.secret = await shell(renew, { VERDICT_SECRET: fleet.secret })
+    expect(await server.stop()).toBe(0)
+    await fleet.start()
+
+    await using ledgers = new Ledgers()
+    await ledgers.serve(...tokens)
+    await ledgers.transfer()
+    await ledgers.expectTransfers(1)
+  })
+
+  test('a server with an empty volume and an old secret continues once its group is restored', async () => {
+    await using fleet = await Fleet.create('a')
+    const server = fleet.server('a')
+    await fleet.start()
+    const { group } = await server.status()
+    const backup = await save(fleet, server)
+    await loseVolumes([server])
+    server.start({ secret: aged(fleet.secret) })
+
+    await restoreAsPrinted(await expectStop(server, /secret is over an hour old/), backup)
+
+    await fleet.ready()
+    expect(await server.status()).toMatchObject({ group })
+  })
+
+  test('empty servers found no group while a service holds a branch of an earlier one, and a restore finishes it', async () => {
+    await using fleet = await Fleet.create('a', 'b', 'c')
+    await fleet.start()
+    await using ledgers = await Ledgers.start(fleet)
+    await ledgers.transferHalfway()
+    const backup = await save(fleet, fleet.server('a'))
+    await loseVolumes(fleet.servers)
+    for (const server of fleet.servers) server.start(fullWait)
+    await fleet.server('a').says(/founds the group after it has listened/)
+    await ledgers.serve()
+    await expectStop(fleet.server('a'), /a service still uses the group/)
+
+    await restoreAsPrinted(await expectStop(fleet.server('b'), /a service still uses the group/), backup)
+
+    await fleet.ready()
+    await ledgers.expectTransfers(1)
+    await ledgers.transfer()
+    await ledgers.expectTransfers(2)
+  })
+
+  test('an empty server founds a group once the service of the earlier group has stopped', async () => {
+    await using fleet = await Fleet.create('a')
+    const server = fleet.server('a')
+    await fleet.start()
+    const { group } = await server.status()
+    await using ledgers = await Ledgers.start(fleet)
+    await ledgers.transferHalfway()
+    await loseVolumes([server])
+    server.start(fullWait)
+    await server.says(/founds the group after it has listened/)
+    await ledgers.serve()
+    await expectStop(server, /a service still uses the group/)
+
+    await ledgers.stop()
+
+    await fleet.ready()
+    expect((await server.status()).group).not.toBe(group)
+  })
+
+  test('after two of three volumes are lost, a restore on the third keeps its decisions, and the others join', async () => {
+    await using fleet = await Fleet.create('a', 'b', 'c')
+    await fleet.start()
+    await using ledgers = await Ledgers.start(fleet)
+    await ledgers.transferHalfway()
+    const lost = [fleet.server('a'), fleet.server('b')]
+    await loseVolumes(lost)
+    for (const server of lost) server.start()
+    await expectStop(fleet.server('a'), /has no leader that could give it one/)
+
+    await restoreAsPrinted(await expectStop(fleet.server('c'), /the group has no majority/))
+
+    await fleet.ready()
+    await ledgers.serve()
+    await ledgers.expectTransfers(1)
+    await ledgers.transfer()
+    await ledgers.expectTransfers(2)
+  })
+
+  test('a lone server on an old copy of its volume does not abort a committed transfer, and a restore finishes it', async () => {
+    await using fleet = await Fleet.create('a')
+    const server = fleet.server('a')
+    const copy = join(fleet.folder, 'copy')
+    await fleet.start()
+    await server.stop()
+    cpSync(server.data, copy, { recursive: true })
+    await fleet.start()
+    await using ledgers = await Ledgers.start(fleet)
+    const count = await ledgers.transferUntilEpoch(2) // the copy is from epoch 1
+    await ledgers.transferHalfway()
+    await loseVolumes([server])
+    cpSync(copy, server.data, { recursive: true })
+    await fleet.start()
+    await ledgers.serve()
+
+    await restoreAsPrinted(await expectStop(server, /needs an operator.*the store is an old copy/))
+
+    await fleet.ready()
+    await ledgers.expectTransfers(count + 1)
+  })
+
+  test('a server with the volume of a different group stays out until it gets an empty one, and the others keep running', async () => {
+    await using other = await Fleet.create('c')
+    await using fleet = await Fleet.create('a', 'b', 'c')
+    await Promise.all([other.start(), fleet.start()])
+    await using ledgers = await Ledgers.start(fleet)
+    const server = fleet.server('c')
+    await other.server('c').stop()
+    await loseVolumes([server])
+    cpSync(other.server('c').data, server.data, { recursive: true })
+    server.start()
+    await expectStop(server, /belong to different groups/)
+    await ledgers.transfer()
+    expect(await fleet.server('a').readiness()).toMatchObject({ code: 200 })
+
+    await loseVolumes([server])
+    server.start()
+
+    await fleet.ready()
+    await ledgers.expectTransfers(1)
+  })
+
+  test('servers with different peers found no group until the one with the wrong list is corrected', async () => {
+    await using fleet = await Fleet.create('a', 'b', 'c')
+    const [a, b, c] = [fleet.server('a'), fleet.server('b'), fleet.server('c')]
+    a.start()
+    b.start()
+    c.start({ peers: [a, c, await fleet.machine('d')] })
+    await expectStop(a, /The server c has other names in --peers/)
+    await expectStop(c, /has other names in --peers/)
+
+    await c.stop()
+    c.start()
+
+    await fleet.ready()
+  })
+
+  test('a second server with the name of a running one neither joins nor replaces it', async () => {
+    await using fleet = await Fleet.create('a', 'b', 'c')
+    await fleet.start()
+    const { voters } = await fleet.server('c').status()
+    const twin = await fleet.machine('c')
+    twin.start({ peers: [fleet.server('a'), fleet.server('b'), twin] })
+    await expectStop(twin, /Another running server is also named c/)
+    await fleet.server('c').says(/Another running server is also named c/)
+
+    await twin.stop()
+
+    await fleet.ready()
+    expect(await fleet.server('c').status()).toMatchObject({ voters })
+  })
+})
