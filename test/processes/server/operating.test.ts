@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@verdict/client'
 import { defineParticipant, operation } from '@verdict/participant'
@@ -133,9 +133,18 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
       ).err,
     ]
     for (const failure of failures) {
-      expect(failure).toMatch(/NATS does not let the token of (orders|board) .* `verdict token NAME`/)
+      expect(failure).toMatch(
+        /NATS does not let the token of (orders|board) .* `verdict token NAME( --role operator)?`/,
+      )
       expect(failure).not.toMatch(/group permissions|password|set that name|eyJ/)
     }
+  })
+
+  test('verdict status with the token of a service names the roles that may run it', async () => {
+    const { code, err } = await verdictUnder({ VERDICT_NATS_URL: await tokenOf('orders') }, 'status')
+    expect(code).toBe(4)
+    expect(err).toMatch(/the token of orders .* `verdict token NAME --role operator`, or with `--role tool`/)
+    expect(err).not.toMatch(/group permissions|`verdict token NAME`/)
   })
 
   test('saves its group on a schedule, keeps its last backups and all foreign folders, and runs on a restored one', async () => {
@@ -169,18 +178,18 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
     await server.stop()
     expect(readdirSync(backups)).toEqual(expect.arrayContaining(foreign))
 
+    const from = join(backups, saved().at(-1) ?? '')
+    const restore = () => verdictUnder({}, 'group', 'restore', 'a', '--from', from, '--folder', server.data, '--yes')
+    renameSync(join(server.data, 'a'), join(server.data, 'a-old'))
+    const onUsedVolume = await restore()
+    expect(onUsedVolume).toMatchObject({ code: 0, out: expect.stringMatching(/Start all servers.*group reconcile/s) })
+    expect(onUsedVolume.out).not.toMatch(/NATS|--replica|group add/)
+
     server.wipe()
-    const restore = [
-      'group',
-      'restore',
-      'a',
-      '--from',
-      join(backups, saved().at(-1) ?? ''),
-      '--folder',
-      server.data,
-      '--yes',
-    ]
-    expect(await verdictUnder({}, ...restore)).toMatchObject({ code: 0 })
+    expect(await restore()).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/If you run servers:.*Start all servers.*If you run replicas.* replica --replica a /s),
+    })
     server.start()
     await server.ready()
     expect(await verdictUnder(logins.token, 'setting', 'get', 'saved')).toMatchObject({

@@ -5,6 +5,7 @@ import { settings } from '../replica/configuration.ts'
 import { replicaName } from '../replica/replica-id.ts'
 import { leaderStatus } from '../requests/group.ts'
 import { storeOfMachine } from '../server/machine-token.ts'
+import { isServerVolume } from '../server/volume.ts'
 import { describeAge } from '../terminal/age.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { type RestoredReplica, restoreReplica, type SavedGroup, type SavedReplica, saveGroup } from './backup.ts'
@@ -68,7 +69,8 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
         )
       }
       const name = replicaName(text)
-      print(context, json, await restoreReplica(from, { name, folder }, context), describeRestored)
+      const restored = await restoreReplica(from, { name, folder }, context)
+      print(context, json, restored, () => describeRestored(restored, name, isServerVolume(folder)))
     })
   withGroupOptions(groups.command('reconcile'))
     .description('after a restore, list the transactions that participants hold but the group has no outcome for')
@@ -129,20 +131,30 @@ function describeSaved({ group, replica, folder, lastDecision }: SavedGroup): st
   return `saved the state of ${group} from replica ${replica}\nfolder   ${folder}\n${until}`
 }
 
-function describeRestored({ group, replica, manifest, dataFolder, start, lastDecision }: RestoredReplica): string {
+/** A new folder does not show whether a server or a replica will run on it, so it gets the steps for both. */
+function describeRestored(restored: RestoredReplica, name: string, isForServer: boolean): string {
+  const { group, replica, manifest, dataFolder, start, lastDecision } = restored
   const until = lastDecision === null ? '' : `Its last decision was made at ${lastDecision}. `
+  const forServers = `Give every server except ${name} an empty volume. Start all servers that are not running, with their usual command and the existing secret.
+The other servers then join ${name} by themselves.
+`
+  const forReplicas = `${describeRights({ manifest, replica })}Start it:
+  ${start}
+When the remaining transactions are decided, add replicas:
+  ${program()} group add NAME --folder DIR
+`
+  const steps = isForServer
+    ? forServers
+    : `If you run servers:\n${forServers}\nIf you run replicas on your own NATS:\n${forReplicas}`
   return `${group} has one replica, ${replica}, and is on Raft
 manifest  ${manifest}
 store     ${dataFolder}
 
 ${until}The restored group does not contain later decisions.
 
-${describeRights({ manifest, replica })}Start it:
-  ${start}
-Start all participants, then list the transactions that have no outcome:
+${steps}
+Once the group is running, start all participants, then list the transactions that have no outcome:
   ${program()} group reconcile
-Then add replicas:
-  ${program()} group add NAME --folder DIR
 `
 }
 

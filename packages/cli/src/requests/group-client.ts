@@ -157,14 +157,13 @@ export function noReplyError(
 
 /** The NATS permission to send requests or to receive replies is missing. */
 export function permissionError(refusal: Error, owner: OwnerName): CommandError {
-  const advice = concernsToken(refusal.message)
-    ? 'Use a token with --role operator, and omit --owner and VERDICT_OWNER.'
-    : 'If the login belongs to another owner, set that name with --owner or VERDICT_OWNER.'
-  return new CommandError(
-    'unavailable',
-    `${refusal.message} This command sends requests as the owner ${owner}. ${advice}`,
-    { cause: refusal },
-  )
+  const asOwner = `This command sends requests as the owner ${owner}.`
+  // The sentences after the first advise a service, and would lead to another token with the same role.
+  const [refused] = refusal.message.split('. ')
+  const message = concernsToken(refusal.message)
+    ? `${refused}. ${asOwner} Make a token for commands with \`verdict token NAME --role operator\`, or with \`--role tool\` if you only read. Omit --owner and VERDICT_OWNER, and use the namespace of the servers.`
+    : `${refusal.message} ${asOwner} If the login belongs to another owner, set that name with --owner or VERDICT_OWNER.`
+  return new CommandError('unavailable', message, { cause: refusal })
 }
 
 /** An operator command may have been run even if its reply cannot be read. */

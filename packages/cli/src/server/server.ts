@@ -14,7 +14,7 @@ import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import { type Card, mergeCounts } from './core/card.ts'
 import { type Facts, type Leadership, nextStep, type Step } from './core/next-step.ts'
 import { PeerWatch } from './peer-watch.ts'
-import { describeAwaited, describeProblem } from './step-messages.ts'
+import { describeAwaited, describeProblem, describeVoting } from './step-messages.ts'
 import type { Volume } from './volume.ts'
 
 /** How often a server raises its count, sends its card, and decides what to do. */
@@ -238,11 +238,9 @@ export class Server {
         )
       case 'run':
         return await this.#startReplica()
-      case 'idle': {
-        const { replica, group, voters, peers } = this.#card
-        this.#report('info', `Voting as ${replica} in ${group}, which has ${voters.length} of ${peers.length} voters.`)
+      case 'idle':
+        this.#report('info', describeVoting(this.#card))
         this.#status = undefined
-      }
     }
   }
 

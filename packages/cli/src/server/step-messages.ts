@@ -16,7 +16,7 @@ export function describeProblem(problem: Problem, { name, group }: Card, data: s
     case 'same-name':
       return `Another running server is also named ${name}. Stop it, or correct --name. See ${manual}.`
     case 'old-secret':
-      return `All volumes are empty, but the secret is over an hour old, so a group may have existed. If its volumes are lost, restore it from a backup: ${restore('BACKUP')}. If this is the first start, replace the secret with the output of \`verdict secret --renew\`, which keeps all tokens valid. See ${manual}.`
+      return `All volumes are empty, but the secret is over an hour old or comes from a rotation, so a group may have existed. Check --data, and that the volumes are mounted. If they are lost, restore the group from a backup: ${restore('BACKUP')}. If this is the first start, replace the secret with the output of \`verdict secret --renew\`, which keeps all tokens valid. See ${manual}.`
     case 'earlier-group':
       return `All volumes are empty, but a service still uses the group ${problem.group}. Restore that group from a backup: ${restore('BACKUP')}. If it is no longer needed, stop that service. See ${manual}.`
     case 'no-store':
@@ -47,4 +47,12 @@ export function describeAwaited(awaited: Awaited): string {
     case 'leader':
       return 'Waiting for a leader of the group.'
   }
+}
+
+/** Describes a server that votes. While a group grows or shrinks, its voters and its peers differ in number. */
+export function describeVoting({ replica, group, voters, peers }: Card): string {
+  const voting = `Voting as ${replica} in ${group}, which has ${voters.length}`
+  return voters.length > peers.length
+    ? `${voting} voters, although --peers lists only ${peers.length}. To shrink the group, remove the replicas of the other servers with \`verdict group remove ID\`.`
+    : `${voting} of ${peers.length} voters.`
 }

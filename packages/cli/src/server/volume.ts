@@ -23,6 +23,11 @@ const countFile = 'count'
 
 const storeFile = 'data.mdb'
 
+/** Whether a server has run on this folder. An empty folder may become the volume of a server too. */
+export function isServerVolume(folder: string): boolean {
+  return existsSync(join(folder, stateFile))
+}
+
 /** What a volume contains. */
 export type VolumeContent = Pick<Card, 'group' | 'replica' | 'voters' | 'learners' | 'counts'>
 

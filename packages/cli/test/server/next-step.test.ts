@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { type Card, mergeCounts } from '../../src/server/core/card.ts'
 import { type Facts, type Leadership, nextStep, type Problem, type Step } from '../../src/server/core/next-step.ts'
-import { describeProblem } from '../../src/server/step-messages.ts'
+import { describeProblem, describeVoting } from '../../src/server/step-messages.ts'
 
 const [group, peers] = ['main_one', ['a', 'b', 'c']]
 
@@ -100,6 +100,14 @@ const problems: readonly (readonly [string, Facts, Problem])[] = [
 test.each(problems)('a server stops and asks the operator if %s', (_, given, problem) => {
   expect(nextStep(given)).toEqual({ kind: 'ask', problem })
   expect(describeProblem(problem, given.me, '/data')).toMatch(/docs\/operate\/runbooks\/[a-z-]+\.md/)
+})
+
+test('a server of a shrinking group reports the voters that are left to remove', () => {
+  const card = { ...empty('a'), group, replica: 'a', voters }
+  expect(describeVoting(card)).toBe('Voting as a in main_one, which has 3 of 3 voters.')
+  expect(describeVoting({ ...card, peers: ['a'] })).toMatch(
+    /which has 3 voters, although --peers lists only 1\. .* `verdict group remove ID`/,
+  )
 })
 
 const waits = (code: string): object => ({ kind: 'wait', awaited: { code } })
