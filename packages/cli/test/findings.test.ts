@@ -216,6 +216,13 @@ test('the command for a stopped replica uses the supervisor of the other replica
   expect(finding.command?.text).toBe('kubectl logs n3 --previous')
 })
 
+test('the advice for a stopped server names its unit, and no command for replicas', () => {
+  const [finding] = diagnose(reporting(situations['one replica down'], { isServer: true }))
+  expect(finding.command?.text).toBe('systemctl start verdict-server')
+  expect(finding.command?.effect).toContain('start it with an empty volume')
+  expect(finding.command?.effect).not.toContain('group add')
+})
+
 test.each([
   { farewell: undefined, summary: 'n3 does not answer', level: 'wait', action: 'Start n3.' },
   {

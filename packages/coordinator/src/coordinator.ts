@@ -63,7 +63,7 @@ export interface CoordinatorOptions {
   /** The program's version, shown in status reports. */
   readonly version: string
   /** Returns what status reports show of the process and its machine. Called for each report. */
-  readonly describeProcess?: () => Pick<StatusReport, 'disk' | 'lacking' | 'startedBy'>
+  readonly describeProcess?: () => Pick<StatusReport, 'disk' | 'lacking' | 'startedBy' | 'isServer'>
   readonly settings?: Partial<CoordinatorSettings>
   readonly raft?: Partial<RaftSettings>
   readonly onEvent?: (event: CoordinatorEvent) => void

@@ -610,6 +610,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       flushMs: milliseconds,
       lacking: fc.string(),
       startedBy: fc.constantFrom('systemd', 'kubernetes'),
+      isServer: isTrue,
       refusedStores: fc.array(
         some(
           { participant: participants, known: fc.string(), found: fc.string(), leftMark: tokens(), ageMs: counts },
@@ -687,6 +688,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     'flushMs',
     'lacking',
     'startedBy',
+    'isServer',
     'refusedStores',
     'instances',
     'survey',

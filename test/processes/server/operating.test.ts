@@ -140,6 +140,10 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
     }
   })
 
+  test('the replica reports that it runs in a server', async () => {
+    expect((await verdictUnder(logins.token, 'status', '--json')).out).toMatch(/"isServer": ?true/)
+  })
+
   test('verdict status with the token of a service names the roles that may run it', async () => {
     const { code, err } = await verdictUnder({ VERDICT_NATS_URL: await tokenOf('orders') }, 'status')
     expect(code).toBe(4)

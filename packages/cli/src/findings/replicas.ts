@@ -30,7 +30,7 @@ export function leaderless({ replicas, leaderlessMs }: Observation): Finding {
       silent.map(({ replica }) => replica),
       missing === silent.length ? 'and' : 'or',
     )}.`,
-    ...(first && { command: startReplica(first.replica, supervisorOf(voters), ifMostAreLost) }),
+    ...(first && { command: startReplica(first.replica, deploymentOf(voters), ifMostAreLost) }),
     warning: `${manualFinishWarning} Do not create a new group either.`,
     manual: 'docs/operate/runbooks/no-leader.md',
   }
@@ -116,7 +116,7 @@ export function silentReplicas({ replicas }: Observation, leader: StatusReport):
       ? 'None.'
       : 'None. If one more replica fails, transactions across several services cannot commit.'
   return [
-    ...down.map((each) => silentReplica(each, blocked, supervisorOf(replicas))),
+    ...down.map((each) => silentReplica(each, blocked, deploymentOf(replicas))),
     ...cutOff.map(({ replica, silentMs }) => ({
       key: `cut off ${replica}`,
       level: 'act' as const,
@@ -151,7 +151,7 @@ const lostStores: ReadonlySet<string | undefined> = new Set(['damaged', 'outdate
 function silentReplica(
   { replica, isLearner, silentMs, why, farewell }: ObservedReplica & { readonly farewell: string | undefined },
   blocked: string,
-  startedBy: string | undefined,
+  deployment: Deployment,
 ): Finding {
   if (why !== undefined)
     return {
@@ -174,8 +174,10 @@ function silentReplica(
     manual: 'docs/operate/runbooks/replica-silent.md',
     command: startReplica(
       replica,
-      startedBy,
-      `If its disk is permanently lost, run \`verdict group add ${nameOf(replica)} --folder /var/lib/verdict\`, which prints the next steps.`,
+      deployment,
+      deployment.isServer
+        ? 'If its disk is permanently lost, start it with an empty volume, and it joins the group again.'
+        : `If its disk is permanently lost, run \`verdict group add ${nameOf(replica)} --folder /var/lib/verdict\`, which prints the next steps.`,
     ),
   }
   if (lostStores.has(farewell))
@@ -185,12 +187,18 @@ function silentReplica(
       summary: `${replica} has stopped: its store has lost data. The group works without it.`,
       blocked,
       recovery: 'None.',
-      action: 'Replace it with a new replica on an empty disk:',
-      command: {
-        text: `verdict group add ${nameOf(replica)} --help`,
-        effect: 'Changes nothing. Explains how to add the replica that will replace the lost one.',
-      },
-      warning: `Do not restart ${replica} on this store or on an empty store.`,
+      ...(deployment.isServer
+        ? {
+            action: `Move the content of its volume to another place. Then start the server ${nameOf(replica)} with the empty volume.`,
+          }
+        : {
+            action: 'Replace it with a new replica on an empty disk:',
+            command: {
+              text: `verdict group add ${nameOf(replica)} --help`,
+              effect: 'Changes nothing. Explains how to add the replica that will replace the lost one.',
+            },
+            warning: `Do not restart ${replica} on this store or on an empty store.`,
+          }),
     }
   if (farewell !== undefined) {
     const { reason, action } = stops[farewell] ?? {
@@ -215,12 +223,21 @@ function silentReplica(
     : { ...common, summary: `${replica} does not answer. The group works without it.`, blocked }
 }
 
-/** What starts the replicas that reply: probably the silent ones, too. */
-function supervisorOf(replicas: readonly ObservedReplica[]): string | undefined {
-  return replicas.find(({ report }) => report?.startedBy !== undefined)?.report?.startedBy
+/** How the replicas are run. */
+interface Deployment {
+  readonly startedBy: string | undefined
+  readonly isServer: boolean
 }
 
-function startReplica(replica: string, startedBy: string | undefined, ifLost: string): SuggestedCommand {
+/** How the replicas that reply are run: probably the silent ones, too. */
+function deploymentOf(replicas: readonly ObservedReplica[]): Deployment {
+  return {
+    startedBy: replicas.find(({ report }) => report?.startedBy !== undefined)?.report?.startedBy,
+    isServer: replicas.some(({ report }) => report?.isServer),
+  }
+}
+
+function startReplica(replica: string, { startedBy, isServer }: Deployment, ifLost: string): SuggestedCommand {
   const name = nameOf(replica)
   if (startedBy === 'kubernetes')
     return {
@@ -228,7 +245,7 @@ function startReplica(replica: string, startedBy: string | undefined, ifLost: st
       effect: `Changes nothing. Shows why the replica stopped. Kubernetes restarts it automatically. ${ifLost}`,
     }
   return {
-    text: `systemctl start verdict-replica@${name}`,
+    text: isServer ? 'systemctl start verdict-server' : `systemctl start verdict-replica@${name}`,
     effect:
       "Run this on the replica's machine. It is safe at any time. " +
       `${startedBy === undefined ? `With Docker Compose: \`docker compose up -d ${name}\`. ` : ''}${ifLost}`,

@@ -31,6 +31,8 @@ export interface ReplicaContext {
   readonly version: string
   readonly log: Log
   readonly telemetry: Telemetry
+  /** The replica runs in `verdict server`. */
+  readonly isServer?: true
 }
 
 /** The open store of a replica. */
@@ -123,7 +125,10 @@ export class RunningReplica {
       world: { clock: systemClock, random: systemRandom, process: systemProcess, bus },
       namespace: settings.namespace,
       version,
-      describeProcess: () => processFacts(settings.dataFolder, bus),
+      describeProcess: () => ({
+        ...processFacts(settings.dataFolder, bus),
+        ...(this.#context.isServer && { isServer: true }),
+      }),
       onEvent: (event) => {
         events.write(event)
         this.#checkEvent(event)

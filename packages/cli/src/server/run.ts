@@ -81,7 +81,12 @@ export async function runServer(settings: ServerSettings, context: ReplicaContex
       client: new GroupClient({ bus, clock: systemClock, random: systemRandom }, within, serverOwner, requestMs),
       mayFound: () => mayFound(secrets, Date.now()),
       startReplica: (name, group, onFailed) =>
-        new RunningReplica(replicaSettings, context, accessAs({ name, role: 'replica', group }), onFailed),
+        new RunningReplica(
+          replicaSettings,
+          { ...context, isServer: true },
+          accessAs({ name, role: 'replica', group }),
+          onFailed,
+        ),
       data,
       volume,
       log,

@@ -119,6 +119,8 @@ export interface StatusReport {
   readonly lacking?: string
   /** The supervisor that restarts the replica's process: `systemd` or `kubernetes`. Absent for any other. */
   readonly startedBy?: string
+  /** The replica runs in `verdict server`, which replaces a lost store by itself. */
+  readonly isServer?: true
   /** The group's format, according to the entries that this replica has applied. The default is 1. */
   readonly format?: number
   /** The newest format that this replica reads; 1 when absent. */
@@ -281,6 +283,7 @@ export const statusReport: MessageSchema<StatusReport> = objectOf<StatusReport>(
   flushMs: z.exactOptional(durationMs),
   lacking: z.exactOptional(note),
   startedBy: z.exactOptional(label()),
+  isServer: z.exactOptional(z.literal(true)),
   format: z.exactOptional(format),
   newestFormat: z.exactOptional(format),
   sessions: z.exactOptional(index),
