@@ -88,7 +88,7 @@ export class Banks implements AsyncDisposable {
     return this.#results.slice(from).filter(({ code }) => code !== 'committed')
   }
 
-  /** Ends the load, and compares both databases with each other and with what the callers were told. */
+  /** Ends the load, and compares both databases with each other and with the outcomes that the callers received. */
   async expectBalancedBooks(): Promise<void> {
     await this.#stopLoad()
     await until(async () => (await query(this.#database, 'select gid from pg_prepared_xacts')).length === 0, 60_000)

@@ -141,7 +141,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
   })
 
   test('the replica reports that it runs in a server', async () => {
-    expect((await verdictUnder(logins.token, 'status', '--json')).out).toMatch(/"isServer": ?true/)
+    expect(await server.status()).toMatchObject({ isServer: true })
   })
 
   test('verdict status with the token of a service names the roles that may run it', async () => {
