@@ -62,6 +62,12 @@ export const mysqlClientMutants: readonly Mutant[] = [
     'strict mode refuses a read without a key after an upsert',
   ),
   mutant(
+    'MySQL code for READ COMMITTED locks, and then reads from the view of a report',
+    'isAhead ? oldView : this.#singleAheadOfView',
+    'isAhead ? oldView : undefined',
+    'strict mode refuses a lock and a read after a report',
+  ),
+  mutant(
     'a MySQL read by a key is sent without its lock',
     'return { ...call, options: { ...call.options, sql } }',
     'return call',

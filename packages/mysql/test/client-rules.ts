@@ -103,6 +103,7 @@ export function describeClients(kind: 'MySQL' | 'MariaDB', serverUrl: () => stri
     const readTwice = ['begin', sum, concurrent, sum, 'commit']
     const afterOldRead = [write, sum, concurrent, 'begin']
     const lock = 'insert into cell values (1, 10) on duplicate key update v = v'
+    const afterReport = [level('repeatable read'), 'begin', sum, 'commit', concurrent]
 
     test.each<[title: string, statements: readonly string[], values: readonly number[], options?: Options]>([
       ['the first transaction lowers the level', [sum, level('read committed'), ...readTwice], [20, 20, 21]],
@@ -150,6 +151,12 @@ export function describeClients(kind: 'MySQL' | 'MariaDB', serverUrl: () => stri
         [20, 21],
         { poolLevel: 'read committed' },
       ],
+      [
+        'single statements after a REPEATABLE READ report read by a key once they have locked',
+        [...afterReport, sum, lock, 'select v from cell where id = 2'],
+        [20, 20, 11],
+        { poolLevel: 'read committed' },
+      ],
       ['ROW_COUNT() follows a procedure', ['call harmless()', 'update cell set v = row_count()', sum], [2]],
       ['a routine without a definition only reads', ['select twice(2) as v'], [4], { user: 'guest' }],
     ])('strict mode commits if %s', async (_, statements, values, options) => {
@@ -178,6 +185,18 @@ export function describeClients(kind: 'MySQL' | 'MariaDB', serverUrl: () => stri
         'a single statement below its level',
         [write, `set ${variables}_isolation = 'SERIALIZABLE'`, write],
         /isolation serializable/,
+      ],
+      [
+        'a lock and a read after a report',
+        [...afterReport, 'select v from cell where id = 1 for update', sum],
+        /isolation read committed/,
+        { poolLevel: 'read committed' },
+      ],
+      [
+        'a procedure after a report',
+        [...afterReport, 'call sum_under_lock()'],
+        /isolation read committed/,
+        { poolLevel: 'read committed' },
       ],
       ['a write in a read-only transaction', ['start transaction read only', write, 'commit'], /read-only/],
       [

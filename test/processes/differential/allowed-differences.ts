@@ -176,6 +176,17 @@ const constructs: Readonly<Record<string, Construct>> = {
     )
   },
 
+  'on MySQL, a single statement that may lock, in code that asks for both READ COMMITTED and REPEATABLE READ': (
+    site,
+    program,
+    { isPostgres },
+  ) =>
+    !isPostgres &&
+    isSingleStatement(site) &&
+    (!plainReads.includes(site.step.kind) || callsRoutine(site.step)) &&
+    levelsIn(program).includes('read committed') &&
+    levelsIn(program).includes('repeatable read'),
+
   'on MySQL, a statement other than a plain read in a read-only transaction or session': (site, _, { isPostgres }) =>
     !isPostgres && isReadOnly(site) && writes.includes(site.step.kind),
 

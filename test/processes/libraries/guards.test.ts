@@ -83,14 +83,6 @@ const guards: typeof lateWrites = {
     await inTimer(async () => afterCommit(callback))
     expect([await database.takeChanges(), callback.mock.calls]).toEqual([[], []])
   },
-  async 'a query whose await is missing rolls the work back'(place) {
-    const { outcome } = await run(place, async () => {
-      await note(1)
-      void failureOf(Promise.resolve(pool.query('select pg_sleep(0.05)')))
-    })
-    expect(outcome).toMatch(/still running|requested afterwards/)
-    expect(await database.takeChanges()).toEqual([])
-  },
   async 'a call that is deferred in a savepoint that is rolled back rolls the work back'(place) {
     const result = await run(place, ({ defer }) => rolledBack(defer))
     expect(result).toEqual({ outcome: expect.stringContaining('shop.count'), deferred: 0 })
@@ -102,6 +94,18 @@ const guards: typeof lateWrites = {
       await rolledBack(() => afterCommit(dropped))
     })
     expect([outcome, kept.mock.calls.length, dropped.mock.calls.length]).toEqual(['committed', 1, 0])
+  },
+}
+
+/** The guards whose tests need the SQL or the driver of PostgreSQL. */
+const postgresGuards: typeof guards = {
+  async 'a query whose await is missing rolls the work back'(place) {
+    const { outcome } = await run(place, async () => {
+      await note(1)
+      void failureOf(Promise.resolve(pool.query('select pg_sleep(0.05)')))
+    })
+    expect(outcome).toMatch(/still running|requested afterwards/)
+    expect(await database.takeChanges()).toEqual([])
   },
   async 'a second isolation level rolls the work back, even if its error is caught'(place) {
     const { outcome } = await run(place, async () => {
@@ -164,7 +168,7 @@ describe('on PostgreSQL', () => {
 
   describe('with strict', () => {
     useLibrary('postgres', 'knex', true)
-    testEverywhere(guards)
+    testEverywhere({ ...guards, ...postgresGuards })
 
     const inJob: Readonly<Record<string, readonly [() => unknown, true | undefined]>> = {
       'an ordinary error': [() => Promise.reject(new Error('The mail server is down.')), true],
@@ -319,5 +323,5 @@ describe('on PostgreSQL', () => {
 describe.runIf(isAvailable('mariadb'))('on MariaDB', () => {
   useServer('mariadb')
   useLibrary('mariadb', 'mysql2', true)
-  testEverywhere(lateWrites)
+  testEverywhere(guards)
 })

@@ -78,6 +78,8 @@ export class Isolation {
   /** Whether a restart would lose nothing, as far as the text of the statements shows. */
   #canRestart = true
   #hasView = false
+  /** Set once a single statement that asks for a lower level may have taken a lock that is newer than the view. */
+  #singleAheadOfView: PoolDifference | undefined
   #defaults: Defaults
   #mayHaveNewDefaults = false
   /** The levels that SET TRANSACTION has named. */
@@ -155,8 +157,10 @@ export class Isolation {
     const checked = { call, isReadOnly }
     if (this.#level !== 'repeatable read') return checked
     // A read through the pool counts too, because the code of an open transaction may have sent it.
-    if (readsView && [...this.#transactions.values()].some(({ isAheadOfView }) => isAheadOfView))
-      return this.#readCurrentRows(call, statement).then((current) => ({ call: current, isReadOnly }))
+    const isAhead = [...this.#transactions.values()].some(({ isAheadOfView }) => isAheadOfView)
+    const stale = isAhead ? oldView : this.#singleAheadOfView
+    if (readsView && stale)
+      return this.#readCurrentRows(call, statement, stale).then((current) => ({ call: current, isReadOnly }))
     if (readsView || (mayLock && this.#host.connection.locksInView)) {
       if (transaction?.keepsView) transaction[this.#hasView ? 'hasRead' : 'hasView'] = true
       this.#hasView = true
@@ -164,11 +168,13 @@ export class Isolation {
     return checked
   }
 
-  /** Checks a statement outside of inner transactions. It may run at a higher level than it asks for. */
+  /** Checks a statement outside of inner transactions. It may run at a higher level than it asks for, but later reads are then checked. */
   #checkSingle(client: object | undefined, statement: Statement, readsView: boolean): Defaults {
     if (!statement.mayLock && !readsView) return this.#defaults
     const modes = { ...this.#defaults, ...(client && this.#nextModes.get(client)) }
     if (client) this.#nextModes.delete(client)
+    if (rank(modes.level) < rank(this.#level) && statement.mayLock && this.#hasView)
+      this.#singleAheadOfView = otherLevel(modes.level, this.#level)
     if (rank(modes.level) <= rank(this.#level)) return modes
     const isAlike = modes.level === 'repeatable read' && this.#level === 'read committed' && isSelfContained(statement)
     if (!isAlike) this.#reportLevel(modes.level)
@@ -206,11 +212,11 @@ export class Isolation {
    * Handles a read that would use an old view. ORMs read saved rows back by a key, so strict mode sends such a read with a shared lock, which makes
    * InnoDB return the current rows. A read without an index would lock its whole table that way, and the lock would not apply to a subquery or a derived table.
    */
-  async #readCurrentRows(call: ClientCall, statement: Statement): Promise<ClientCall> {
+  async #readCurrentRows(call: ClientCall, statement: Statement, difference: PoolDifference): Promise<ClientCall> {
     const { shared, hasEnded } = this.#host
     const sql = shared.isStrict && !hasEnded ? asLockingRead(call.options.sql, statement) : undefined
     if (sql !== undefined && (await this.#isLookupByKey(call))) return { ...call, options: { ...call.options, sql } }
-    shared.check(oldView)
+    shared.check(difference)
     return call
   }
 
