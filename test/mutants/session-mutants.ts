@@ -33,6 +33,13 @@ export const sessionMutants: readonly Mutant[] = [
     ],
   },
   {
+    fault: 'a parallel client replaces the tenant that a function has set',
+    package: 'postgres',
+    code: 'this.#shared.keepSettings(client, setConfig)',
+    replacement: 'void 0',
+    caughtBy: [test('postgres/session-state', 'strict refuses a query of the pool beside a client whose function')],
+  },
+  {
     fault: 'a parallel client replaces the tenant that a hook has set',
     package: 'sql',
     code: ' || this.#overlaps.hasLastingState(client)',

@@ -25,6 +25,11 @@ beforeAll(async () => {
     create function pass(name text) returns void language plpgsql as $$ begin perform enter(name); end $$;
     create function stay(name text) returns void language sql as $$ select set_config('app.tenant', name, false) $$;
     create function enter_any(name text) returns void language sql as $$ select set_config('app.' || name, 'on', true) $$;
+    create function commented() returns void language plpgsql as $$ begin /* for the policy */ set local app.tenant = 'ann'; end $$;
+    create function quoted(name text) returns void language plpgsql as $$ begin execute format($q$set local app.tenant = %L$q$, name); end $$;
+    create function formatted(name text) returns void language plpgsql as $$ begin execute format('set local app.%I = on', name); end $$;
+    create function joined(name text) returns void language plpgsql as $$ begin execute 'set local app.is_' || name || ' = on'; end $$;
+    create function stay_by_set(name text) returns void language plpgsql as $$ begin execute format('set app.tenant = %L', name); end $$;
     create function choose(name text, value text) returns void language sql as $$ select set_config(name, value, false) $$;
     create function take(key int) returns void language sql as $$ select pg_advisory_lock(key) $$;
     create function hold(key int) returns void language sql as $$ select pg_advisory_xact_lock(key) $$;
@@ -192,11 +197,15 @@ describe('a local setting', () => {
 
   test.each<[Step]>([
     ["set local app.tenant = 'ann'"],
+    ["\n  set local app.tenant = 'ann'"],
+    ["do $$ begin set local app.tenant = 'ann'; update account set cents = cents; end $$"],
     ['SET LOCAL "app.tenant" TO ann'],
     ["SELECT SET_CONFIG('app.tenant', concat('a', 'nn'), TRUE)"],
     [['select set_config($1::text, $2, $3)', ['app.tenant', 'ann', true]]],
     [['select "set_config"(\'app.tenant\', coalesce($1, false::text), $2)', ['ann', 'on']]],
     ["select pass('ann')"],
+    ['select commented()'],
+    ["select quoted('ann')"],
     ["insert into account (id, cents) select pass('ann')::text, 1 on conflict (id) do nothing"],
     ["do $$ begin perform pass('ann'); end $$"],
   ])('ends with its transaction: %j', async (step) => {
@@ -248,6 +257,8 @@ describe('a local setting', () => {
 
   test.each([
     "select enter_any('is_admin')",
+    "select formatted('is_admin')",
+    "select joined('admin')",
     "select set_config(name, 'on', true) from (values ('app.is_admin')) as one(name)",
   ])('whose name is computed is refused by strict once another statement follows: %s', async (step) => {
     const alone = await open()
@@ -262,6 +273,35 @@ describe('a local setting', () => {
     expect(await commit()).toBe('committed')
     expect(await testDb.sql('select tenant from audit')).toEqual([{ tenant: 'ann' }])
   })
+})
+
+test("strict refuses a query of the pool beside a client whose function has changed the session's tenant", async () => {
+  const { run, pool, commit } = await open()
+  await run('begin', "select stay('ann')", 'commit')
+  await pool.query(debit)
+  expect(await commit()).toMatch(/another client had changed settings/)
+})
+
+test.each([
+  ["select set_config('app.tenant', $1, false)", 'strict'],
+  ["SELECT SET_CONFIG('app.tenant', $1, FALSE)", 'strict'],
+  ['select stay($1)', 'strict'],
+  ['select stay($1)', 'default'],
+  ['select stay_by_set($1)', 'strict'],
+] as const)('parallel clients keep the tenants that they choose with %s, in %s mode', async (text, mode) => {
+  const { pool, client, commit } = await open(mode)
+  client.release()
+  const read = async (tenant: string): Promise<unknown> => {
+    const own = await pool.connect()
+    await own.query('begin')
+    await own.query(text, [tenant])
+    await own.query('commit')
+    await testDb.sql('select') // a pause, in which a client without settings would lose its turn
+    const { rows } = await own.query<{ tenant: string }>("select current_setting('app.tenant') as tenant")
+    own.release()
+    return rows[0]?.tenant
+  }
+  expect([await Promise.all(['ann', 'bob'].map(read)), await commit()]).toEqual([['ann', 'bob'], 'committed'])
 })
 
 describe('an advisory lock of the session', () => {

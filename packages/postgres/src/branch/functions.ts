@@ -36,7 +36,7 @@ const selectFacts = String.raw`
     ) as next
   ), setters as (
     select source from called
-    where oid >= 16384 and source ~* '\mset_config\M|([;''(]"?|^|\m(begin|then|else|loop))(\s|--[^\n]*\n)*(re)?set\M'
+    where oid >= 16384 and source ~* '\mset_config\M|([;''(]"?|\$\w*\$|^|\m(begin|then|else|loop))(\s|--[^\n]*\n|/\*([^*]|\*+[^*/])*\*+/)*(re)?set\M'
   )
   select exists (select from called where writes) as "mayWrite",
     exists (select from called where proname ~ '^pg_(try_)?advisory_lock') as "takesSessionLock",

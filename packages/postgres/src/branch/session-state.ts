@@ -160,6 +160,8 @@ export class SessionState {
     const found = [...(changes ? [changes] : []), ...(source ? [settingChangesIn(source)] : [])]
     const isLocal = found.every(({ local, lasting, isComplete }) => isComplete && local.length > 0 && !lasting.length)
     if (found.length > 0 && !(transaction && isLocal)) this.#shared.noteSessionChange(client)
+    if (transaction && client && source && !settingChangesIn(source).isLocal)
+      this.#shared.keepSettings(client, setConfig)
     await (reading ?? (source ? this.#read(client) : undefined))
     if (this.#isReadOnly && (!wasReadOnly || /read.only/i.test(text))) this.#readOnlyBy.add(client)
     return await answer

@@ -11,8 +11,12 @@ export interface SettingChanges {
   readonly isLocal: boolean
 }
 
-const setCommand =
-  /\bset\s+(local\s+)(session\s+authorization|time\s+zone|[\w."]+)?|^\s*set\s+(?:session\s+)?([\w."]+)/gi
+/** A name that a quote or a placeholder follows is only the start of a computed one, as in `format('set local app.%I = on', name)`. */
+const setLocal = /\bset\s+(local\s+)(session\s+authorization|time\s+zone|[\w."]+(?![\w."'%$\u0080-\uffff]))?/
+/** A SET that begins the text, a statement of a function, or a text that a function executes. Any other one belongs to a command such as UPDATE. */
+const setSession =
+  /(?:^\s*set|\bset(?<=(?:[;'$]|\b(?:begin|then|else|loop))(?:\s|--.*\n)*set)(?=\s+(?:session\b|role\b|[\w."]+\s*(?:=|to\b))))\s+(?!local\s)(?:session\s+)?([\w."]+)/
+const setCommand = new RegExp(`${setLocal.source}|${setSession.source}`, 'gi')
 const setConfigCall = /\bset_config"?\s*\(/gi
 const localScope = /^(?:t|true|on|yes|1)$/i
 const argumentEdge = /'[^']*'|[()[\],]/g

@@ -190,7 +190,7 @@ export function writesOrLocks(text: string): boolean {
 export function setsSession(text: string, values?: readonly unknown[]): boolean {
   const [first, second] = firstWords(text, 2)
   if (first === 'set') return second !== 'local' && second !== 'transaction' && second !== 'constraints'
-  return text.includes(setConfig) && !settingChangesIn(text, values).isLocal
+  return /set_config/i.test(text) && !settingChangesIn(text, values).isLocal
 }
 
 /** Whether a statement takes or releases an advisory lock that belongs to its session. */
