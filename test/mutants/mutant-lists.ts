@@ -1,5 +1,6 @@
 import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
 import { modelMutants } from '../protocol/model-mutants.ts'
+import { admissionMutants } from './admission-mutants.ts'
 import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
 import { changedStoreMutants } from './changed-store-mutants.ts'
@@ -49,6 +50,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...reportMutants,
     ...rehearsalMutants,
     ...releaseMutants,
+    ...admissionMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],
   functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],

@@ -3,6 +3,8 @@
  * --trace`. `--with voteLost=0.5` sets the rate of one fault in all of them. With `--picture` it draws one transaction.
  */
 import { parseArgs } from 'node:util'
+import { runBurstHistory } from './bursts/burst-history.ts'
+import { styles } from './bursts/burst-plan.ts'
 import { chainStates } from './chains/chain-coverage.ts'
 import { runChainHistory, runHttpHistory } from './chains/chain-history.ts'
 import { httpStates } from './chains/http-coverage.ts'
@@ -29,6 +31,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
   --with http=1  run histories of HTTP requests instead; further --with set the rates of their faults
   --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults
+  --with bursts=1  run histories of bursts instead, which have no faults and print no trace
   --with snapshots=1  run histories of snapshots instead; further --with set the rates of their faults
 `
 
@@ -37,6 +40,7 @@ const kinds = [
   { name: 'chains', run: runChainHistory, states: chainStates },
   { name: 'http', run: runHttpHistory, states: httpStates },
   { name: 'deadlocks', run: runDeadlockHistory, states: deadlockStates },
+  { name: 'bursts', run: (seed: number) => runBurstHistory(seed), states: styles },
   { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },
 ]
 

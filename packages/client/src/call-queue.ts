@@ -320,6 +320,16 @@ export class CallQueue {
     return [...this.#pendingCalls.values()].some(({ caller }) => caller === participant) ? this.budgetSpent() : reason
   }
 
+  /** A branch in this process has no reply yet while the callback or `tx.local` works in it. */
+  #countOpenBranches(): number {
+    let count = 0
+    for (const { participant, opening } of this.#state.branches.byParticipant.values()) {
+      const isOpen = opening !== undefined || this.own.branchOf(participant) !== undefined
+      if (isOpen || this.#waits.values().some(({ waiter }) => waiter === participant)) count += 1
+    }
+    return count
+  }
+
   async #send({ participant, here, begun, caller }: QueuedCall, invocation: Invocation): Promise<CallOutcome> {
     const { operation } = invocation
     const { context, plan, nonce, branches, requests } = this.#state
@@ -354,6 +364,7 @@ export class CallQueue {
       endsAtMs: plan.endsAtMs,
       signal: requests.signal,
       costs: plan.costs,
+      countOpenBranches: () => this.#countOpenBranches(),
       onOpening,
       onPinned: ({ token }) => context.heldOpenings.add(token),
       onResponderStatus: (hasNoResponders) => {

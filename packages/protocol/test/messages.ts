@@ -232,6 +232,7 @@ function of<T extends string>(type: T): fc.Arbitrary<T> {
 }
 
 const ageMs = leftMs
+const otherBranches = fc.integer({ min: 0, max: 8 })
 const isolation = of('serializable')
 
 /** What the log is to look at and to change, with the branch that binds it. */
@@ -385,7 +386,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     'leads',
   ),
   call: fc.oneof(
-    some({ ...callFields, n: fc.constant(1) }, 'trace', 'ageMs'),
+    some({ ...callFields, n: fc.constant(1), otherBranches }, 'trace', 'ageMs', 'otherBranches'),
     some({ ...callFields, n: fc.integer({ min: 2, max: 1024 }), token: tokens() }, 'trace', 'ageMs'),
     fc.record({
       ...callFields,
@@ -971,7 +972,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
         }),
       ),
     ),
-    { ageMs, isolation, sentMs: milliseconds, trace: traces },
+    { ageMs, otherBranches, isolation, sentMs: milliseconds, trace: traces },
   ),
   vote: some({ type: of('vote'), id: ids, digest: digests, vote: votes, times }, 'times'),
   outcome: some(

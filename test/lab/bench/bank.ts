@@ -12,7 +12,7 @@ export const banks = ['bank-a', 'bank-b'] as const
 export type BankName = (typeof banks)[number]
 
 /** Branches of a bank: those in flight, and as many again that have received their outcome and are being ended. */
-export const capacity = 160
+export const capacity: number = Number(process.env['CAPACITY'] ?? 160)
 /** Sessions stay open during the turns of other systems, as the baseline's do, because reopening them would be measured as a cost of a transfer. */
 export const idleSessionMs = 3_600_000
 

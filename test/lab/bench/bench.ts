@@ -20,11 +20,12 @@ import { walOfBranch } from './journal.ts'
 import { watchProcesses } from './machine.ts'
 import { median, mediansOf } from './median.ts'
 import { mysqlStore } from './mysql-bank.ts'
+import { measureOpposite, oppositeHeadings, oppositeLoads } from './opposite.ts'
 import { measureSnapshots } from './snapshots.ts'
 import { sumUp } from './summary.ts'
 import { type Figures, System, warmUpTransfers } from './system.ts'
 
-const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --snapshots]
+const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots]
 
 verdict is measured up to the decision (wait: 'decided'), and visible with the client's default, until plain reads see the transfer.
 Prints for each number of transfers in flight: rate, its ratio to the floor's, median and 99th percentile, milliseconds of CPU for a transfer
@@ -46,6 +47,8 @@ rates and of CPU between the two, what it costs to keep a call until the next da
 there and at the other service.
 --contended measures only transfers in both directions between so few accounts per bank, with 16 in flight by default. They deadlock and are retried. It
 prints their rate as a share of the same transfers in an order that cannot deadlock, their 99th percentile and the number that failed.
+--opposite measures only transfers that share no account, from more customers than the banks have slots. It prints the rate in both directions as a share of
+the rate in one direction.
 --snapshots measures only transfers without snapshots and with one snapshot per second, with 32 in flight by default. It prints the ratio of their rates,
 their latencies, how long commits were held, and the attempts per snapshot. It exits with 1 if a sum is wrong, a snapshot fails or the ratio is below 0.9.
 --json prints one JSON object a line instead.
@@ -56,6 +59,7 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
     'in-flight': { type: 'string' },
     contended: { type: 'string' },
+    opposite: { type: 'boolean', default: false },
     snapshots: { type: 'boolean', default: false },
     seconds: { type: 'string', default: '5' },
     rounds: { type: 'string', default: '3' },
@@ -101,6 +105,7 @@ const [restAfterSeconds, restSeconds] = [15, 15]
 const store = values.help ? postgresStore : storeOf(values)
 
 if (values.help) process.stdout.write(usage)
+else if (values.opposite) await benchOpposite(Number(values.seconds) * 1_000, Number(values.rounds))
 else {
   const [run, levels] = values.snapshots
     ? [benchSnapshots, '32']
@@ -201,6 +206,19 @@ async function benchContention(levels: readonly number[], measureMs: number, rou
   })
 }
 
+async function benchOpposite(measureMs: number, rounds: number): Promise<void> {
+  if (values.contended !== undefined || values.snapshots)
+    throw new Error('--opposite cannot be combined with --contended or --snapshots.')
+  if (!values.json) console.log(oppositeHeadings)
+  for (const load of oppositeLoads) {
+    const measure = async (system: System): Promise<void> => {
+      await system.warmUp(Number(values['warm-up']), { work: 'in-order' })
+      await measureOpposite(system, load, { measureMs, rounds, json: values.json })
+    }
+    await withVerdictAlone('--opposite', measure, { CAPACITY: String(load.capacity) })
+  }
+}
+
 async function benchSnapshots(levels: readonly number[], measureMs: number, rounds: number): Promise<void> {
   if (values.contended !== undefined) throw new Error('--snapshots cannot be combined with --contended.')
   await withVerdictAlone('--snapshots', async (system) => {
@@ -210,13 +228,17 @@ async function benchSnapshots(levels: readonly number[], measureMs: number, roun
 }
 
 /** Runs the workload of an option that needs no baseline system, and checks the books afterwards. */
-async function withVerdictAlone(option: string, work: (system: System) => Promise<void>): Promise<void> {
+async function withVerdictAlone(
+  option: string,
+  work: (system: System) => Promise<void>,
+  environment: Readonly<Record<string, string>> = {},
+): Promise<void> {
   if (values.before !== undefined || values.saga || values.tls || values.reads || values.calls)
     throw new Error(`${option} cannot be combined with --before, --saga, --tls, --reads or --calls.`)
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))
-  const system = await System.start('verdict', stack.use(await startNats()), folder, { store })
+  const system = await System.start('verdict', stack.use(await startNats()), folder, { store, environment })
   stack.defer(() => system.stop())
   await work(system)
   await checkBooks('verdict', system)

@@ -35,6 +35,8 @@ export interface Round {
   readonly work?: Work
   /** The transfers use only this many accounts of each bank. The default is all. */
   readonly accounts?: number
+  /** Whether each transfer in flight has its own account, so that none waits for a row. */
+  readonly hasOwnAccounts?: boolean
   /** Beside the transfers, a snapshot adds up both banks at this interval. The default is no snapshots. */
   readonly snapshotEveryMs?: number
 }

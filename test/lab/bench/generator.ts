@@ -179,6 +179,7 @@ async function measure({
   wait = 'decided',
   work = 'transfer',
   accounts = allAccounts,
+  hasOwnAccounts = false,
   snapshotEveryMs,
 }: Round): Promise<Measured> {
   const histogram = createHistogram()
@@ -186,10 +187,11 @@ async function measure({
   const endMs = beginMs + measureMs
   const counted = { committed: 0, refused: 0 }
   let begun = 0
-  const worker = async (): Promise<void> => {
+  const worker = async (_: unknown, position: number): Promise<void> => {
+    const account = (): number => (hasOwnAccounts ? position + 1 : randomAccount(accounts))
     for (let startedMs = performance.now(); startedMs < endMs && begun < transfers; startedMs = performance.now()) {
       begun += 1
-      const result = await transfer(randomAccount(accounts), randomAccount(accounts), 1, wait, work)
+      const result = await transfer(account(), account(), 1, wait, work)
       const nowMs = performance.now()
       if (result === false) counted.refused += 1
       if (result === false || nowMs < beginMs) continue

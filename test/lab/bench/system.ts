@@ -134,6 +134,14 @@ export class System {
     await this.#generator.measure({ inFlight: warmUpInFlight, warmUpMs: 0, measureMs: longestRunMs, transfers })
   }
 
+  /** Begins so many transfers at once, and returns their rate until the last has ended. */
+  async burst(transfers: number, load: Partial<Round>): Promise<Pick<Measured, 'perSecond' | 'refused'>> {
+    const startedMs = performance.now()
+    const round = { ...load, inFlight: transfers, warmUpMs: 0, measureMs: longestRunMs, transfers }
+    const { committed, refused } = await this.#generator.measure(round)
+    return { perSecond: (1_000 * committed) / (performance.now() - startedMs), refused }
+  }
+
   /** The replicas and their NATS server, by name. */
   get group(): ReadonlyMap<string, number> {
     const members: readonly string[] = [...parts.replicasMs, ...parts.natsMs]
@@ -144,7 +152,7 @@ export class System {
   async measure(
     inFlight: number,
     measureMs: number,
-    load: Pick<Round, 'wait' | 'work' | 'accounts' | 'snapshotEveryMs'> = {},
+    load: Pick<Round, 'wait' | 'work' | 'accounts' | 'hasOwnAccounts' | 'snapshotEveryMs'> = {},
   ): Promise<Measurement> {
     const probe = flushProbeUs()
     const before = CpuTimes.read()

@@ -80,3 +80,28 @@ test('a burst of 400 transfers from one client, all on the same rows, commits wi
   await stage.until(() => runs.every(({ done }) => done))
   expect(new Set(runs.map(({ result, reason }) => reason ?? result))).toEqual(new Set(['committed']))
 })
+
+test.each(['submit', 'parallel calls'])(
+  'transactions that fill two services in opposite orders by %s all commit',
+  async (kind) => {
+    const stage = await Stage.set({ services: { alpha: { capacity: 4 }, beta: { capacity: 4 } } })
+    let late = ''
+    stage.simulation.network.intercept(({ subject }) => (subject.split('.').includes(late) ? { delayMs: 100 } : 'pass'))
+    const begin = (key: string) =>
+      kind === 'submit'
+        ? stage.client.submit('alpha', 'beta', { key, amount: 0 })
+        : stage.client.begin((verdict) =>
+            verdict.transaction((tx) =>
+              Promise.all(['alpha', 'beta'].map((name) => tx.on<ServiceContract>(name).add({ key, amount: 0 }))),
+            ),
+          )
+    const runs: ReturnType<typeof begin>[] = []
+    for (late of ['alpha', 'beta']) {
+      runs.push(...[1, 2, 3].map((n) => begin(`${late} ${n}`)))
+      await stage.pass(20)
+    }
+    late = ''
+    await stage.until(() => runs.every(({ done }) => done), 2_000)
+    expect(runs.map(({ result }) => result)).toEqual(Array(6).fill('committed'))
+  },
+)

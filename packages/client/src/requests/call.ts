@@ -57,6 +57,8 @@ export interface CallRequest extends Invocation {
   readonly endsAtMs: number
   readonly signal: AbortSignal
   readonly costs: CostCounter
+  /** How many branches of the transaction are open now. Parallel calls raise the number while this one waits. */
+  readonly countOpenBranches: () => number
   /**
    * Called with the opening of the branch, and with what is reported of it, in the same event-loop turn as its value. A duplicate of the reply may come in
    * that turn, and would be released as an unknown opening.
@@ -123,7 +125,7 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
     args,
     leftMs: wholeMs(endsAtMs - nowMs),
     ageMs: wholeMs(nowMs - begunAtMs),
-    ...(opening && { token: opening.token }),
+    ...(opening ? { token: opening.token } : { otherBranches: call.countOpenBranches() }),
     relays: true,
     ...(caller && { via: { caller, operation: operation.name } }),
     ...(metadata && { metadata }),

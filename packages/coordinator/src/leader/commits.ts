@@ -486,6 +486,7 @@ export class Commits {
         digest: sealed.digest,
         leftMs: Math.max(0, Math.round(endsAtMs - clock.nowMs())),
         ...(begunAtMs === undefined ? {} : { ageMs: wholeAge(clock.nowMs() - begunAtMs) }),
+        ...(sealed.operations && { otherBranches: commit.branches.filter(({ vote }) => vote === 'prepared').length }),
         ...(sealed.serializable ? { isolation: 'serializable' as const } : {}),
         term,
         horizon: horizonOf(space),

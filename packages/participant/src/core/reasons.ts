@@ -11,7 +11,10 @@ export const draining: Reason = {
  * @param used the used slots, of which the owner of the transaction holds `usedByOwner`
  */
 export function overloaded(capacity: number, used: number, owner: OwnerName, usedByOwner: number): Reason {
-  const left = used < capacity ? '. The remaining capacity is reserved for other services' : ''
+  const left =
+    used < capacity
+      ? '. The remaining capacity is reserved for other services, and for transactions that already have more branches'
+      : ''
   return {
     code: reasonCodes.overloaded,
     message: `This instance allows ${capacity} open or prepared branches (capacity of the resource). It has ${used}, including ${usedByOwner} from ${owner}${left}. Try again later, or run more instances.`,

@@ -1,6 +1,7 @@
 import type { OwnerName, Reason } from '@verdict/protocol'
 import { FairQuota, type Timer } from '@verdict/runtime'
 import { overloaded } from '../core/reasons.ts'
+import { fitsOwner, fitsRank, heldBy, rankOf, type Share } from '../core/slots.ts'
 import type { InstanceContext } from './instance-context.ts'
 
 /** How long a branch waits for admission, in ms, at least 1. `leftMs`: what is left of its budget. */
@@ -30,70 +31,55 @@ function spread(fraction: number, waitMs: number): number {
   return Math.max(1, Math.round(waitMs * (1 - fraction / 4)))
 }
 
-/** How many times the free slots one owner may hold while others need some. With 7 that is at most seven eighths of all slots. */
-const maxShareOfFree = 7
-
 /** An owner counts as active for this long after its last branch. */
 const recentMs = 60_000
 
-/** The part of its remaining budget that a branch may spend in a queue that advances. It needs the rest for its work. */
+/** The part of its remaining budget in which a waiting branch must be able to finish. The rest is a margin for the estimate. */
 const maxShareOfBudget = 0.8
-
-/** A branch must also keep this many times the time for which a slot is usually held. */
-const minHoldTimes = 1.5
-
-/** A burst starts slowly, here or in the services that it calls next. So the first check of a branch also measures the queue without this part of the wait. */
-const warmUpShare = 2 / 3
-
-/** If the resource needs longer to open a branch, it is probably opening many connections. The speed of the queue then says little about its later speed. */
-const slowOpeningMs = 100
 
 /** The bytes of input that one owner may have in the queue. This is the size of 256 of the largest requests. */
 export const maxWaitingBytes: number = 128 * 1024 * 1024
 
-interface Waiting {
+/** What needs a slot: a branch, or the local transaction of a deferred call. */
+export interface Admittable {
+  readonly owner: OwnerName
+  /** How many branches its transaction has at other participants. */
+  readonly otherBranches?: number | undefined
+}
+
+/** The queue of a share. It exists while one of its branches waits or holds a slot. */
+interface Queue<Item> extends Share {
+  held: number
+  readonly waiting: Set<Item>
+  /** When one of its branches was last opened or ended. */
+  advancedAtMs: number
+  /** The shortest time for which a slot was held since the queue was last empty. Unlike an average, it is not misled by the slow start of a burst. */
+  holdMs: number | undefined
+  /** Whether a branch has waited in vain since the queue was last empty. The load is then more than a burst. */
+  isOverloaded: boolean
+}
+
+interface Waiting<Item> {
+  queue: Queue<Item>
   timer: Timer
   readonly bytes: number
   readonly resolve: (entered: boolean) => void
 }
 
-/** The waiting branches of one owner. It exists only while it is not empty. */
-interface Queue<Item> {
-  readonly items: Map<Item, Waiting>
-  /** How many branches have left it with a slot. */
-  admitted: number
-  /** Whether a branch has waited in vain. The load is then more than a burst. */
-  isOverloaded: boolean
-}
-
-interface RecentOwner {
-  readonly owner: OwnerName
-  atMs: number
-}
-
-/** What needs a slot: a branch, or the local transaction of a deferred call. */
-export interface Admittable {
-  readonly owner: OwnerName
-}
-
 /**
- * Admission control of one instance: a limit on open and prepared branches, and a queue for each owner of transactions. Deferred calls count as branches
- * that the participant itself owns. A free slot goes to
- * the waiting owner that holds the fewest, and within its queue to the first branch.
- * An owner that is alone may take all slots. While others are active, it leaves some to them.
- * Only an opening needs a slot: votes and outcomes never wait here (rule R14).
+ * Admission control of one instance: a limit on open and prepared branches, and a queue for each owner and rank (see `core/slots.ts`). A free slot goes to the
+ * owner that holds the fewest, and there to the rank that holds the fewest. Deferred calls count as branches that the participant itself owns. Only an opening
+ * needs a slot: votes and outcomes never wait here (rule R14).
  */
 export class AdmissionQueue<Item extends Admittable> {
   readonly #context: Pick<InstanceContext, 'facts' | 'settings' | 'world' | 'instrumentation'>
-  readonly #admitted = new Map<Item, OwnerName>()
-  /** Slots held, by owner. */
-  readonly #counts = new Map<OwnerName, number>()
-  readonly #queues = new Map<OwnerName, Queue<Item>>()
+  readonly #admitted = new Map<Item, { readonly queue: Queue<Item>; sinceMs: number }>()
+  readonly #waiting = new Map<Item, Waiting<Item>>()
+  readonly #queues: Queue<Item>[] = []
   readonly #queued: FairQuota
   readonly #queuedBytes = new FairQuota(maxWaitingBytes)
   /** The last two owners that requested a slot. They show whether another owner is active. */
-  #recentOwners: readonly RecentOwner[] = []
-  #slowOpenings = 0
+  #recentOwners: readonly { readonly owner: OwnerName; atMs: number }[] = []
 
   constructor(context: Pick<InstanceContext, 'facts' | 'settings' | 'world' | 'instrumentation'>) {
     this.#context = context
@@ -106,87 +92,79 @@ export class AdmissionQueue<Item extends Admittable> {
   }
 
   get waiting(): readonly Item[] {
-    return [...this.#queues.values()].flatMap((queue) => [...queue.items.keys()])
+    return [...this.#waiting.keys()]
   }
 
-  /** Why a branch cannot wait: the queue of its owner is full. Undefined if it can. */
-  refusal(owner: OwnerName): Reason | undefined {
-    if (!this.#isFullFor(owner)) return undefined
+  /** Why a branch cannot wait: too many branches of its owner do. Undefined if it can. */
+  refusal(owner: OwnerName, otherBranches?: number): Reason | undefined {
+    if (!this.#isFullFor(owner, otherBranches)) return undefined
     this.#context.instrumentation.refused(this.#queued.isSpent(owner) ? 'maxWaitingForRoom' : 'maxWaitingBytes')
     return this.overloaded(owner)
   }
 
   /** The error for a branch that got no slot. */
   overloaded(owner: OwnerName): Reason {
-    return overloaded(this.#context.facts.capacity, this.#admitted.size, owner, this.#slotsOf(owner))
+    return overloaded(this.#context.facts.capacity, this.#admitted.size, owner, heldBy(this.#queues, owner))
+  }
+
+  /** Whether such a branch would get a slot at once. */
+  hasSlotFor(owner: OwnerName, otherBranches?: number): boolean {
+    const rank = rankOf(this.#context.facts.capacity, otherBranches)
+    return this.#mayTake(this.#find(owner, rank) ?? { owner, rank, held: 0 })
   }
 
   /**
-   * Resolves with true once the branch has a slot. Resolves with false when it is cancelled, or when its timeout has passed. The timeout is extended for as long
-   * as the queue advances fast enough for the branch's budget, so that a burst is served. It is not extended for a branch that joins an overloaded queue, so
-   * that lasting overload does not use up the budgets of all branches.
+   * Resolves with true once the branch has a slot, and with false if it is cancelled or refused. After its timeout a branch keeps waiting while its queue advances
+   * fast enough for its budget, so that a burst is served. A branch that joins an overloaded queue does not, so that lasting overload uses up no budgets.
    * @param bytes the size of the input that stays in memory during the wait
    */
   admit(item: Item, leftMs: number, bytes = 0): Promise<boolean> {
-    const { owner } = item
-    if (this.#isFullFor(owner)) throw new Error('Broken invariant: a branch joins a queue that is full.')
+    const { owner, otherBranches } = item
+    if (this.#isFullFor(owner, otherBranches)) throw new Error('Broken invariant: a branch joins a queue that is full.')
     this.#noteOwner(owner)
     this.#admitNext() // other owners may have become inactive, which frees slots for those that wait
-    if (!this.#queues.has(owner) && this.hasSlotFor(owner)) {
-      this.#occupy(item, owner)
+    const queue = this.#queueOf(owner, otherBranches)
+    if (this.#mayTake(queue)) {
+      this.#occupy(item, queue)
       return Promise.resolve(true)
     }
     return new Promise((resolve) => {
       const { clock } = this.#context.world
-      const queue = this.#queues.get(owner) ?? { items: new Map<Item, Waiting>(), admitted: 0, isOverloaded: false }
       const timeoutMs = admissionTimeoutMs(this.#context, leftMs)
-      const endsAtMs = clock.nowMs() + leftMs
-      const mayExtend = !queue.isOverloaded
-      const slowOpenings = this.#slowOpenings
-      /** Returns a function that gives the average time between two admissions from now until it is called. */
-      const measure = (): (() => number) => {
-        const [sinceMs, before] = [clock.nowMs(), queue.admitted]
-        return () => (queue.admitted === before ? Infinity : (clock.nowMs() - sinceMs) / (queue.admitted - before))
+      enqueue(queue, item)
+      const finishByMs = clock.nowMs() + (queue.isOverloaded ? 0 : maxShareOfBudget * leftMs)
+      const check = (): void => {
+        const { advancedAtMs, holdMs = 0, waiting: items } = waiting.queue
+        const neededMs = holdMs * (1 + [...items].indexOf(item) / this.#context.facts.capacity)
+        const moreMs = Math.min(advancedAtMs + timeoutMs, finishByMs - neededMs) - clock.nowMs()
+        if (moreMs >= 1) waiting.timer = clock.after(moreMs, check)
+        else this.#timedOut(item, waiting.queue)
       }
-      const checkAfter = (forMs: number, ...earlier: readonly (() => number)[]): void => {
-        const measurements = [...earlier, measure()]
-        waiting.timer = clock.after(forMs, () => {
-          const stepMs = Math.min(...measurements.map((read) => read()))
-          const moreMs = mayExtend ? this.#extensionMs(item, stepMs, endsAtMs - clock.nowMs(), leftMs) : 0
-          if (moreMs >= 1) return checkAfter(Math.min(timeoutMs, moreMs))
-          queue.isOverloaded = true
-          this.cancel(item)
-        })
-      }
-      const [whole, warmUpMs] = [measure(), Math.floor(warmUpShare * timeoutMs)]
-      const afterWarmUp = (): void => {
-        const isCold = mayExtend && this.#slowOpenings > slowOpenings
-        checkAfter(isCold ? Math.min(timeoutMs, maxShareOfBudget * leftMs - warmUpMs) : timeoutMs - warmUpMs, whole)
-      }
-      const waiting = { timer: clock.after(warmUpMs, afterWarmUp), bytes, resolve }
-      queue.items.set(item, waiting)
-      this.#queues.set(owner, queue)
+      const waiting = { queue, timer: clock.after(timeoutMs, check), bytes, resolve }
+      this.#waiting.set(item, waiting)
       this.#queued.take(owner)
       this.#queuedBytes.take(owner, bytes)
     })
   }
 
-  /** The resource has opened a branch, which took this long. A slow opening postpones the first check of the branches that wait. */
-  opened(tookMs: number): void {
-    if (tookMs >= slowOpeningMs) this.#slowOpenings += 1
+  /** Raises the rank of a waiting branch, if its transaction has opened further branches by parallel calls. */
+  promote(item: Item, otherBranches = 0): void {
+    const waiting = this.#waiting.get(item)
+    if (waiting === undefined || rankOf(this.#context.facts.capacity, otherBranches) <= waiting.queue.rank) return
+    const before = waiting.queue
+    waiting.queue = this.#queueOf(item.owner, otherBranches)
+    enqueue(waiting.queue, item)
+    before.waiting.delete(item)
+    this.#dropIfUnused(before)
+    this.#admitNext()
   }
 
-  /**
-   * How much longer a branch may wait. It is 0 or less if the branch cannot get a slot in time.
-   * @param stepMs the time between two admissions from its queue
-   * @param budgetMs what was left of its budget when it joined the queue
-   */
-  #extensionMs(item: Item, stepMs: number, leftMs: number, budgetMs: number): number {
-    const position = [...(this.#queues.get(item.owner)?.items.keys() ?? [])].indexOf(item) + 1
-    const spareMs = leftMs - (1 - maxShareOfBudget) * budgetMs
-    // By Little's law, a slot is held for as many steps of the queue as the owner has slots.
-    const holdMs = stepMs * this.#slotsOf(item.owner)
-    return position * stepMs <= spareMs ? Math.min(spareMs, leftMs - minHoldTimes * holdMs) : 0
+  /** The resource has opened a branch. That is slow only while connections are new, so the time for which the slot is held counts from here. */
+  opened(item: Item): void {
+    const admitted = this.#admitted.get(item)
+    if (admitted === undefined) return
+    admitted.sinceMs = this.#context.world.clock.nowMs()
+    admitted.queue.advancedAtMs = admitted.sinceMs
   }
 
   /** Removes a branch from its queue. It has no effect on one that has a slot. */
@@ -196,64 +174,100 @@ export class AdmissionQueue<Item extends Admittable> {
 
   /** Frees the slot of a branch that has ended in the resource. Idempotent. */
   release(item: Item): void {
-    const owner = this.#admitted.get(item)
-    if (owner === undefined) return
+    const admitted = this.#admitted.get(item)
+    if (admitted === undefined) return
+    const { queue, sinceMs } = admitted
     this.#admitted.delete(item)
-    const left = this.#slotsOf(owner) - 1
-    if (left === 0) this.#counts.delete(owner)
-    else this.#counts.set(owner, left)
+    queue.held -= 1
+    queue.advancedAtMs = this.#context.world.clock.nowMs()
+    queue.holdMs = Math.min(queue.holdMs ?? Infinity, queue.advancedAtMs - sinceMs)
+    this.#dropIfUnused(queue)
     this.#admitNext()
   }
 
-  /** Gives the free slots to waiting branches. */
+  /** A load that fits into the capacity is not refused. It gets the slots that higher ranks have not needed. */
+  #timedOut(item: Item, queue: Queue<Item>): void {
+    const fits = this.#admitted.size + this.#waiting.size <= this.#context.facts.capacity
+    queue.isOverloaded ||= !fits || !this.#isFair(queue)
+    if (queue.isOverloaded) this.cancel(item)
+    else this.#occupy(item, queue)
+  }
+
+  /** Gives the free slots to waiting branches. Queues that hold equally many take turns. */
   #admitNext(): void {
-    while (this.#queues.size > 0) {
-      const [next] = [...this.#queues.keys()]
-        .filter((owner) => this.hasSlotFor(owner))
-        .toSorted((one, other) => this.#slotsOf(one) - this.#slotsOf(other))
-      const [item] = (next && this.#queues.get(next)?.items.keys()) ?? []
+    const queues = this.#queues
+    while (this.#waiting.size > 0) {
+      const [next] = queues
+        .filter((queue) => queue.waiting.size > 0 && this.#mayTake(queue))
+        .toSorted(
+          (one, other) =>
+            heldBy(queues, one.owner) - heldBy(queues, other.owner) ||
+            one.held - other.held ||
+            one.advancedAtMs - other.advancedAtMs,
+        )
+      const [item] = next?.waiting ?? []
       if (next === undefined || item === undefined) return
       this.#occupy(item, next)
-      this.#endWait(item, true)
     }
   }
 
-  #occupy(item: Item, owner: OwnerName): void {
-    this.#admitted.set(item, owner)
-    this.#counts.set(owner, this.#slotsOf(owner) + 1)
+  #occupy(item: Item, queue: Queue<Item>): void {
+    this.#admitted.set(item, { queue, sinceMs: this.#context.world.clock.nowMs() })
+    queue.held += 1
+    this.#endWait(item, true)
   }
 
   #endWait(item: Item, entered: boolean): void {
-    const { owner } = item
-    const queue = this.#queues.get(owner)
-    const waiting = queue?.items.get(item)
-    if (queue === undefined || waiting === undefined) return
-    queue.items.delete(item)
-    if (entered) queue.admitted += 1
-    if (queue.items.size === 0) this.#queues.delete(owner)
-    this.#queued.giveBack(owner)
-    this.#queuedBytes.giveBack(owner, waiting.bytes)
+    const waiting = this.#waiting.get(item)
+    if (waiting === undefined) return
+    this.#waiting.delete(item)
+    waiting.queue.waiting.delete(item)
+    this.#dropIfUnused(waiting.queue)
+    this.#queued.giveBack(item.owner)
+    this.#queuedBytes.giveBack(item.owner, waiting.bytes)
     waiting.timer.cancel()
     waiting.resolve(entered)
   }
 
-  #slotsOf(owner: OwnerName): number {
-    return this.#counts.get(owner) ?? 0
+  #find(owner: OwnerName, rank: number): Queue<Item> | undefined {
+    return this.#queues.find((queue) => queue.owner === owner && queue.rank === rank)
   }
 
-  #isFullFor(owner: OwnerName): boolean {
-    return (this.#queued.isSpent(owner) || this.#queuedBytes.isSpent(owner)) && !this.hasSlotFor(owner)
+  #queueOf(owner: OwnerName, otherBranches: number | undefined): Queue<Item> {
+    const rank = rankOf(this.#context.facts.capacity, otherBranches)
+    const known = this.#find(owner, rank)
+    if (known !== undefined) return known
+    const advancedAtMs = this.#context.world.clock.nowMs()
+    const queue = {
+      owner,
+      rank,
+      held: 0,
+      waiting: new Set<Item>(),
+      advancedAtMs,
+      holdMs: undefined,
+      isOverloaded: false,
+    }
+    this.#queues.push(queue)
+    return queue
   }
 
-  /** Whether this owner would get a slot at once. */
-  hasSlotFor(owner: OwnerName): boolean {
-    const left = this.#context.facts.capacity - this.#admitted.size
-    return left > 0 && (this.#slotsOf(owner) < maxShareOfFree * left || this.#isAlone(owner))
+  #dropIfUnused(queue: Queue<Item>): void {
+    if (queue.held === 0 && queue.waiting.size === 0) this.#queues.splice(this.#queues.indexOf(queue), 1)
   }
 
-  #isAlone(owner: OwnerName): boolean {
+  #isFullFor(owner: OwnerName, otherBranches: number | undefined): boolean {
+    return (this.#queued.isSpent(owner) || this.#queuedBytes.isSpent(owner)) && !this.hasSlotFor(owner, otherBranches)
+  }
+
+  #mayTake(share: Share): boolean {
+    return fitsRank(this.#context.facts.capacity, this.#queues, share.rank) && this.#isFair(share)
+  }
+
+  /** An owner that is alone need not leave slots to others. */
+  #isFair(share: Share): boolean {
+    if (fitsOwner(this.#context.facts.capacity - this.#admitted.size, this.#queues, share)) return true
     const sinceMs = this.#context.world.clock.nowMs() - recentMs
-    return !this.#recentOwners.some((recent) => recent.owner !== owner && recent.atMs > sinceMs)
+    return !this.#recentOwners.some(({ owner, atMs }) => owner !== share.owner && atMs > sinceMs)
   }
 
   #noteOwner(owner: OwnerName): void {
@@ -262,4 +276,12 @@ export class AdmissionQueue<Item extends Admittable> {
     if (last?.owner === owner) last.atMs = atMs
     else this.#recentOwners = [{ owner, atMs }, ...(last === undefined ? [] : [last])]
   }
+}
+
+function enqueue<Item>(queue: Queue<Item>, item: Item): void {
+  if (queue.waiting.size === 0) {
+    queue.holdMs = undefined
+    queue.isOverloaded = false
+  }
+  queue.waiting.add(item)
 }

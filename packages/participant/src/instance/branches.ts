@@ -146,10 +146,12 @@ export class Branches {
     }
     const runner = this.#table.find(message.id)
     if (runner === undefined) {
-      if (this.#wouldTake(message.id)) this.#context.publisher.result(replyTo, message, undefined, { kind: 'free' })
+      if (this.#wouldTake(message.id, message.otherBranches))
+        this.#context.publisher.result(replyTo, message, undefined, { kind: 'free' })
       return
     }
     if (runner.branch.nonce !== message.nonce) return
+    this.#admission.promote(runner, message.otherBranches)
     this.#apply(runner, { kind: 'locate-requested', call: arrivedCall(message, replyTo) })
   }
 
@@ -165,6 +167,7 @@ export class Branches {
     const { id, list, digest } = message
     const existing = this.#table.find(id)
     if (existing !== undefined && !canRunAgain(existing.branch, digest)) {
+      this.#admission.promote(existing, message.otherBranches)
       this.#apply(existing, {
         kind: 'prepare-requested',
         sealed: { list, digest },
@@ -172,7 +175,7 @@ export class Branches {
         named: false,
         isBroadcast: true,
       })
-    } else if (this.#wouldTake(id)) this.#context.publisher.vote(id, digest, busyNothing)
+    } else if (this.#wouldTake(id, message.otherBranches)) this.#context.publisher.vote(id, digest, busyNothing)
   }
 
   locateOnePhase({ message, listed, replyTo }: Arrived<'locate-one-phase'>): void {
@@ -365,7 +368,7 @@ export class Branches {
   }
 
   #firstCall(message: Call, replyTo: ReplyAddress, isDirect: boolean): void {
-    const { id, nonce, trace } = message
+    const { id, nonce, trace, otherBranches } = message
     const { world, settings } = this.#context
     const existing = this.#table.find(id)
     const call = arrivedCall(message, replyTo)
@@ -376,6 +379,7 @@ export class Branches {
     const isHttp = message.operation === httpOperation
     const isReminder = isHttp && isWithoutArguments(message.args)
     if (existing !== undefined && !canOpenAgain(existing.branch, nonce)) {
+      this.#admission.promote(existing, otherBranches)
       // The reply `underway` shows the owner that the participant is not silent.
       const isUnderway = isReminder && existing.branch.nonce === nonce && existing.branch.running
       this.#apply(existing, isUnderway ? { kind: 'locate-requested', call } : { kind: 'first-called', nonce, call })
@@ -388,7 +392,8 @@ export class Branches {
       this.#context.publisher.result(replyTo, message, undefined, this.#replyToReminder(message, turnsAway))
       return
     }
-    const refusal = (): Reason | undefined => (turnsAway ? draining : this.#refusalOf(id, message.args, isOwn))
+    const refusal = (): Reason | undefined =>
+      turnsAway ? draining : this.#refusalOf(id, otherBranches, message.args, isOwn)
     const reason = isHttp && this.#startedRequests.has(message) ? requestForgotten : refusal()
     if (reason !== undefined) {
       this.#context.publisher.result(replyTo, message, undefined, { kind: 'refused', reason })
@@ -396,7 +401,7 @@ export class Branches {
     }
     const begun = newBranch({ id, token: this.#newToken(), nonce, trace }, call, world.clock.nowMs(), settings)
     if (isHttp) this.#startedRequests.add(message, begun.branch.endsAtMs)
-    this.#begin(begun)
+    this.#begin(begun, otherBranches)
   }
 
   /** The reply to an owner that waits for an HTTP request without a branch here. `free` and `draining` both let it send the request again (rule H11). */
@@ -408,7 +413,7 @@ export class Branches {
 
   #oneShot(message: Prepare, operations: readonly Operation[]): void {
     const { id, list, digest } = message
-    const reason = this.#refusalOf(id)
+    const reason = this.#refusalOf(id, message.otherBranches)
     // Another instance may have prepared the first copy already. So the one-shot is refused only if it has no row.
     if (reason !== undefined) void this.#voter.vote(id, { list, digest }, refusedVote(reason))
     else this.#beginOneShot(message, operations, undefined)
@@ -424,24 +429,25 @@ export class Branches {
     // In a one-phase commit the branch keeps its locks until its end in any case.
     const serializable = message.type === 'prepare' && message.isolation === 'serializable'
     const opening = { id, token: this.#newToken(), trace, readOnly, onePhase, ageMs, serializable }
-    this.#begin(newOneShot(opening, { list, digest }, operations, leftMs, this.#context.world.clock.nowMs()))
+    const begun = newOneShot(opening, { list, digest }, operations, leftMs, this.#context.world.clock.nowMs())
+    this.#begin(begun, message.type === 'prepare' ? message.otherBranches : undefined)
   }
 
-  #wouldTake(id: TransactionId): boolean {
+  #wouldTake(id: TransactionId, otherBranches?: number): boolean {
     const isKnown = this.#table.hasEnded(id) || this.#cleanup.isExpired(id)
     const takesWork = this.#context.takesCalls() && this.#context.pause() === undefined
-    return !isKnown && takesWork && this.#admission.hasSlotFor(ownerOf(id))
+    return !isKnown && takesWork && this.#admission.hasSlotFor(ownerOf(id), otherBranches)
   }
 
   /** Why no branch of this id may be opened now. Undefined if it may. An overload counts as a failed branch. */
-  #refusalOf(id: TransactionId, args?: Payload, isOwn = false): Reason | undefined {
+  #refusalOf(id: TransactionId, otherBranches?: number, args?: Payload, isOwn = false): Reason | undefined {
     if (this.#cleanup.isExpired(id)) return expired
     const { isDraining, outbox, recentBranches, world } = this.#context
     // A stopping instance still accepts the transactions with which its relay forwards jobs.
     if (isDraining() && !(args !== undefined && outbox.isRelaying(args))) return draining
     const pause = isOwn ? this.#context.storePause() : this.#context.pause()
     if (pause !== undefined) return pausedReason(pause)
-    const overloaded = this.#admission.refusal(ownerOf(id))
+    const overloaded = this.#admission.refusal(ownerOf(id), otherBranches)
     if (overloaded !== undefined) recentBranches.refused(world.clock.nowMs(), overloaded)
     return overloaded
   }
@@ -450,13 +456,14 @@ export class Branches {
     return makeToken<Token>(this.#context.world.random.bytes(12))
   }
 
-  #begin({ branch, effects }: ReturnType<typeof newBranch>): void {
+  #begin({ branch, effects }: ReturnType<typeof newBranch>, otherBranches: number | undefined): void {
     const runner: BranchRunner = new BranchRunner(
       this.#context,
       branch,
       (request) => this.#endReadOnlyHere(runner, request),
       (event) => this.#apply(runner, event),
     )
+    runner.otherBranches = otherBranches
     this.#table.add(runner)
     for (const effect of effects) this.#perform(runner, effect)
     this.#wakeTimers.set(runner)
@@ -606,9 +613,8 @@ export class Branches {
     if (await this.#admission.admit(runner, effect.endsAtMs - clock.nowMs(), runner.inputBytes)) {
       const pause = this.#context.storePause() // it may have begun while the branch waited for its slot
       if (pause !== undefined) return { kind: 'not-opened', reason: pausedReason(pause) }
-      const admittedAtMs = clock.nowMs()
       const event = await runner.open(effect)
-      if (event.kind === 'opened') this.#admission.opened(clock.nowMs() - admittedAtMs)
+      if (event.kind === 'opened') this.#admission.opened(runner)
       return event
     }
     if (runner.branch.stage === 'opening') this.#context.instrumentation.refused('capacity')

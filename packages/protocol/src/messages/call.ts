@@ -14,7 +14,17 @@ import {
 import { type Outcome, outcome } from '../model/outcome.ts'
 import { type Payload, payload, payloadOrHttp } from '../model/payload.ts'
 import { type Reason, reason } from '../model/reason.ts'
-import { ageMs, type Kind, label, leftMs, type MessageSchema, objectOf, refuse, wholeNumber } from '../model/schema.ts'
+import {
+  ageMs,
+  type Kind,
+  label,
+  leftMs,
+  type MessageSchema,
+  objectOf,
+  otherBranches,
+  refuse,
+  wholeNumber,
+} from '../model/schema.ts'
 import { type StrictHttp, strictHttp } from '../model/strict-http.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 import { checkArguments, type RelayRequest, relayRequest } from './relay.ts'
@@ -35,6 +45,11 @@ export interface Call {
   readonly leftMs: number
   /** The time since the first attempt of the transaction began. Older transactions wait longer for locks (rule R7). Release 0.1.0 does not send it. */
   readonly ageMs?: number
+  /**
+   * In a first call, how many branches the transaction has open at other participants. A busy instance keeps slots for transactions that have more (rule R7).
+   * @since 0.5
+   */
+  readonly otherBranches?: number
   readonly trace?: TraceContext
   /**
    * Whether the owner relays the calls that the operation makes to other participants (rule C6).
@@ -68,6 +83,7 @@ export const call: MessageSchema<Call> = objectOf<Call>()({
   args: payloadOrHttp,
   leftMs,
   ageMs,
+  otherBranches,
   trace: z.exactOptional(trace),
   relays: z.exactOptional(z.boolean()),
   via: z.exactOptional(objectOf<NonNullable<Call['via']>>()({ caller: participant, operation: label() })),

@@ -10,7 +10,17 @@ import {
 } from '../model/branch-list.ts'
 import { type Epoch, epoch, id, type TransactionId } from '../model/id.ts'
 import { checkForGroup } from '../model/list-check.ts'
-import { ageMs, clockMs, index, isolation, leftMs, type MessageSchema, objectOf, refuse } from '../model/schema.ts'
+import {
+  ageMs,
+  clockMs,
+  index,
+  isolation,
+  leftMs,
+  type MessageSchema,
+  objectOf,
+  otherBranches,
+  refuse,
+} from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 import { type Vote, vote } from '../model/vote.ts'
 import { type ClockReadings, clockReadings } from './transaction-notes.ts'
@@ -26,6 +36,11 @@ export interface Prepare {
   readonly leftMs: number
   /** The time since the first attempt of the transaction began, as in `call`. */
   readonly ageMs?: number
+  /**
+   * For a one-shot transaction, how many of its other branches are prepared. It is used as in `call`.
+   * @since 0.5
+   */
+  readonly otherBranches?: number
   /** A read-only branch votes `prepared` too (rule R7). */
   readonly isolation?: 'serializable'
   readonly term: number
@@ -46,6 +61,7 @@ export const prepare: MessageSchema<Prepare> = objectOf<Prepare>()({
   operations: z.exactOptional(branchOperations),
   leftMs,
   ageMs,
+  otherBranches,
   isolation,
   term: index,
   horizon: epoch,

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { messageOf } from './describe-error.ts'
-import { maxBudgetMs, maxLabelLength } from './limits.ts'
+import { maxBranches, maxBudgetMs, maxLabelLength } from './limits.ts'
 
 /** The member of a union with this `kind`, which it may share with others of the same shape. */
 export type Kind<U extends { kind: string }, K extends U['kind']> = U extends { kind: infer Own }
@@ -88,6 +88,9 @@ export const leftMs: z.ZodType<number> = wholeNumber(0, maxBudgetMs)
 
 /** How long ago something began. 0.1.0 does not send it. */
 export const ageMs: z.ZodExactOptional<z.ZodType<number>> = z.exactOptional(wholeNumber(0, maxBudgetMs))
+
+/** How many branches a transaction has open at other participants. */
+export const otherBranches: z.ZodExactOptional<z.ZodType<number>> = z.exactOptional(wholeNumber(0, maxBranches))
 
 export const isolation: z.ZodExactOptional<z.ZodType<'serializable'>> = z.exactOptional(z.literal('serializable'))
 

@@ -1,0 +1,65 @@
+import type { OwnerName } from '@verdict/protocol'
+import { Simulation } from '@verdict/runtime/simulated'
+import { expect, test } from 'vitest'
+import { defaultSettings } from '../src/core/settings.ts'
+import { AdmissionQueue, type Admittable } from '../src/instance/admission-queue.ts'
+import type { InstanceContext } from '../src/instance/instance-context.ts'
+
+function instanceWith(capacity: number) {
+  const simulation = new Simulation({ seed: 1 })
+  const process = simulation.process('stock')
+  process.start()
+  const context = { facts: { capacity }, settings: defaultSettings, world: process.world }
+  const queue = new AdmissionQueue(context as unknown as InstanceContext)
+  const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
+  /** Returns the branches that are admitted, in a list that grows. */
+  const arrive = async (count: number, otherBranches?: number, owner = 'shop') => {
+    const admitted: Admittable[] = []
+    for (let n = 0; n < count; n += 1) {
+      const item = { owner: owner as OwnerName, otherBranches }
+      void queue.admit(item, 10_000).then((isAdmitted) => isAdmitted && admitted.push(item))
+    }
+    await pass(1)
+    return admitted
+  }
+  return { queue, arrive, pass }
+}
+
+test.each([
+  [3, [3, 0]],
+  [4, [3, 1, 0]],
+  [10, [8, 1, 1, 0]],
+  [64, [57, 1, 1, 1, 1, 1, 1, 1, 0]],
+])('a capacity of %i keeps one slot for each higher rank', async (capacity, expected) => {
+  const { arrive } = instanceWith(capacity)
+  for (const [rank, slots] of expected.entries()) expect(await arrive(capacity, rank)).toHaveLength(slots)
+})
+
+test('the share of an owner does not keep its higher ranks from their slots', async () => {
+  const { arrive } = instanceWith(64)
+  await arrive(1, 0, 'other')
+  expect(await arrive(64, 0)).toHaveLength(56)
+  expect(await arrive(64, 1)).toHaveLength(1)
+})
+
+test.each([
+  [0, 1],
+  [1, 0],
+])('a long queue of rank %i does not starve a branch of rank %i', async (busy, other) => {
+  const { arrive, queue, pass } = instanceWith(10)
+  const crowd = await arrive(100, busy)
+  const few = await arrive(3, other)
+  for (const item of crowd.slice(0, 3)) queue.release(item)
+  await pass(1)
+  expect(few).toHaveLength(3)
+})
+
+test.each([
+  [10, 10],
+  [11, 8],
+])('of %i new transactions that stay open, a capacity of 10 admits %i after their timeout', async (count, expected) => {
+  const { arrive, pass, queue } = instanceWith(10)
+  const admitted = await arrive(count, 0)
+  await pass(defaultSettings.lockTimeoutMs)
+  expect([admitted.length, queue.waiting]).toEqual([expected, []])
+})

@@ -1,0 +1,53 @@
+import { attack, type Catcher, type Mutant, test } from './mutant.ts'
+
+const ring = (style: string): Catcher => ({
+  kind: 'test',
+  file: 'test/simulation/bursts/burst-histories.test.ts',
+  name: `in a ring of the style ${style}`,
+})
+
+/** The rules that keep transactions from deadlocking on the slots of instances. */
+export const admissionMutants: readonly Mutant[] = [
+  {
+    fault: 'admission keeps no slot for higher ranks',
+    package: 'participant',
+    code: 'held >= capacity - (topRank - upTo)',
+    replacement: 'held >= capacity',
+    caughtBy: [ring('chain')],
+  },
+  {
+    fault: 'admission lets the share of an owner block its higher ranks',
+    package: 'participant',
+    code: ' || (rank > 0 && held === 0)',
+    replacement: '',
+    caughtBy: [test('participant/ranks', 'the share of an owner does not keep its higher ranks from their slots')],
+  },
+  {
+    fault: 'admission ignores the branches that parallel calls open during a wait',
+    package: 'participant',
+    code: 'otherBranches) <= waiting.queue.rank) return',
+    replacement: 'otherBranches) >= 0) return',
+    caughtBy: [attack('load', 'in opposite orders by parallel calls all commit')],
+  },
+  {
+    fault: 'admission ignores the branches that a one-shot prepares during a wait',
+    package: 'participant',
+    code: 'this.#admission.promote(existing, message.otherBranches)',
+    replacement: '',
+    caughtBy: [attack('load', 'in opposite orders by submit all commit')],
+  },
+  {
+    fault: 'the rank for admission leaves out the branch of the callback',
+    package: 'client',
+    code: ' || this.own.branchOf(participant) !== undefined',
+    replacement: '',
+    caughtBy: [ring('own-branch')],
+  },
+  {
+    fault: 'the rank for admission leaves out the branch of tx.local',
+    package: 'client',
+    code: ' || this.#waits.values().some(({ waiter }) => waiter === participant)',
+    replacement: '',
+    caughtBy: [ring('local')],
+  },
+]

@@ -1,0 +1,13 @@
+import { describe, expect, test } from 'vitest'
+import { runBurstHistory } from './burst-history.ts'
+import { styles } from './burst-plan.ts'
+
+describe('transactions without a shared row all commit, although they fill every service', () => {
+  test.each(styles)('in a ring of the style %s', async (style) => {
+    expect((await runBurstHistory(1, { style })).committed).toBe(48)
+  })
+
+  test.each([1, 2, 3, 4, 5, 6])('in the history %i', async (seed) => {
+    expect((await runBurstHistory(seed)).committed).toBeGreaterThan(0)
+  })
+})

@@ -1,0 +1,147 @@
+import { connect, type Transaction, type Verdict } from '@verdict/client'
+import { type CallContext, defineParticipant } from '@verdict/participant'
+import type { LocalParticipant, OperationContract } from '@verdict/protocol'
+import { currentContext, localInstances } from '@verdict/protocol/internal'
+import { type SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
+import { SimulatedDatabase, type SimulatedSession, simulatedResource } from '@verdict/testing'
+import { Run } from '../attacks/client.ts'
+import { Group } from '../attacks/group.ts'
+import { post, routeTo } from '../chains/http-route.ts'
+import type { History } from '../history.ts'
+import { readMessage } from '../read-message.ts'
+import { type BurstPlan, drawBurst, type Style, type Visit } from './burst-plan.ts'
+
+/** Half of the default budget. */
+const boundMs = 5_000
+
+interface Step {
+  readonly key: string
+  /** The services to which the operation passes the call on. */
+  readonly onward?: readonly string[]
+  readonly isHttp?: boolean
+}
+
+interface Service {
+  readonly name: string
+  readonly operations: { readonly step: OperationContract<Step, number> }
+}
+
+/** One process of a service. */
+interface Instance {
+  readonly verdict: Verdict
+  readonly participant: LocalParticipant<SimulatedSession>
+}
+
+/**
+ * Begins more transactions than the services have slots, on routes that cross. They share no row, so each must commit in its first attempt, within `boundMs`.
+ * @throws Error with the seed
+ */
+export async function runBurstHistory(seed: number, options: { readonly style?: Style } = {}): Promise<History> {
+  localInstances.clear() // earlier histories have left theirs
+  const simulation = new Simulation({ seed })
+  const until = (condition: () => boolean) => simulation.runUntil(condition, { withinMs: 60_000 })
+  for (const replica of new Group(simulation, 'main', 'n', {}).replicas) replica.start()
+  const plan = drawBurst(simulation.random.fork('bursts'), options.style)
+  const instances = new Map<string, Instance>()
+  const databases = plan.services.map((service) => {
+    const machine = simulation.process(`database-${service}`)
+    machine.start()
+    const database = new SimulatedDatabase({ clock: machine.world.clock, random: machine.world.random, values: {} })
+    for (let n = 1; n <= plan.instances; n += 1)
+      simulation
+        .process(`${service}-${n}`, async (world) => {
+          instances.set(world.name, await startInstance(world, service, database, plan))
+        })
+        .start()
+    return database
+  })
+  await until(() => instances.size === plan.services.length * plan.instances)
+  if (plan.jitterMs > 0) delayRequests(simulation, plan.jitterMs)
+  const [runs, beganMs] = [[] as Run<unknown>[], simulation.nowMs]
+  for (const visit of plan.visits)
+    simulation.plan(visit.delayMs, () => {
+      runs.push(new Run(transact(instances.get(visit.from.join('-')) as Instance, visit)))
+    })
+  await until(() => runs.length === plan.visits.length && runs.every(({ done }) => done))
+  const [tookMs, failed] = [Math.round(simulation.nowMs - beganMs), runs.filter(({ result }) => result !== 'committed')]
+  const reached = new Map(
+    Array.from(
+      Map.groupBy(plan.visits, ({ style }) => style),
+      ([style, { length }]) => [style, length],
+    ),
+  )
+  const what = `Seed ${seed} (${[...reached.keys()].join(', ')}; ${plan.services.length} services)`
+  if (failed.length > 0) throw new Error(`${what}: ${failed.length} transactions failed. ${String(failed[0]?.error)}`)
+  if (tookMs > boundMs) throw new Error(`${what}: the burst took ${tookMs} ms.`)
+  await until(() => databases.every((database) => plan.visits.every(({ key }) => database.value(key) === 1)))
+  const counts = { committed: runs.length, aborted: 0, lone: 0, expired: 0, forgotten: 0, clientResults: runs.length }
+  return { seed, ...counts, faults: {}, orders: {}, reached, virtualMs: tookMs, traceHash: simulation.trace.hash }
+}
+
+/** Gives each sender its own delay to each service. NATS keeps the messages of one sender in order. */
+function delayRequests(simulation: Simulation, maxMs: number): void {
+  const [random, delays] = [simulation.random.fork('delays'), new Map<string, number>()]
+  simulation.network.intercept((departing) => {
+    if (!['call', 'prepare'].includes(readMessage(departing)?.type ?? '')) return 'pass'
+    const link = `${departing.from} ${departing.subject}`
+    const delayMs = delays.get(link) ?? random.between(0, maxMs)
+    delays.set(link, delayMs)
+    return { delayMs }
+  })
+}
+
+async function startInstance(
+  world: SimulatedWorld,
+  name: string,
+  database: SimulatedDatabase,
+  { capacity, services, workMs }: BurstPlan,
+): Promise<Instance> {
+  const step = async (input: Step, { table, on }: SimulatedSession & CallContext): Promise<number> => {
+    await table.add(input.key, 1)
+    await new Promise<void>((resolve) => world.clock.after(workMs, resolve))
+    return await passOn(input, on)
+  }
+  const resource = simulatedResource(database, { clock: world.clock, instance: world.name, capacity })
+  const participant = defineParticipant({ name, resource, callers: services, operations: { step }, ...routeTo(step) })
+  await participant.serve({ world, onEvent: () => undefined })
+  return { participant, verdict: await connect({ world, owner: name, group: 'main' }) }
+}
+
+async function passOn({ onward: [next, ...onward] = [], ...step }: Step, on: CallContext['on']): Promise<number> {
+  if (next === undefined) return 0
+  return await (step.isHttp ? post(next, { ...step, onward }) : on<Service>(next).step({ ...step, onward }))
+}
+
+function transact({ verdict, participant }: Instance, { key, style, route }: Visit): Promise<unknown> {
+  if (style === 'submit' || style === 'ordered-submit') {
+    const calls = route.map((service) => verdict.call<Service>(service).step({ key }))
+    return verdict.submit(calls, { ordered: style === 'ordered-submit' })
+  }
+  return verdict.transaction(async (tx: Transaction): Promise<unknown> => {
+    const inParallel = (services: readonly string[]) =>
+      Promise.all(services.map((one) => tx.on<Service>(one).step({ key })))
+    const inTurn = async (services: readonly string[]): Promise<void> => {
+      for (const one of services) await inParallel([one])
+    }
+    const atHome = async ({ table }: SimulatedSession): Promise<void> => {
+      await table.add(key, 1)
+      await inTurn(route.slice(1))
+    }
+    switch (style) {
+      case 'in-turn':
+        return await inTurn(route)
+      case 'parallel':
+        return await inParallel(route)
+      case 'fan-out':
+        await inTurn(route.slice(0, 1))
+        return await inParallel(route.slice(1))
+      case 'chain':
+      case 'http-chain':
+        return await passOn({ key, onward: route, isHttp: style === 'http-chain' }, tx.on.bind(tx))
+      case 'local':
+        return await tx.local(participant, atHome)
+      case 'own-branch':
+        return await atHome((await currentContext().transaction?.ownBranch(participant))?.session as SimulatedSession)
+    }
+  })
+}
