@@ -1,4 +1,4 @@
-import { mkdtempDisposableSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, readdirSync, renameSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { connect, type NatsConnection } from '@nats-io/transport-node'
@@ -240,6 +240,36 @@ describe.skipIf(whyNoNatsServer() !== undefined)('the NATS of a server', () => {
     )
     await logIn(tokenOf(old, lone, { name: 'mail' }))
     expect(lines.join()).not.toContain('eyJ')
+  })
+
+  describe('whose temporary files were deleted', () => {
+    async function startAndClean() {
+      const temporary = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-cleaned-'))).path
+      const [self, file] = [await peer('a'), join(temporary, 'revoked')]
+      writeFileSync(file, '')
+      vi.stubEnv('TMPDIR', temporary)
+      await start(old, self, [self], file)
+      const folder = join(temporary, String(readdirSync(temporary).find((name) => name !== 'revoked')))
+      rmSync(folder, { recursive: true })
+      const connection = await open(tokenOf(old, self))
+      return { temporary, folder, connection, revoke: () => writeFileSync(file, `orders ${new Date().toISOString()}`) }
+    }
+
+    test('still applies a revocation', async () => {
+      const { connection, revoke } = await startAndClean()
+      revoke()
+      await expect.poll(() => connection.isClosed()).toBe(true)
+    })
+
+    test('writes no key to a folder that has taken their place, and retries the revocation', async () => {
+      const { temporary, folder, connection, revoke } = await startAndClean()
+      symlinkSync(temporary, folder)
+      revoke()
+      await expect.poll(() => lines.join()).toContain(`${folder} does not belong to this server`)
+      expect(readdirSync(temporary)).not.toContain('key.pem')
+      unlinkSync(folder)
+      await expect.poll(() => connection.isClosed()).toBe(true)
+    })
   })
 
   test('refuses a route from a server with the certificate of another secret', async () => {

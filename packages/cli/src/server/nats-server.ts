@@ -1,5 +1,5 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import { mkdtempSync, writeFileSync } from 'node:fs'
+import { lstatSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -55,11 +55,16 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
   // The key of the certificate must not get into a snapshot of the volume.
   const folder = mkdtempSync(join(tmpdir(), 'verdict-nats-'))
   const trust: Trust = { secrets, namespace, operator: generateKeyPairSync('ed25519').privateKey }
-  const network = networkConfiguration(options, listen, writeCertificates(options, folder))
+  const certificates = makeCertificates(options, folder)
+  const network = networkConfiguration(options, listen, certificates.tls)
   const file = join(folder, 'nats.conf')
-  const configure = (): void =>
-    writeFileSync(file, JSON.stringify({ ...network, ...trustConfiguration(trust, revocations) }, undefined, 2))
-  configure()
+  // NATS reads all files again at a reload, and many systems delete temporary files after some days.
+  const configure = (refused: Revocations): void => {
+    ensurePrivateFolder(folder)
+    for (const { path, text } of certificates.files) writeFileSync(path, text, { mode: 0o600 })
+    writeFileSync(file, JSON.stringify({ ...network, ...trustConfiguration(trust, refused) }, undefined, 2))
+  }
+  configure(revocations)
   const nats = await startNatsProcess(program, ['-c', file], { folder, onLine: (line) => logLine(log, line) })
   log.info({ natsPid: nats.pid, port: self.port }, 'started nats-server')
 
@@ -67,12 +72,14 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
   const reload = (path: string): void => {
     try {
       const latest = readRevocations(path)
+      if (String([...latest]) !== String([...revocations])) {
+        configure(latest)
+        nats.signal('SIGHUP')
+        // Only now, so that a failed attempt is repeated.
+        revocations = latest
+        log.warn({ names: [...latest.keys()] }, 'applied the revoked tokens')
+      }
       lastError = undefined
-      if (String([...latest]) === String([...revocations])) return
-      revocations = latest
-      configure()
-      nats.signal('SIGHUP')
-      log.warn({ names: [...latest.keys()] }, 'applied the revoked tokens')
     } catch (error) {
       if (messageOf(error) !== lastError) log.error(`The earlier revocations stay in effect. ${messageOf(error)}`)
       lastError = messageOf(error)
@@ -97,19 +104,31 @@ function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
 }
 
-/** Returns the TLS options of NATS. */
-function writeCertificates({ secrets, peers }: NatsServerOptions, folder: string): object {
+/** Creates the folder again if it was deleted. Its name is known by then, so another user may have taken it. */
+function ensurePrivateFolder(folder: string): void {
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  const found = lstatSync(folder)
+  if (!found.isDirectory() || found.uid !== process.geteuid?.())
+    throw new CommandError(
+      'failure',
+      `The temporary folder ${folder} does not belong to this server. Delete it, or restart the server with another TMPDIR.`,
+    )
+}
+
+interface Certificates {
+  readonly files: readonly { readonly path: string; readonly text: string }[]
+  /** The TLS options of NATS, which name these files. */
+  readonly tls: object
+}
+
+function makeCertificates({ secrets, peers }: NatsServerOptions, folder: string): Certificates {
   const hosts = peers.map(({ host }) => host)
-  const files = {
+  const texts = {
     ...serverCertificate(secrets[0], hosts),
     ca: secrets.map((each) => toPem(authorityCertificate(each))).join(''),
   }
-  const entries = Object.entries(files).map(([name, text]) => {
-    const path = join(folder, `${name}.pem`)
-    writeFileSync(path, text, { mode: 0o600 })
-    return [`${name}_file`, path]
-  })
-  return { ...Object.fromEntries(entries), timeout: 5 }
+  const files = Object.entries(texts).map(([name, text]) => ({ name, text, path: join(folder, `${name}.pem`) }))
+  return { files, tls: { ...Object.fromEntries(files.map(({ name, path }) => [`${name}_file`, path])), timeout: 5 } }
 }
 
 function networkConfiguration({ self, peers }: NatsServerOptions, listen: string, tls: object): object {
