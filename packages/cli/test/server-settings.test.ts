@@ -4,13 +4,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { withoutLogins } from '@verdict/runtime'
 import { nameInToken } from '@verdict/runtime/internal'
-import { afterAll, describe, expect, test } from 'vitest'
+import { Command } from 'commander'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { readAccess } from '../../runtime/src/nats/access.ts'
+import type { CommandContext } from '../src/command-context.ts'
 import { authorityCertificate } from '../src/server/access/certificates.ts'
 import { readRevocations } from '../src/server/access/revocations.ts'
 import { tokenRoles } from '../src/server/access/roles.ts'
 import { mayFound, readSecrets } from '../src/server/access/secret.ts'
 import { makeToken } from '../src/server/access/tokens.ts'
+import { addServerCommands } from '../src/server/commands.ts'
 import { readPeers } from '../src/server/peers.ts'
 import recorded from './recorded-tokens.json' with { type: 'json' }
 import { verdictUnder } from './replica/replica.ts'
@@ -173,6 +176,46 @@ test.each(['server', 'token', 'secret', 'status', 'console'])(
     expect(out).not.toMatch(/[a-z\d]{20}/i)
   },
 )
+
+describe('the options of a server', () => {
+  /** Parses the options without starting a server. */
+  const read = (variables: Readonly<Record<string, string>>, ...flags: string[]) => {
+    onTestFinished(() => void vi.unstubAllEnvs())
+    for (const [name, value] of Object.entries(variables)) vi.stubEnv(`VERDICT_${name}`, value)
+    const program = new Command().exitOverride().configureOutput({ writeErr() {} })
+    addServerCommands(program, {} as CommandContext)
+    const server = program.commands.find((command) => command.name() === 'server')?.action(() => {})
+    program.parse(['server', '--peers', 'a', ...flags], { from: 'user' })
+    return server?.opts()
+  }
+
+  test.each(['"X"', "'X'", 'X\r', ' X '])('are read from variables of the form %j', (form) => {
+    const plain = { DATA: '/data', BACKUPS: '/my backups', REVOKED: '/revoked', LISTEN: '::1', BACKUP_EVERY: '5' }
+    const typed = Object.entries(plain).map(([name, value]) => [name, form.replace('X', value)])
+    expect(read(Object.fromEntries(typed))).toMatchObject({
+      data: '/data',
+      backups: '/my backups',
+      revoked: '/revoked',
+      listen: '::1',
+      backupEvery: 5,
+    })
+  })
+
+  test('treat an empty variable as not set', () => {
+    const defaults = read({ DATA: '/data' })
+    expect(read({ BACKUPS: '', BACKUPS_KEPT: '', NAME: '""', LISTEN: '', OWN_NATS: '' })).toEqual(defaults)
+    expect(() => read({ DATA: '' })).toThrow("required option '--data <dir>' not specified")
+  })
+
+  test.each([
+    ['--data', '', 'the value is empty'],
+    ['--data', '~/verdict', 'only a shell interprets ~'],
+    ['--data', '$STATE_DIRECTORY', 'only a shell interprets $'],
+    ['--backups', 's3://bucket/verdict', 'not a URL'],
+  ])('refuse %s %j, which would be a folder in the working directory', (flag, value, cause) => {
+    expect(() => read({ DATA: '/data' }, flag, value)).toThrow(cause)
+  })
+})
 
 describe('--peers', () => {
   test.each([

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { ownerName, participantName } from '@verdict/protocol'
-import { natsVariables } from '@verdict/runtime'
+import { envOf, natsVariables } from '@verdict/runtime'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandContext } from '../command-context.ts'
 import { list, minutes, seconds } from '../commands/options.ts'
@@ -46,6 +46,7 @@ function peersOption(): Option {
 
 /** Adds `verdict server`, `verdict secret` and `verdict token`. */
 export function addServerCommands(program: Command, context: CommandContext): void {
+  program.hook('preSubcommand', () => cleanVariables(process.env))
   addServerCommand(program)
   program
     .command('secret')
@@ -104,6 +105,7 @@ function addServerCommand(program: Command): void {
     .addOption(
       new Option('--data <dir>', 'folder on a local disk for the state of this server')
         .env(variables.data)
+        .argParser(localPath)
         .makeOptionMandatory(),
     )
     .addOption(
@@ -120,9 +122,15 @@ function addServerCommand(program: Command): void {
       new Option(
         '--revoked <file>',
         'file with a name and a time in each line; earlier tokens of that name are refused',
-      ).env(variables.revoked),
+      )
+        .env(variables.revoked)
+        .argParser(localPath),
     )
-    .addOption(new Option('--backups <dir>', 'folder to which the group is saved on a schedule').env(variables.backups))
+    .addOption(
+      new Option('--backups <dir>', 'folder to which the group is saved on a schedule')
+        .env(variables.backups)
+        .argParser(localPath),
+    )
     .addOption(
       new Option('--backup-every <minutes>', 'time between two backups')
         .env(variables.backupEvery)
@@ -180,6 +188,27 @@ function addServerCommand(program: Command): void {
         ),
     )
   })
+}
+
+/**
+ * Removes the quotes and white space that files of variables leave around the settings of a server, and unsets the empty ones. Commander reads them as they
+ * are, so `VERDICT_DATA="/data"` would name a folder in the working directory instead of the volume.
+ */
+function cleanVariables(environment: NodeJS.ProcessEnv): void {
+  const cleaned = envOf(environment)
+  for (const name of Object.values(serverVariables)) {
+    if (cleaned[name] === undefined) delete environment[name]
+    else environment[name] = cleaned[name]
+  }
+}
+
+/** Refuses texts that would silently name a folder in the working directory, although the operator means another place. */
+function localPath(text: string): string {
+  if (text.trim() === '') throw new InvalidArgumentError('Expected a path, but the value is empty.')
+  if (/^[a-z][a-z\d+]*:\/\//i.test(text)) throw new InvalidArgumentError('Expected a path on this machine, not a URL.')
+  if (/^[~$"']/.test(text))
+    throw new InvalidArgumentError(`Expected a plain path, because only a shell interprets ${text.charAt(0)}.`)
+  return text
 }
 
 /** Reads a list that may be given several times. */
