@@ -5,9 +5,11 @@ import type { Awaited, Problem } from './core/next-step.ts'
 const manual = 'docs/operate/runbooks/server-stopped.md'
 
 /** Says what has stopped a server, and what the operator has to do. */
-export function describeProblem(problem: Problem, { name, group }: Card, data: string): string {
+export function describeProblem(problem: Problem, { name, group, replica = name }: Card, data: string): string {
   const restore = (from: string): string => `verdict group restore ${name} --from ${from} --folder ${data} --yes`
-  const fromOwnStore = `mv ${data}/${name} ${data}/${name}-old && ${restore(`${data}/${name}-old`)}`
+  // Each store has its own id. With a fixed name, `mv` would put the store inside that of an earlier restore, which would then be restored instead.
+  const aside = `${data}/${replica}-old`
+  const fromOwnStore = `mv ${data}/${name} ${aside} && ${restore(aside)}`
   switch (problem.code) {
     case 'different-groups':
       return `The volumes of the servers belong to different groups: ${problem.groups.join(', ')}. This one belongs to ${group ?? 'none'}. Correct --peers or --data, or give the server of the wrong group an empty volume. See ${manual}.`

@@ -102,6 +102,12 @@ test.each(problems)('a server stops and asks the operator if %s', (_, given, pro
   expect(describeProblem(problem, given.me, '/data')).toMatch(/docs\/operate\/runbooks\/[a-z-]+\.md/)
 })
 
+test('the command for a second restore does not use the folder that the first has left', () => {
+  const [first, second] = [stopped('a'), restored].map((me) => describeProblem({ code: 'outdated' }, me, '/data'))
+  expect(first).toContain('mv /data/a /data/a-old && verdict group restore a --from /data/a-old ')
+  expect(second).toContain(`mv /data/a /data/${a2}-old && verdict group restore a --from /data/${a2}-old `)
+})
+
 test('a server of a shrinking group reports the voters that are left to remove', () => {
   const card = { ...empty('a'), group, replica: 'a', voters }
   expect(describeVoting(card)).toBe('Voting as a in main_one, which has 3 of 3 voters.')
