@@ -46,7 +46,7 @@ export const admissionMutants: readonly Mutant[] = [
   {
     fault: 'the rank for admission leaves out the branch of tx.local',
     package: 'client',
-    code: ' || this.#waits.values().some(({ waiter }) => waiter === participant)',
+    code: ' || [...this.#waits].some(({ waiter }) => waiter === participant)',
     replacement: '',
     caughtBy: [ring('local')],
   },

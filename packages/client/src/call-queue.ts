@@ -325,7 +325,7 @@ export class CallQueue {
     let count = 0
     for (const { participant, opening } of this.#state.branches.byParticipant.values()) {
       const isOpen = opening !== undefined || this.own.branchOf(participant) !== undefined
-      if (isOpen || this.#waits.values().some(({ waiter }) => waiter === participant)) count += 1
+      if (isOpen || [...this.#waits].some(({ waiter }) => waiter === participant)) count += 1
     }
     return count
   }
