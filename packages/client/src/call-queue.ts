@@ -190,7 +190,8 @@ export class CallQueue {
     // A problem with the connection is appended to the reason later, instead of the advice.
     const hasConnectionProblem = this.#state.context.world.bus.trouble?.(begunAtMs) !== undefined
     const message = `${budgetOf(endsAtMs - begunAtMs)} was spent before ${before}.${hasConnectionProblem ? '' : advice}`
-    return cutReason({ code: reasonCodes.budgetSpent, message, retryable: true })
+    const waitingFor = [...this.#pendingCalls.keys()].at(-1)
+    return cutReason({ code: reasonCodes.budgetSpent, message, retryable: true, ...(waitingFor && { waitingFor }) })
   }
 
   /** Makes the call that holds one of the caller's own branches open. See `HoldBranch`. */

@@ -60,6 +60,11 @@ describe('ActivityReporter', () => {
     expect(report?.aborts.map((abort) => abort.participant)).toEqual([participant])
   })
 
+  test('attributes a spent budget by the field waitingFor, whatever the message says', () => {
+    const report = reportOf((reporter) => reporter.threw(aborted('budget-spent', { waitingFor: payments }), undefined))
+    expect(report?.aborts).toMatchObject([{ participant: payments }])
+  })
+
   test('counts each kind of result, and labels the transactions that the log may not have', () => {
     const report = reportOf((reporter) => {
       for (const path of ['logged', 'lone', 'read-only'] as const) reporter.committed(receipt(path), 2, path)

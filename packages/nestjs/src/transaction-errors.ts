@@ -86,10 +86,16 @@ function exceptionOf(error: unknown): unknown {
   return Exception ? new Exception(body, { cause: error }) : new nest.HttpException(body, status, { cause: error })
 }
 
-/** An exception with a status of 500 or more is a failure and not a refusal, so its reason has no status. The message of the reason names its class. */
+/** An exception with a status of 500 or more is a failure and not a refusal, so its reason has no status, but names its class. */
 function statusOfFailure({ reason }: TransactionAborted): number | undefined {
   if (reason.code !== 'operation-failed') return undefined
-  const prefix = `${reason.participant}.${reason.operation} failed: `
-  const [status] = [...exceptions].find(([, { name }]) => reason.message.startsWith(`${prefix}${name}:`)) ?? []
+  const exception = reason.exception ?? exceptionBefore05(reason)
+  const [status] = [...exceptions].find(([, { name }]) => name === exception) ?? []
   return status !== undefined && status >= 500 ? status : undefined
+}
+
+/** A reason that a release before 0.5 has made or passed on names the class only in its message. */
+function exceptionBefore05({ participant, operation, message }: TransactionAborted['reason']): string | undefined {
+  const prefix = `${participant}.${operation} failed: `
+  return message.startsWith(prefix) ? message.slice(prefix.length).split(':', 1)[0] : undefined
 }

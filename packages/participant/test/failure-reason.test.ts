@@ -18,6 +18,12 @@ function reasonFor(error: unknown, explain: (thrown: unknown) => Reason | undefi
 }
 
 describe('the reason of an operation that failed', () => {
+  test('names the class of an exception of NestJS, and of no other error', () => {
+    const error = Object.assign(new Error('down'), { name: 'BadGatewayException', status: 502 })
+    expect(reasonFor(error).exception).toBeUndefined()
+    expect(reasonFor(Object.assign(error, { getStatus: () => 502 })).exception).toBe('BadGatewayException')
+  })
+
   test('is a permanent lock timeout only if the transaction itself holds the lock', () => {
     expect(reasonFor(new Error('lock'), () => lock('main_1'))).toMatchObject({
       code: 'lock-timeout',

@@ -60,8 +60,7 @@ export async function withCallReader<T>(
     const work = verdict.transaction((tx) => tx.on(participant)[callsOperation]?.(input), { budgetMs })
     const { value } = await work.catch((error: unknown) => {
       if (!isTransactionAborted(error)) throw error
-      // 0.3.0 refuses a request that has an unknown field, and has no error code for that.
-      throw /Unrecognized key: "search"/.test(error.reason.message) ? tooOld() : commandError(error.reason, participant)
+      throw refusesSearchIn03(error.reason) ? tooOld() : commandError(error.reason, participant)
     })
     return value
   }
@@ -122,4 +121,9 @@ function commandError(
       `An instance of ${participant} runs a release that does not support deferred calls. Upgrade it.`,
     )
   return new CommandError(code === reasonCodes.unreachable ? 'unavailable' : 'failure', message)
+}
+
+/** Release 0.3 refuses a request that has an unknown field, and says so only in the message. */
+function refusesSearchIn03({ message }: Reason): boolean {
+  return message.includes('Unrecognized key: "search"')
 }

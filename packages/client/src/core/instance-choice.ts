@@ -1,5 +1,6 @@
 import { type CallResult, type InstanceId, reasonCodes } from '@verdict/protocol'
 import { offerMs } from '@verdict/protocol/internal'
+import { refusesReminderIn04 } from './earlier-reasons.ts'
 
 // Which instance gets an HTTP request that opens a branch, and when another one may get it instead (rule H11).
 
@@ -85,9 +86,9 @@ export function readDeliveryReply(
     return 'missing'
   }
   if (result.kind !== 'refused') return 'ordinary'
-  const { code, message } = result.reason
+  const { code } = result.reason
   // A refusal with a token comes from a branch, in which the route may have run.
   if (code === reasonCodes.draining && token === undefined) return 'turned-away'
-  const isNoRequest = code === reasonCodes.invalidInput && message.endsWith('is not one HTTP/1.1 request.')
+  const isNoRequest = refusesReminderIn04(result.reason)
   return isNoRequest && delivery.sent > 1 ? 'lost' : 'ordinary'
 }

@@ -1,11 +1,4 @@
-import {
-  cutText,
-  type Key,
-  type ParticipantName,
-  type Reason,
-  reasonCodes,
-  type TransactionId,
-} from '@verdict/protocol'
+import { cutText, type Key, type ParticipantName, type Reason, type TransactionId } from '@verdict/protocol'
 import {
   type AbortCount,
   type ActivityReport,
@@ -19,6 +12,7 @@ import {
   otherAborts,
 } from '@verdict/protocol/internal'
 import { type Clock, PayloadTooLargeError, type Timer } from '@verdict/runtime'
+import { waitingForBefore05 } from '../core/earlier-reasons.ts'
 import { isCommittedWithHazards, isInDoubt, isTransactionAborted } from '../core/errors.ts'
 import type { Receipt } from '../core/receipt.ts'
 
@@ -108,7 +102,9 @@ export class ActivityReporter {
   #aborted(reason: Reason): void {
     const { aborts } = this.#current()
     const cause = failureCauseOf(reason)
-    const participant = (reason.participant ?? lateParticipant(reason)) as ParticipantName | undefined
+    const participant = (reason.participant ?? reason.waitingFor ?? waitingForBefore05(reason)) as
+      | ParticipantName
+      | undefined
     const key = `${participant} ${reason.code} ${cause === undefined}`
     const count = (aborts.get(key)?.count ?? 0) + 1
     const abort = { code: reason.code, count, ...(participant && { participant }), ...(cause && { cause }) }
@@ -131,16 +127,4 @@ export class ActivityReporter {
     }
     return this.#tally
   }
-}
-
-/** Messages of a spent budget, with the participant whose vote alone was missing, or that got the latest of the unanswered calls. */
-const lateMessages = [
-  /^Not all have voted[^:]*: ([\w-]+) [^;]*$/,
-  /was spent before (?:[^,]+, )*([\w-]+)\.\S+(?: \(called by [\w-]+\))? answered\./,
-]
-
-/** The participant that a transaction was waiting for when its time ran out. Such a reason names it only in the message. */
-function lateParticipant({ code, message }: Reason): string | undefined {
-  if (code !== reasonCodes.budgetSpent) return undefined
-  return lateMessages.map((pattern) => pattern.exec(message)?.[1]).find((name) => name !== undefined)
 }

@@ -30,6 +30,7 @@ import {
 import { RelayListener } from '../chain/relay-listener.ts'
 import type { CallOutcome, LocalOutcome } from '../core/answer.ts'
 import type { CostCounter } from '../core/cost.ts'
+import { lacksOperationBefore04 } from '../core/earlier-reasons.ts'
 import type { BranchReport, OpenedBranch, Opening } from '../core/enlisted-branches.ts'
 import { budgetOf } from '../core/options.ts'
 import { firstCallTiming, laterCallTiming } from '../core/resend.ts'
@@ -223,7 +224,7 @@ function withUpgradeAdvice(
   const sent = origin.caller === undefined ? operation.name : viaOperation
   if (sent !== viaOperation && sent !== httpOperation) return reason
   const isOlder =
-    (reason.code === reasonCodes.unknownOperation && reason.message.includes(`${participant}.${sent}`)) ||
+    lacksOperationBefore04(reason, `${participant}.${sent}`) ||
     (reason.code === 'malformed-message' && operation.args.length > maxPayloadBytes)
   if (!isOlder) return reason
   const message = `An instance of ${participant} runs a version of Verdict before 0.4, which accepts neither calls from other participants nor HTTP requests. Upgrade ${participant}, and set the callers of its defineParticipant.`

@@ -613,10 +613,13 @@ function timeoutReason(commit: Commit, nowMs: number): Reason {
       ? [`${branch.listed.participant} ${describeMissingVote(branch, sealed.operations?.[position])}`]
       : [],
   )
+  const late = silent.length === 1 ? branches.find(({ vote }) => vote === 'awaited') : undefined
   return {
     code: reasonCodes.budgetSpent,
     message: cutText(`Not all have voted${inTime}: ${silent.join('; ')}.`),
     retryable: true,
+    // Replicas of every release store a reason as it is, so this field needs no new format.
+    ...(late && { waitingFor: late.listed.participant }),
   }
 }
 

@@ -624,11 +624,12 @@ const tooManyCalls: Reason = {
   retryable: false,
 }
 
-export function tooManyWaiting({ maxWaitingCalls }: Pick<BranchLimits, 'maxWaitingCalls'>): Reason {
+function tooManyWaiting({ maxWaitingCalls }: Pick<BranchLimits, 'maxWaitingCalls'>): Reason {
   return {
     code: reasonCodes.overloaded,
     message: `The branch has reached the limit of ${maxWaitingCalls} waiting calls (settings.maxWaitingCalls of serve). Wait for replies before you send more calls.`,
     retryable: false,
+    limit: 'maxWaitingCalls',
   }
 }
 

@@ -2,6 +2,7 @@ import {
   cutReason,
   describeError,
   errorsWithin,
+  maxLabelLength,
   NestedCallError,
   ProtocolError,
   type Reason,
@@ -95,7 +96,15 @@ function whyFailed(error: unknown, failing: Failing): Reason {
     code: reasonCodes.operationFailed,
     message: refusingStatus(error) === undefined ? message : appendMessage(message, advice),
     retryable: false,
+    ...exceptionOf(error),
   }
+}
+
+/** Names an exception of NestJS, which has `getStatus`, so that the caller can respond with the same class. */
+function exceptionOf(error: unknown): Pick<Reason, 'exception'> {
+  const { name, getStatus }: Readonly<Record<string, unknown>> = Object(error)
+  const isException = typeof getStatus === 'function' && typeof name === 'string' && name !== ''
+  return isException ? { exception: name.slice(0, maxLabelLength) } : {}
 }
 
 /** Asks the resource to explain an error, or one of its causes. The explanation contains no values, so logs and spans show it too. */

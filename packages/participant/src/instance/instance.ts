@@ -181,7 +181,6 @@ export class Instance {
         ...(options.access.routes && { [httpOperation]: true }),
       },
       clock: world.clock,
-      settings,
       traceOf: (id) => table.traceOf(id),
       openedAtMs: (id) => table.find(id)?.openedAtMs,
       branches: () => this.#branches.counts,

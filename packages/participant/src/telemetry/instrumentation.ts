@@ -11,13 +11,12 @@ import type {
 import { snapshotOperation } from '@verdict/protocol/internal'
 import { labels, otherLabel, spanEvents, traceField } from '@verdict/protocol/telemetry'
 import type { Clock } from '@verdict/runtime'
-import { type ArrivedCall, type Branch, type BranchEffect, type BranchEvent, tooManyWaiting } from '../core/branch.ts'
+import type { ArrivedCall, Branch, BranchEffect, BranchEvent } from '../core/branch.ts'
 import type { Inbound } from '../core/inbound.ts'
 import type { AttemptResult } from '../core/job-types.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { OutcomeAction, OutcomeAttempt, PendingOutcome } from '../core/outcome-action.ts'
 import type { Inquire } from '../core/recovery.ts'
-import type { ParticipantSettings } from '../core/settings.ts'
 import { lostBranch } from '../core/unsigned-vote.ts'
 import { type Gauges, onePhaseLabels, ParticipantMetrics } from './metrics.ts'
 import {
@@ -35,7 +34,6 @@ import {
 /** What the instrumentation reads from its instance. */
 export interface InstrumentedInstance extends Traced, Gauges {
   readonly clock: Clock
-  readonly settings: ParticipantSettings
   /** The trace context in which a branch was opened here. */
   readonly traceOf: (id: TransactionId) => TraceContext | undefined
   /** When this instance opened its branch. */
@@ -116,7 +114,7 @@ export class Instrumentation {
       // A step of a snapshot that fails is retried, and is no error of the service.
       if (call.operation !== snapshotOperation)
         this.#metrics.called(call.operation, this.#sinceMs(call.arrivedAtMs), result)
-      if (result.kind === 'refused' && result.reason.message === tooManyWaiting(this.#instance.settings).message) {
+      if (result.kind === 'refused' && result.reason.limit === 'maxWaitingCalls') {
         this.refused('maxWaitingCalls')
       }
       endWith(call.span, result)

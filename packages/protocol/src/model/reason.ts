@@ -174,6 +174,21 @@ export interface Reason {
   readonly operation?: string
   /** The holders of the lock that the branch failed to get, as far as its resource knows them. */
   readonly heldBy?: readonly LockHolder[]
+  /**
+   * For `budget-spent`: the participant whose vote alone was missing, or that got the latest of the unanswered calls.
+   * @since 0.5
+   */
+  readonly waitingFor?: string
+  /**
+   * For `operation-failed`: the class of the NestJS exception that the operation threw, such as `BadGatewayException`.
+   * @since 0.5
+   */
+  readonly exception?: string
+  /**
+   * For `overloaded`: the name of the limit that was reached, such as `maxWaitingCalls`. Not every limit is named.
+   * @since 0.5
+   */
+  readonly limit?: string
 }
 
 export const reason: z.ZodType<Reason> = objectOf<Reason>()({
@@ -184,6 +199,9 @@ export const reason: z.ZodType<Reason> = objectOf<Reason>()({
   participant: z.exactOptional(participant),
   operation: z.exactOptional(label()),
   heldBy: z.exactOptional(listOf(holder, 0, maxLockHolders)),
+  waitingFor: z.exactOptional(participant),
+  exception: z.exactOptional(label()),
+  limit: z.exactOptional(label()),
 })
 
 /** Whether a transaction is known to have held the lock that it waited for: in another branch, or in another copy of this one. */
