@@ -3,6 +3,7 @@ import { writeActivity } from '../src/console/activity-view.ts'
 import { drawChart } from '../src/console/chart.ts'
 import { writeLocks } from '../src/console/locks-page.ts'
 import { overviewPage } from '../src/console/overview-page.ts'
+import { writeSchedules } from '../src/console/schedules-page.ts'
 import { writeService, writeServices } from '../src/console/services-page.ts'
 import type { Markup } from '../src/markup.ts'
 import { busySituation } from './busy-situation.ts'
@@ -19,7 +20,7 @@ function wordsOf({ text }: Markup): string {
 test('the overview counts commits by path, and separates failures from business refusals', () => {
   const words = wordsOf(writeActivity(busy))
   expect(words).toMatch(/Commits 1,234 .* Logged 1,200 One-phase 30 Read-only 4/)
-  expect(words).toContain('Failures 7 gateway-down 7 In doubt 2 Business refusals 50 sold-out 50')
+  expect(words).toContain('Failures 7 gateway-down 7 In doubt 2 Ended by the application 50 sold-out 50')
   expect(words).toContain('p50 4.8 ms p99 91 ms')
   expect(words).toContain('only about 30 s')
 })
@@ -111,4 +112,19 @@ test("users' text cannot add markup to a page or change the direction of its tex
     expect(text).not.toMatch(/<i style|style="/)
     expect(text).not.toMatch(controls)
   }
+})
+
+test('a schedule of several instances is listed once, with its next time and its problem', () => {
+  const schedules = [{ operation: 'close', text: '0 3 * * * UTC', nextAtMs: 3 * 3_600_000, problem: 'paused' }]
+  const instances = (busy.instances ?? []).map((instance) => ({ ...instance, schedules }))
+  expect(wordsOf(writeSchedules({ ...busy, instances })).split('Recent error')[1]).toBe(
+    ' payments close 0 3 * * * UTC 1970-01-01 03:00 paused – ',
+  )
+  expect(wordsOf(writeSchedules(busy))).toContain('No running service reports a schedule')
+})
+
+test('a finding links to its runbook', () => {
+  expect(overviewPage('main', busy).main.text).toContain(
+    'href="manual?page=docs/operate/runbooks/transactions-failing.md"',
+  )
 })

@@ -45,7 +45,7 @@ function failures(failed: number, code = 'operation-failed', quietMs = 0): Recen
 }
 
 function activity(more: Partial<ActivitySummary>): ReportedServices {
-  const total = { logged: 0, onePhase: 0, readOnly: 0, inDoubt: 0, aborts: [] }
+  const total = { logged: 1, onePhase: 0, readOnly: 0, inDoubt: 0, aborts: [] }
   const lists = { periods: [], participants: [], locks: [] }
   return { activity: { periodMs: 15_000, total, recent: { total: 0, failed: 0 }, ...lists, ...more } }
 }
@@ -234,6 +234,41 @@ test('lock timeouts need action while the holder still has the lock, and end aft
   ])
 })
 
+test.each<Partial<RunningInstance>>([
+  { branches: failures(60) },
+  { condition: condition('error') },
+  { lacking: 'It may not subscribe.' },
+  unexamined,
+])('a finding names the instance only if others do not have its problem (%#)', async (problem) => {
+  const broken = instance({ ...problem, process: 'web-2, pid 7' })
+  for (const command of ['status', 'doctor']) {
+    expect((await groupWith(service([instance(), broken])).run(command)).out).toContain(
+      'Only 1 of 2 instances reports this: web-2, pid 7.',
+    )
+    expect((await groupWith(service([broken, broken])).run(command)).out).not.toContain('web-2')
+  }
+})
+
+test('a finding names an instance that does not answer', async () => {
+  const { out } = await groupWith(service([instance()], { silent: 1, silentNames: ['web-2, pid 7'] })).run('status')
+  expect(out).toContain('does not answer: web-2, pid 7.')
+})
+
+test.each(['lock-timeout', 'overloaded', 'resource-refused', 'call-not-allowed'])(
+  'the advice for a permanent %s is that of its message',
+  (code) => {
+    const branches = { ...failures(50), cause: { code, message: 'Do this.', retryable: false } }
+    expect(diagnose({ ...situations.well, ...running({ branches }) })[0].action).toMatch(
+      /^Fix the cause that the message/,
+    )
+  },
+)
+
+test('no finding advises starting a late service that reports an error of its database', () => {
+  const found = diagnose({ ...situations['a service down'], ...running({ condition: condition('error') }) })
+  expect(found.map(({ action }) => action)).toEqual(['Fix it.', expect.stringMatching(/^Fix the database of payments/)])
+})
+
 describe('verdict status', () => {
   test('prints the finding with its action, and a row for each service', async () => {
     const { out } = await groupWith(service([instance(), instance({ branches: failures(60) })])).run('status')
@@ -244,7 +279,7 @@ describe('verdict status', () => {
   test('waits until the instances have answered', async () => {
     const waiting = { instances: [], survey: { ...noServices.survey, isAnswered: false, known: 1 } }
     const group = new FakeGroup({ leader: 'n1', services: (round) => (round < 5 ? waiting : running()) })
-    expect((await group.run('status')).out).toMatch(/^All is well\.\n/)
+    expect((await group.run('status')).out).toMatch(/^No problem was found/)
   })
 })
 

@@ -40,6 +40,10 @@ const leader: StatusReport = {
 const observed = (...reports: readonly (Partial<StatusReport> | number | undefined)[]): Observation => ({
   atMs: nowMs,
   ...noServices,
+  activity: {
+    ...{ periodMs: 15_000, periods: [], participants: [], locks: [], recent: { total: 1, failed: 0 } },
+    total: { logged: 1, onePhase: 0, readOnly: 0, inDoubt: 0, aborts: [] },
+  },
   replicas: reports.map((overrides, index) => {
     const replica = `n${index + 1}`
     const base = { replica, isLearner: false }

@@ -81,6 +81,10 @@ describe('ActivityReporter', () => {
         { code: 'sold-out', participant: payments, count: 1 },
         { code: 'unreachable', participant: payments, count: 2, cause },
       ],
+      examples: [
+        { id, code: 'sold-out', participant: payments, about: 'refused' },
+        { id, code: 'unreachable', participant: payments, detail: 'Why.' },
+      ],
       labelled: [
         { id, about: 'lone', outcome: 'committed' },
         { id, about: 'read-only', outcome: 'committed' },
@@ -195,7 +199,7 @@ describe('a client', () => {
       await verdict.transaction(() => undefined)
       await verdict.close()
       await pass(100)
-      expect(peers.requests.at(-1)).toMatchObject({ activity: { readOnly: 1 } })
+      expect(peers.requests.at(-1)).toMatchObject({ activity: { readOnly: 1, isLast: true } })
     })
     expect(reports).toHaveLength(1)
   })

@@ -100,3 +100,13 @@ describe('the reason of a timeout has the budget and the state of the silent par
     expect(whySpent([held, commitRequested(list)])).toContain('within the budget of 2500 ms (budgetMs)')
   })
 })
+
+test.each([
+  [[p], p],
+  [[p, q], undefined],
+])('the reason of a timeout without the votes of %s has the field waitingFor %s', (silent, waitingFor) => {
+  const commit = newCommit(id(1), false)
+  advanceCommit(commit, commitRequested(calledList(...silent)), 0, timing)
+  const [effect] = advanceCommit(commit, { kind: 'timer' }, 2_000, timing)
+  expect(effect?.kind === 'propose' && effect.decision.reason?.waitingFor).toBe(waitingFor)
+})

@@ -360,6 +360,21 @@ describe.each([
     await own.resource.start(payments)
   })
 
+  // MySQL needs a plugin for semi-synchronous replication.
+  test.runIf(kind === 'MariaDB')('a commit that waits for a semi-synchronous replica is an error', async () => {
+    await using own = await Started.on()
+    await own.pool.query('set global rpl_semi_sync_master_timeout = 60000, global rpl_semi_sync_master_enabled = ON')
+    const waiting = own.pool.query(insert)
+    try {
+      await expect
+        .poll(async () => (await own.resource.examine?.())?.findings, { interval: 500 })
+        .toMatchObject([{ severity: 'error', what: expect.stringContaining('synchronous standby') }])
+    } finally {
+      await own.pool.query('set global rpl_semi_sync_master_enabled = OFF')
+      await waiting
+    }
+  })
+
   test.each(['read_only', ...(kind === 'MySQL' ? ['super_read_only'] : [])])(
     'a server with %s = ON is an error, even for a privileged user, and the same instance works after the cure',
     async (name) => {

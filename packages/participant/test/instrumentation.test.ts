@@ -1,6 +1,5 @@
 import { systemClock } from '@verdict/runtime'
 import { expect, test } from 'vitest'
-import { defaultSettings } from '../src/core/settings.ts'
 import { Instrumentation } from '../src/telemetry/instrumentation.ts'
 import { idOf, instanceOf, me, nonceOf, payloadOf } from './names.ts'
 import { Recorded } from './recorded.ts'
@@ -13,7 +12,6 @@ function instrumentation(): Instrumentation {
     participant: me,
     instance,
     operations: {},
-    settings: defaultSettings,
     clock: systemClock,
     traceOf: () => undefined,
     openedAtMs: () => undefined,

@@ -83,6 +83,11 @@ test('a role that gets no warnings does not hide that the wait for a standby was
   const answers = [lone.commit(commitNote()), prepared.prepare(makeNote()), resource.finish(note, 'committed')]
   const waiters = "from pg_stat_activity where wait_event = 'SyncRep'"
   await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 3, 'all three wait for the standby')
+  await expect
+    .poll(async () => (await resource.examine?.())?.findings, { interval: 500 })
+    .toContainEqual(
+      expect.objectContaining({ severity: 'error', what: expect.stringMatching(/^3 commits .* synchronous standby/) }),
+    )
   await testDb.sql(`select pg_cancel_backend(pid) ${waiters}`)
   expect(await Promise.all(answers)).toEqual([{ kind: 'busy' }, { kind: 'busy' }, 'busy'])
 })

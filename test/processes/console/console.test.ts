@@ -270,7 +270,7 @@ test('the page follows a group that loses its leader and then its majority', asy
   const watch = new GroupWatch({ name: groupName('main'), address: 'memory', clock: systemClock })
   watch.connected(new GroupClient(world, namespace(), ownerName('cli')))
   const page = await open(await serve(watch))
-  await waitForHeading(page, 'All is well.')
+  await waitForHeading(page, /^No problem was found/)
 
   const stopLeader = async (): Promise<string> => {
     const [name, coordinator] = await vi.waitFor(() => {

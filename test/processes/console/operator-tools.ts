@@ -96,7 +96,7 @@ function findingsOfPage(html: string): readonly Shown[] {
   )
   return [first, ...others]
     .map(({ groups: { key = '', level = '', body = '' } = {} }) => ({ key, level, text: textOf(body) }))
-    .filter(({ level }) => level !== 'well')
+    .filter(({ level }) => level !== 'well' && level !== 'notice')
 }
 
 function textOf(html: string): string {

@@ -2,7 +2,7 @@ import { groupIdOf } from '@verdict/coordinator'
 import { groupName } from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
-import { type CheckFinding, type Examination, toCheckFindings } from '../findings/check.ts'
+import { type CheckFinding, type Examination, toCheckFindings, toNotices } from '../findings/check.ts'
 import { checks } from '../findings/checks.ts'
 import { diagnose } from '../findings/diagnose.ts'
 import { count, type Finding } from '../findings/finding.ts'
@@ -32,6 +32,8 @@ export interface DoctorReport {
   readonly skipped: readonly string[]
   /** Recommendations, which never change the exit code. Absent if there are none. */
   readonly advice?: readonly string[]
+  /** Signs that transactions do not commit, which may be intended, as in an idle system or a sold-out shop. They never change the exit code. Absent if there are none. */
+  readonly notices?: readonly string[]
 }
 
 /** Adds `verdict doctor`. */
@@ -103,7 +105,7 @@ function variableNames(text: string, others: readonly string[] = []): readonly s
 
 const marks = { act: { style: 'red', mark: '✗' }, wait: { style: 'yellow', mark: '!' } } as const
 
-function describe({ findings, passed, skipped, advice = [] }: DoctorReport, paint: Paint): string {
+function describe({ findings, passed, skipped, advice = [], notices = [] }: DoctorReport, paint: Paint): string {
   const lines = findings.map(({ level, finding, cure }) => {
     const { style, mark } = marks[level]
     return `${paint(style, mark)} ${finding}\n  ${cure}\n`
@@ -113,7 +115,8 @@ function describe({ findings, passed, skipped, advice = [] }: DoctorReport, pain
     skipped.length === 0 || passed.length === 0
       ? ''
       : `- skipped, because no data is available: ${skipped.join(', ')}\n`
-  return `${lines.join('')}${advice.map((one) => `- advice for ${one}\n`).join('')}${good}${open}`
+  const remarks = [...notices.map((one) => `- notice: ${one}\n`), ...advice.map((one) => `- advice for ${one}\n`)]
+  return `${lines.join('')}${remarks.join('')}${good}${open}`
 }
 
 /**
@@ -139,5 +142,6 @@ export function examine(examination: Examination, diagnosed: readonly Finding[] 
     passed: results.filter(({ found }) => found?.length === 0).map(({ name }) => name),
     skipped: results.filter(({ found }) => found === undefined).map(({ name }) => name),
     ...(advice.length > 0 && { advice: [...new Set(advice)] }),
+    ...toNotices(diagnosed),
   }
 }

@@ -51,7 +51,7 @@ function healthOf(service: ObservedService, diagnosis: readonly Finding[]): Serv
   const findings: readonly Pick<Finding, 'level' | 'isUnknown'>[] = [
     ...findingsOfService(service),
     ...lateCalls(service.instances),
-    ...diagnosis.filter(({ services }) => services?.includes(service.participant)),
+    ...diagnosis.filter(({ services, level }) => level !== 'notice' && services?.includes(service.participant)),
   ]
   if (findings.some(({ level }) => level === 'act')) return 'unhealthy'
   if (findings.length > 0) return findings.every(({ isUnknown }) => isUnknown) ? 'unknown' : 'degraded'

@@ -3,7 +3,8 @@ import { groupName, type SilentReplica, type StatusReport } from '@verdict/proto
 import type { RecentDeadlocks } from '@verdict/protocol/internal'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
-import { type CheckFinding, toCheckFindings } from '../findings/check.ts'
+import { type CheckFinding, toCheckFindings, toNotices } from '../findings/check.ts'
+import { describeTotals, type TransactionTotals, totalsOf } from '../findings/commits.ts'
 import { deadlockManual, describeDeadlocks } from '../findings/deadlocks.ts'
 import { diagnose } from '../findings/diagnose.ts'
 import type { Finding, Level } from '../findings/finding.ts'
@@ -61,6 +62,8 @@ export function addStatusCommand(commands: Command, context: CommandContext): vo
       const status: GroupStatus = {
         ...groupStatus(reports, context.wallMs()),
         findings: findings.flatMap(toCheckFindings),
+        ...toNotices(findings),
+        ...(observed.activity && { transactions: totalsOf(observed.activity.total) }),
         ...(deadlocks && { deadlocks }),
         services: servicesOf(observed)?.map((service) => serviceStatus(service, findings)) ?? null,
       }
@@ -68,6 +71,7 @@ export function addStatusCommand(commands: Command, context: CommandContext): vo
       print(context, options.json, status, (found) =>
         [
           describeFindings(escapeControlCharacters(findings), paint),
+          found.transactions ? `${describeTotals(found.transactions)}\n\n` : '',
           describeServices(found.services ?? [], paint),
           found.deadlocks ? `${describeDeadlocks(found.deadlocks)} See ${deadlockManual}\n\n` : '',
           describeStatus(found, paint),
@@ -87,7 +91,7 @@ function describeFindings(findings: readonly Finding[], paint: Paint): string {
   return `${described.join('')}\n`
 }
 
-const colours: Readonly<Record<Level, Style>> = { act: 'red', wait: 'yellow', well: 'green' }
+const colours: Readonly<Record<Level, Style>> = { act: 'red', wait: 'yellow', notice: 'bold', well: 'green' }
 
 /** If most replicas do not answer, they may have left the group long ago, and others may form it now. */
 function describeLeaderless({ replicas }: GroupStatus): string {
@@ -117,6 +121,10 @@ export interface GroupStatus {
   readonly replicas: readonly ReplicaStatus[]
   /** The current problems, in the format of `verdict doctor`. Those that need an operator come first. Empty if all is well. */
   readonly findings: readonly CheckFinding[]
+  /** Signs that transactions do not commit, which may be intended, as in an idle system or a sold-out shop. They never change the exit code. Absent if there are none. */
+  readonly notices?: readonly string[]
+  /** What clients have reported in the last 15 minutes: the numbers `committed`, `aborted` and `inDoubt`, and the `aborts` by `code`. Absent if the leader has not sent them. */
+  readonly transactions?: TransactionTotals
   /** All services that the group knows; null if no leader has listed them. */
   readonly services: readonly ServiceStatus[] | null
   /** The deadlocks that the leader has broken in the last 15 minutes: their `count`, the latest `cycle` and its `ageMs`. Absent if there were none. */

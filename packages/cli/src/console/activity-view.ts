@@ -1,6 +1,7 @@
 import { type ActivityPeriod, type ActivitySummary, historyMs } from '@verdict/protocol/internal'
 import { leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
+import { linkToAborts } from './aborts-page.ts'
 import { type Chart, drawChart, type Series } from './chart.ts'
 import { age, amount, writeTable } from './elements.ts'
 
@@ -41,7 +42,7 @@ const cards: readonly Card[] = [
     measures: [
       aborts('Failures', 'red', true),
       { label: 'In doubt', color: 'amber', read: ({ inDoubt }) => inDoubt },
-      aborts('Business refusals', 'grey', false),
+      aborts('Ended by the application', 'grey', false),
     ],
   },
   {
@@ -100,7 +101,10 @@ function writeCard(card: Card, { periodMs, periods, total }: ActivitySummary): M
     markup`<li data-color="${color}"><bdi>${label}</bdi> <span>${format(read(total))}</span></li>`,
     (reasons?.(total) ?? [])
       .slice(0, maxReasons)
-      .map(({ code, count }) => markup`<li class="reason"><bdi>${code}</bdi> <span>${amount(count)}</span></li>`),
+      .map(
+        ({ code, count }) =>
+          markup`<li class="reason"><bdi>${linkToAborts(code)}</bdi> <span>${amount(count)}</span></li>`,
+      ),
   ])
   const headline = kind === 'lines' ? total.p50Ms : card.measures.reduce((sum, { read }) => sum + (read(total) ?? 0), 0)
   return markup`<div><h3>${title}</h3><p class="total">${format(headline)}${kind === 'lines' && markup` <small>p50</small>`}</p>${chart}<ul class="legend">${legend}</ul></div>`
@@ -112,8 +116,8 @@ function milliseconds(value: number | undefined): string {
 
 function writeReasons(total: ActivityPeriod): Markup | false {
   const rows = total.aborts.map(({ code, count, isFailure }) => [
-    code,
-    isFailure ? 'Failure' : 'Business refusal',
+    linkToAborts(code),
+    isFailure ? 'Failure' : 'Ended by the application',
     amount(count),
   ])
   return rows.length > 0 && writeTable(['Abort reason', 'Kind', 'Transactions'], rows)

@@ -11,12 +11,15 @@ import type { Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
 import { pictureStyle } from '../picture/style.ts'
 import { escapeLines } from '../terminal/control-characters.ts'
+import { abortsPage } from './aborts-page.ts'
 import { LiveStreams, type Observer } from './live-streams.ts'
 import { locksPage, writeLocks } from './locks-page.ts'
+import { manualPage } from './manual-page.ts'
 import { runOrder, writeResult } from './orders.ts'
 import { overviewPage } from './overview-page.ts'
 import { type Page, writePage, writeText } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
+import { schedulesPage, writeSchedules } from './schedules-page.ts'
 import { searchPage } from './search-page.ts'
 import { writeService, writeServices } from './services-page.ts'
 import { type DecidedTransaction, subjectPage } from './subject-pages.ts'
@@ -104,8 +107,8 @@ export class Console implements AsyncDisposable {
     const file = Object.entries(this.#files).find(([name]) => name === path)?.[1]
     if (file !== undefined) return send(response, 200, file.type, file.text)
     if (path === '/live') return this.#streams.open(response, (observed) => this.#livePart(url, observed).text)
-    if (path === '/' || path === '/locks') return this.#observedPage(response, path)
-    if (path === '/checks') return this.#checks(response)
+    const page = await this.#readOnlyPage(path, url)
+    if (page !== undefined) return send(response, 200, 'text/html', writePage(page))
     if (path === '/search') return this.#search(response, url.searchParams.get('q') ?? '')
     const kind = subjectKinds.find((each) => path === `/${each}`)
     if (kind === undefined) return send(response, 404, 'text/plain', 'There is no such page.')
@@ -118,18 +121,18 @@ export class Console implements AsyncDisposable {
     const service = searchParams.get('service')
     if (service !== null) return writeService(observed, service)
     if (searchParams.has('services')) return writeServices(observed)
+    if (searchParams.has('schedules')) return writeSchedules(observed)
     return searchParams.has('locks') ? writeLocks(observed) : overviewPage(this.#options.name, observed).main
   }
 
-  async #observedPage(response: ServerResponse, path: '/' | '/locks'): Promise<void> {
-    const observed = await this.#options.watch.look()
-    const page = path === '/' ? overviewPage(this.#options.name, observed) : locksPage(observed)
-    return send(response, 200, 'text/html', writePage(page))
-  }
-
-  async #checks(response: ServerResponse): Promise<void> {
-    const { name, run } = this.#options
-    return send(response, 200, 'text/html', writePage(await checksPage(run, name)))
+  async #readOnlyPage(path: string, { searchParams }: URL): Promise<Page | undefined> {
+    const { name, run, watch } = this.#options
+    if (path === '/') return overviewPage(name, await watch.look())
+    if (path === '/locks') return locksPage(await watch.look())
+    if (path === '/schedules') return schedulesPage(await watch.look())
+    if (path === '/aborts') return abortsPage(await watch.look(), searchParams.get('code'))
+    if (path === '/checks') return await checksPage(run, name)
+    return path === '/manual' ? await manualPage(searchParams.get('page') ?? '') : undefined
   }
 
   async #search(response: ServerResponse, text: string): Promise<void> {
@@ -222,12 +225,12 @@ async function checksPage(run: RunCommand, group: string): Promise<Page> {
 
 const levels = { act: 'Action needed', wait: 'Can wait' } as const
 
-function writeReport({ findings, passed, skipped }: DoctorReport): Markup {
+function writeReport({ findings, passed, skipped, notices = [] }: DoctorReport): Markup {
   const rows = findings.map(
     ({ level, finding, cure, unknown }) =>
       markup`<div data-level="${level}"><dt>${unknown ? 'Unknown' : levels[level]}</dt><dd>${writeText(finding)}<p class="effect">${writeText(cure)}</p></dd></div>`,
   )
-  return markup`<dl class="checks">${rows}</dl>
+  return markup`<dl class="checks">${rows}${notices.map((notice) => markup`<div data-level="notice"><dt>Notice</dt><dd>${notice}</dd></div>`)}</dl>
 ${passed.length > 0 && markup`<p class="counts">Checks passed: ${passed.join(', ')}</p>`}
 ${skipped.length > 0 && markup`<p class="counts">Skipped, because no data is available: ${skipped.join(', ')}</p>`}`
 }

@@ -20,7 +20,10 @@ export function writeFacts(facts: Readonly<Record<string, string | Markup | unde
 }
 
 /** Writes a table, which scrolls sideways if the window is too narrow. */
-export function writeTable(titles: readonly string[], rows: readonly (readonly (string | Markup)[])[]): Markup {
+export function writeTable(
+  titles: readonly (string | Markup)[],
+  rows: readonly (readonly (string | Markup)[])[],
+): Markup {
   return markup`<div class="wide"><table><thead><tr>${titles.map((title) => markup`<th scope="col">${title}</th>`)}</tr></thead>
 <tbody>${rows.map((cells) => markup`<tr>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`)}</tbody></table></div>`
 }

@@ -1,9 +1,10 @@
 import type { Finding, SuggestedCommand } from '../findings/finding.ts'
 import { type Markup, markup } from '../markup.ts'
 import { age } from './elements.ts'
+import { linkToManual } from './manual-page.ts'
 import { pathOf, writeText } from './page.ts'
 
-const levels = { act: 'Action needed', wait: 'Waiting', well: 'Healthy' } as const
+const levels = { act: 'Action needed', wait: 'Waiting', notice: 'Notice', well: 'Healthy' } as const
 
 /** The severity of a finding in words. */
 export function labelOf({ level, isUnknown }: Finding): string {
@@ -16,7 +17,7 @@ export function writeDetails({ data, blocked, recovery, action, command, warning
 <dl>${data !== undefined && markup`<div><dt>Data safety</dt><dd>${data}</dd></div>`}
 ${blocked !== undefined && markup`<div><dt>Impact</dt><dd>${blocked}</dd></div>`}
 ${recovery !== undefined && markup`<div><dt>Automatic recovery</dt><dd>${recovery}</dd></div>`}
-<div><dt>Action needed</dt><dd>${writeText(action)}${command && writeCommand(command)}${warning !== undefined && markup`<p class="never">${warning}</p>`}${manual !== undefined && markup`<p class="effect">See the manual: <i>${manual}</i></p>`}</dd></div></dl>`
+<div><dt>Action needed</dt><dd>${writeText(action)}${command && writeCommand(command)}${warning !== undefined && markup`<p class="never">${warning}</p>`}${manual !== undefined && markup`<p class="effect">See the manual: ${linkToManual(manual)}</p>`}</dd></div></dl>`
 }
 
 function writeCommand({ text, effect, about }: SuggestedCommand): Markup {

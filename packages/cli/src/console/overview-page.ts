@@ -7,6 +7,7 @@ import { type Markup, markup } from '../markup.ts'
 import { writeActivity } from './activity-view.ts'
 import { age } from './elements.ts'
 import { labelOf, writeCollapsed, writeDetails } from './finding-view.ts'
+import { linkToManual } from './manual-page.ts'
 import type { Page } from './page.ts'
 import { writeServiceRow } from './services-page.ts'
 
@@ -38,7 +39,8 @@ function clockTime(ms: number): string {
 function writeDeadlocks(observed: Observation): Markup | undefined {
   const deadlocks = leaderReport(observed)?.deadlocks
   return (
-    deadlocks && markup`<p class="counts">${describeDeadlocks(deadlocks)} See the manual: <i>${deadlockManual}</i></p>`
+    deadlocks &&
+    markup`<p class="counts">${describeDeadlocks(deadlocks)} See the manual: ${linkToManual(deadlockManual)}</p>`
   )
 }
 

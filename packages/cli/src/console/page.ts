@@ -7,14 +7,15 @@ const menuItems = {
   '/service': 'Services',
   '/transaction': 'Transactions',
   '/calls': 'Deferred calls',
+  '/schedules': 'Schedules',
   '/locks': 'Locks',
   '/checks': 'Health checks',
 } as const
 
 export interface Page {
   readonly title: string
-  /** The menu item that the page belongs to. */
-  readonly at: keyof typeof menuItems
+  /** The menu item that the page belongs to, if any. */
+  readonly at?: keyof typeof menuItems
   /** A `main` element. The browser keeps the element with `data-live` up to date, and sends the value of that attribute as the query of `/live`. */
   readonly main: Markup
 }

@@ -8,6 +8,7 @@ import { type Markup, markup } from '../markup.ts'
 import { lanesOf, type Picture, textOf } from '../picture/picture.ts'
 import { drawSvg } from '../picture/svg.ts'
 import { describeAge } from '../terminal/age.ts'
+import { writeExampleOf } from './aborts-page.ts'
 import { writeFacts, writeTable } from './elements.ts'
 import { type OrderName, writeOrder } from './orders.ts'
 import { type Page, pathOf } from './page.ts'
@@ -52,7 +53,7 @@ export async function subjectPage({ kind, name }: Subject, options: SubjectOptio
 
 interface SubjectKind {
   readonly title: { readonly page: string; readonly label?: string; readonly of: (name: string) => string }
-  readonly at: Page['at']
+  readonly at: NonNullable<Page['at']>
   readonly write: (name: string, options: SubjectOptions) => Markup | Promise<Markup>
   /** What is known of all of them. */
   readonly writeAll: (options: SubjectOptions) => Markup | Promise<Markup>
@@ -147,13 +148,15 @@ function writeServiceWithCommands(name: string, { observed, maySendOrders }: Sub
   return markup`${writeService(observed, name)}${service && markup`<h2>Commands</h2>${command}`}`
 }
 
-async function writeTransaction(id: string, { run, maySendOrders }: SubjectOptions): Promise<Markup> {
+async function writeTransaction(id: string, { run, maySendOrders, observed }: SubjectOptions): Promise<Markup> {
   const found = await run('txn', 'show', '--json', '--', id)
   const picture = await writePicture(id, run)
   const shown = found.out === '' ? undefined : (JSON.parse(found.out) as ShownTransaction)
   if (!shown?.recorded) {
     const explanation = markup`<p>${reasonOf(found)}</p>${picture}${shown?.found === 'none' && markup`<h2>Commands</h2>${maySendOrders ? writeOrder('abort') : noCommands}`}`
-    return shown === undefined ? explanation : await withClientReport(id, run, explanation)
+    return shown === undefined
+      ? explanation
+      : markup`${writeExampleOf(observed, id)}${await withClientReport(id, run, explanation)}`
   }
   const participants = shown.branches.map(({ participant }) => participant)
   const hazardous = shown.hazards.find(({ resolved }) => resolved === null)?.participant

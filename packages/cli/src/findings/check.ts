@@ -6,7 +6,7 @@ import type { Observation } from './observation.ts'
 export interface CheckFinding {
   /** Identifies the finding for as long as it lasts. */
   readonly key: string
-  readonly level: Exclude<Level, 'well'>
+  readonly level: Exclude<Level, 'notice' | 'well'>
   readonly finding: string
   /** What to do about it. Commands stand between backticks. */
   readonly cure: string
@@ -43,8 +43,14 @@ export function toCheckFindings({
   command,
   warning,
 }: Finding): readonly CheckFinding[] {
-  if (level === 'well') return []
+  if (level === 'well' || level === 'notice') return []
   const finding = quote === undefined ? summary : `${summary} ${quote.by}: "${quote.text}"`
   const cure = [action, command && `\`${command.text}\``, warning].filter((part) => part !== undefined).join(' ')
   return [{ key, level, finding, cure, ...(isUnknown && { unknown: true }) }]
+}
+
+/** The notices of a diagnosis, as the field that `--json` prints. Scripts treat every finding as a problem, so notices are listed apart. */
+export function toNotices(diagnosis: readonly Finding[]): { readonly notices?: readonly string[] } {
+  const notices = diagnosis.filter(({ level }) => level === 'notice').map(({ summary }) => summary)
+  return notices.length === 0 ? {} : { notices }
 }

@@ -1,5 +1,6 @@
 import type { StatusReport } from '@verdict/protocol'
 import { checks } from './checks.ts'
+import { commitFindings, requireCommits } from './commits.ts'
 import { count, type Finding, gracePeriodMs, type Level, lateMs, manualFinishWarning } from './finding.ts'
 import { leaderReport, type Observation, type Unreachable } from './observation.ts'
 import { leaderless, silentReplicas } from './replicas.ts'
@@ -8,7 +9,7 @@ import { waitingCheck } from './store-checks.ts'
 import { refusedStores } from './stores.ts'
 import { failedCalls, hazards, lateOutcomes, lateVotes, stuck, unaccounted, unknownCalls } from './transactions.ts'
 
-const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, well: 2 }
+const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, notice: 2, well: 3 }
 
 /**
  * Returns the findings about a group and its services, the most severe first. There is always at least one. `verdict status`, `verdict doctor` and the
@@ -16,7 +17,7 @@ const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, well: 2 }
  */
 export function diagnose(observed: Observation): readonly [Finding, ...Finding[]] {
   const [worst, ...others] = findingsOf(observed).toSorted((one, other) => weights[one.level] - weights[other.level])
-  return worst === undefined ? [healthyFinding(observed)] : [worst, ...others]
+  return worst === undefined ? [requireCommits(healthyFinding(observed), observed)] : [worst, ...others]
 }
 
 function findingsOf(observed: Observation): readonly Finding[] {
@@ -32,12 +33,23 @@ function findingsOf(observed: Observation): readonly Finding[] {
     ...lockTimeouts(observed),
     ...failedCalls(observed),
     ...unknownCalls(observed),
-    ...lateOutcomes(leader, observed.atMs),
-    ...lateVotes(leader),
+    ...[...lateOutcomes(leader, observed.atMs), ...lateVotes(leader)].map((late) => withKnownCause(late, observed)),
     ...silentReplicas(observed, leader),
     ...failingTransactions(observed),
+    ...commitFindings(observed),
   ]
   return [...found, ...checkFindings(observed).filter(({ key }) => found.every(({ checkKey }) => checkKey !== key))]
+}
+
+/** Advice to start a late service would mislead if the service runs, and reports what is wrong with its database. */
+function withKnownCause(late: Finding, { instances = [] }: Observation): Finding {
+  const broken = instances.find(
+    ({ participant, condition }) =>
+      late.services?.includes(participant) && condition?.findings.some(({ severity }) => severity === 'error'),
+  )
+  if (broken === undefined) return late
+  const { command: _, ...facts } = late
+  return { ...facts, action: `Fix the database of ${broken.participant} first, which has failed the health check.` }
 }
 
 /** The findings of checks that need an operator, or that concern work that is waiting. The others are advice, which only `verdict doctor` lists. */

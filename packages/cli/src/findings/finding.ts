@@ -1,5 +1,8 @@
-/** `act`: an operator is needed. `wait`: it may end by itself, and has not blocked work for long. `well`: there is nothing to do. */
-export type Level = 'act' | 'wait' | 'well'
+/**
+ * `act`: an operator is needed. `wait`: it may end by itself, and has not blocked work for long. `notice`: transactions do not commit, which may be intended, so
+ * it changes no exit code. `well`: there is nothing to do.
+ */
+export type Level = 'act' | 'wait' | 'notice' | 'well'
 
 /** One fact about a group, with the answers that an operator needs first. */
 export interface Finding {

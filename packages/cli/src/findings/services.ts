@@ -1,6 +1,7 @@
 import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
-import type { KnownService, RecentFailures } from '@verdict/protocol/internal'
+import type { FailureCause, KnownService, RecentFailures } from '@verdict/protocol/internal'
 import { concernsToken } from '@verdict/runtime/internal'
+import { describeAffected, describeAffectedByDatabase } from './affected-instances.ts'
 import { count, type Finding, manualFinishWarning } from './finding.ts'
 import { leaderReport, type Observation } from './observation.ts'
 import { pausedInstances } from './stores.ts'
@@ -170,12 +171,12 @@ function stopped(service: ObservedService): Finding {
 }
 
 function silent(service: ObservedService): Finding {
-  const { participant, reporting, silent: number } = service
+  const { participant, reporting, silent: number, silentNames } = service
   const isUrgent = failuresOf(service) !== undefined
   const subject =
     reporting === 0
       ? `The ${participant} service is connected to NATS but does not answer.`
-      : `${count(number, 'instance')} of ${participant} ${number === 1 ? 'is connected to NATS but does' : 'are connected to NATS but do'} not answer.`
+      : `${count(number, 'instance')} of ${participant} ${number === 1 ? 'is connected to NATS but does' : 'are connected to NATS but do'} not answer${silentNames ? `: ${silentNames.join('; ')}` : ''}.`
   return {
     key: `unresponsive ${participant}`,
     ...(isUrgent ? { level: 'act' } : { level: 'wait', isUnknown: true }),
@@ -217,7 +218,7 @@ function lacking(service: ObservedService): readonly Finding[] {
     {
       key: `service permissions ${participant}`,
       level: 'act',
-      summary: `The ${participant} service lacks a NATS permission.`,
+      summary: `The ${participant} service lacks a NATS permission.${describeAffected(instances, (instance) => instance.lacking !== undefined)}`,
       quote: { by: participant, text },
       data: safe,
       blocked: describeImpact(service, 'Transactions that need this permission fail.'),
@@ -252,7 +253,7 @@ function databaseErrors(service: ObservedService): readonly Finding[] {
     key: `database ${participant} ${cure}`,
     checkKey: `database ${participant} ${cure}`,
     level: 'act',
-    summary: `The database of ${participant} has failed the health check.`,
+    summary: `The database of ${participant} has failed the health check.${describeAffectedByDatabase(instances, cure)}`,
     quote: { by: participant, text: what },
     data: 'A transaction that fails is rolled back in every service. Prepared branches stay in the database.',
     blocked: describeImpact(
@@ -275,7 +276,7 @@ function unexamined(service: ObservedService): readonly Finding[] {
       key: `unexamined ${participant}`,
       checkKey: `database ${participant} ${cure}`,
       ...(failuresOf(service) === undefined ? { level: 'wait', isUnknown: true } : { level: 'act' }),
-      summary: `The database of ${participant} does not answer the health check.`,
+      summary: `The database of ${participant} does not answer the health check.${describeAffectedByDatabase(instances, cure)}`,
       quote: { by: participant, text: what },
       data: safe,
       blocked: describeImpact(service, 'Unknown.'),
@@ -286,7 +287,7 @@ function unexamined(service: ObservedService): readonly Finding[] {
   ]
 }
 
-/** What an operator does about each kind of failure. */
+/** What an operator does about each kind of temporary failure. */
 const remedies: Readonly<Partial<Record<string, (participant: string) => string>>> = {
   [reasonCodes.lockTimeout]: (name) =>
     `Find the session or transaction that holds the lock in the database of ${name}, and end it if it hangs. The message names the holder if it is known.`,
@@ -295,10 +296,26 @@ const remedies: Readonly<Partial<Record<string, (participant: string) => string>
   [reasonCodes.notSerializable]: () => "Keep transactions short, and set retry: 'contention'.",
   [reasonCodes.overloaded]: (name) =>
     `Check whether a lock or a slow statement holds up the branches of ${name}. Otherwise run more instances.`,
-  [reasonCodes.budgetSpent]: (name) => `Check why ${name} or its database is slow.`,
+  [reasonCodes.budgetSpent]: (name) =>
+    `Check the log and the database of ${name} for the reason why it has not answered in time.`,
+  [reasonCodes.resourceRefused]: () =>
+    'Fix the cause that the message names. If you already have, this finding ends within 30 s.',
   [reasonCodes.unreachable]: (name) =>
     `Check that ${name} stays connected, and that NATS allows its clients to call it. The message names a missing NATS permission.`,
-  [reasonCodes.unknownOperation]: (name) => `Deploy the release of ${name} that has the operation.`,
+  [reasonCodes.unknownOperation]: (name) =>
+    `Deploy the release of ${name} that has the operation, or correct its name in the caller.`,
+}
+
+/** The message knows more than the code. A permanent `lock-timeout`, for example, has no holder that an operator could end. */
+function remedyFor({ code, retryable }: FailureCause, participant: string, affectsSome: boolean): string {
+  if (code === reasonCodes.operationFailed)
+    return affectsSome
+      ? 'Compare the release and the configuration of the named instances with those of the others. Their logs have the details.'
+      : `Fix this error. The log of ${participant} has the details. If it is an expected result, such as "sold out", throw refuse('sold-out') instead.`
+  const remedy = retryable && Object.hasOwn(remedies, code) ? remedies[code] : undefined
+  return (
+    remedy?.(participant) ?? `Fix the cause that the message names. The log of ${participant} may have more details.`
+  )
 }
 
 function failing(service: ObservedService): readonly Finding[] {
@@ -310,20 +327,17 @@ function failing(service: ObservedService): readonly Finding[] {
   if (mayBeRetried && failed < urgentShare * total) return []
   // Clients of this release would have reported that their retries fail.
   const isHandled = mayBeRetried && service.transactions !== undefined
+  const affected = describeAffected(service.instances, ({ branches }) => branches?.cause?.code === cause.code)
   return [
     {
       key: `errors ${participant}`,
       level: failed >= urgentShare * total && !isHandled ? 'act' : 'wait',
-      summary: `${describeShare(failures)} ${of} have failed in ${participant} (${cause.code}).`,
+      summary: `${describeShare(failures)} ${of} have failed in ${participant} (${cause.code}).${affected}`,
       quote: { by: participant, text: cause.message },
       data: safe,
       blocked: isHandled ? 'Clients retry these transactions, which makes them slower.' : 'Their callers get errors.',
       recovery: cause.retryable ? 'Transactions succeed again once the cause has ended.' : 'None.',
-      action:
-        remedies[cause.code]?.(participant) ??
-        (cause.code === reasonCodes.resourceRefused && cause.retryable
-          ? `Check the database of ${participant}. If you have already repaired it, this finding ends within 30 s.`
-          : `Fix this error. The log of ${participant} has the details. If it is an expected result, such as "sold out", throw refuse('sold-out') instead.`),
+      action: remedyFor(cause, participant, affected !== ''),
       manual: 'docs/operate/runbooks/transactions-failing.md',
     },
   ]

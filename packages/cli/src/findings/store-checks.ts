@@ -1,6 +1,7 @@
 import type { RunningInstance, StoreCondition } from '@verdict/protocol'
 import { nameOf, showClaims } from '../requests/keys.ts'
 import { describeAge } from '../terminal/age.ts'
+import { describeAffectedByDatabase } from './affected-instances.ts'
 import type { Check, CheckFinding, Examination } from './check.ts'
 import { count, urgentBranchMs, urgentCallMs, urgentLockMs } from './finding.ts'
 import { leaderReport } from './observation.ts'
@@ -22,7 +23,9 @@ export const databaseCheck: Check = {
       for (const { severity, what, cure } of condition.findings) {
         // Instances of one service find the same, with other numbers.
         const key = `database ${name} ${cure}`
-        found.set(key, { key, level: severity === 'error' ? 'act' : 'wait', finding: `${name}: ${what}`, cure })
+        const instances = examination.instances?.filter(({ participant }) => participant === name) ?? []
+        const finding = `${name}: ${what}${describeAffectedByDatabase(instances, cure)}`
+        found.set(key, { key, level: severity === 'error' ? 'act' : 'wait', finding, cure })
       }
     return [...found.values()]
   },

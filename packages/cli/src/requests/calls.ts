@@ -10,6 +10,7 @@ import {
   type ParticipantName,
   participantName,
   reasonCodes,
+ type Reason,
 } from '@verdict/protocol'
 import type { CallPage, CallSearch } from '@verdict/protocol/internal'
 import { CommandError } from '../terminal/exit-codes.ts'

@@ -1,8 +1,10 @@
-import { cutText, type Key, type ParticipantName, type Reason, type TransactionId } from '@verdict/protocol'
+import { cutText, type Key, type ParticipantName, type TransactionId } from '@verdict/protocol'
 import {
   type AbortCount,
+  type AbortExample,
   type ActivityReport,
   abortCount,
+  abortExample,
   failureCauseOf,
   type LabelledTransaction,
   latencyClasses,
@@ -13,7 +15,7 @@ import {
 } from '@verdict/protocol/internal'
 import { type Clock, PayloadTooLargeError, type Timer } from '@verdict/runtime'
 import { waitingForBefore05 } from '../core/earlier-reasons.ts'
-import { isCommittedWithHazards, isInDoubt, isTransactionAborted } from '../core/errors.ts'
+import { isCommittedWithHazards, isInDoubt, isTransactionAborted, type TransactionAborted } from '../core/errors.ts'
 import type { Receipt } from '../core/receipt.ts'
 
 /** The time between two reports of a busy client. An idle client sends none. */
@@ -31,6 +33,7 @@ class Tally {
   readonly commits = new Map<ParticipantName, number>()
   readonly lockTimeouts = new Map<Key, ActivityReport['lockTimeouts'][number]>()
   readonly labelled: LabelledTransaction[] = []
+  readonly examples: AbortExample[] = []
 }
 
 /**
@@ -66,7 +69,7 @@ export class ActivityReporter {
       this.#current().counts.inDoubt += 1
       this.#label(error.id, about, 'in-doubt')
     } else if (isTransactionAborted(error)) {
-      this.#aborted(error.reason)
+      this.#aborted(error, about)
       this.#label(error.id, about, 'aborted')
     }
   }
@@ -78,11 +81,17 @@ export class ActivityReporter {
       lockTimeouts.set(key, { key, count, message: cutText(message) })
   }
 
+  /** Sends the last report, so that the silence of this client alarms no operator. A client that has counted nothing sends none. */
+  close(): void {
+    if (this.#timer !== undefined) this.#current()
+    this.flush({ isLast: true })
+  }
+
   /** Sends what has been counted. */
-  flush(): void {
+  flush(more: Pick<ActivityReport, 'isLast'> = {}): void {
     this.#timer?.cancel()
     if (this.#tally === undefined) return
-    const { counts, latencies, aborts, commits, lockTimeouts, labelled } = this.#tally
+    const { counts, latencies, aborts, commits, lockTimeouts, labelled, examples } = this.#tally
     this.#tally = undefined
     try {
       this.#send({
@@ -92,6 +101,8 @@ export class ActivityReporter {
         commits: [...commits].map(([participant, count]) => ({ participant, count })),
         lockTimeouts: [...lockTimeouts.values()],
         labelled,
+        ...(examples.length > 0 && { examples }),
+        ...more,
       })
     } catch (error) {
       // `verdict doctor` reports a NATS server whose limit is so low.
@@ -99,8 +110,8 @@ export class ActivityReporter {
     }
   }
 
-  #aborted(reason: Reason): void {
-    const { aborts } = this.#current()
+  #aborted({ id, reason, cause: thrown }: TransactionAborted, about: string | undefined): void {
+    const { aborts, examples } = this.#current()
     const cause = failureCauseOf(reason)
     const participant = (reason.participant ?? reason.waitingFor ?? waitingForBefore05(reason)) as
       | ParticipantName
@@ -113,6 +124,18 @@ export class ActivityReporter {
     // One invalid reason would make a replica reject the whole report.
     if (fits && abortCount.safeParse(abort).success) aborts.set(key, abort)
     else aborts.set(otherAborts, { code: otherAborts, count: (aborts.get(otherAborts)?.count ?? 0) + 1 })
+    if (aborts.get(key)?.count !== 1) return
+    const { code, operation } = reason
+    const detail = cause?.message ?? (thrown instanceof Error ? thrown.name : undefined)
+    const example = {
+      id,
+      code,
+      ...(participant && { participant }),
+      ...(operation && { operation }),
+      ...(about && { about }),
+      ...(detail && { detail }),
+    }
+    if (abortExample.safeParse(example).success) examples.push(example)
   }
 
   #label(id: TransactionId, about: string | undefined, outcome: LabelledTransaction['outcome']): void {

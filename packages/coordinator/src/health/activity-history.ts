@@ -1,4 +1,4 @@
-import type { Key, ParticipantName } from '@verdict/protocol'
+import type { Key, OwnerName, ParticipantName } from '@verdict/protocol'
 import {
   type ActivityPeriod,
   type ActivityReport,
@@ -13,6 +13,8 @@ import {
   percentileMs,
   type RecentFailures,
 } from '@verdict/protocol/internal'
+import { CommitHistory } from './commit-history.ts'
+import { setBounded } from './set-bounded.ts'
 
 /** The resolution of the charts. A busy client sends three reports in this time. */
 const periodMs = 15_000
@@ -70,6 +72,7 @@ export class ActivityHistory {
   readonly #recent = new FailureWindow()
   readonly #participants = new Map<ParticipantName, FailureWindow>()
   readonly #locks = new Map<Key, FailureWindow>()
+  readonly #commits = new CommitHistory()
   /** A ring buffer. */
   readonly #labelled: (LabelledTransaction & { readonly atMs: number })[] = []
   #labels = 0
@@ -78,7 +81,8 @@ export class ActivityHistory {
     this.#startMs = nowMs
   }
 
-  add(nowMs: number, report: ActivityReport): void {
+  add(nowMs: number, report: ActivityReport, owner?: OwnerName): void {
+    if (owner !== undefined) this.#commits.add(nowMs, owner, report)
     const { logged, onePhase, readOnly, inDoubt, latencies, aborts, commits, lockTimeouts, labelled } = report
     const reasons = aborts.map(({ code, count, cause }) => ({ code, count, isFailure: cause !== undefined }))
     this.#periodAt(nowMs).add(report, latencies, reasons)
@@ -110,6 +114,7 @@ export class ActivityHistory {
       recent: this.#recent.read(nowMs),
       participants: readAll(this.#participants, nowMs).map(([participant, recent]) => ({ participant, ...recent })),
       locks: readAll(this.#locks, nowMs).map(([key, recent]) => ({ key, ...recent })),
+      ...this.#commits.summary(nowMs),
     }
   }
 
@@ -135,9 +140,7 @@ export class ActivityHistory {
 
 function windowOf<K>(windows: Map<K, FailureWindow>, key: K): FailureWindow {
   const window = windows.get(key) ?? new FailureWindow()
-  windows.delete(key)
-  const [oldest] = windows.set(key, window).keys()
-  if (oldest !== undefined && windows.size > maxSubjects) windows.delete(oldest)
+  setBounded(windows, key, window, maxSubjects)
   return window
 }
 

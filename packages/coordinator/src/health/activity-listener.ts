@@ -1,4 +1,4 @@
-import { type GroupId, parseGroupId, type Subjects } from '@verdict/protocol'
+import { type GroupId, parseGroupId, readOwner, type Subjects } from '@verdict/protocol'
 import { FairQueue, type Subscription, type World } from '@verdict/runtime'
 import { readPacket } from '../welcome.ts'
 import type { ActivityHistory } from './activity-history.ts'
@@ -13,8 +13,9 @@ export function listenForActivity(
 ): Subscription {
   const { world, subjects, group } = ports
   const queue = new FairQueue(world, () => undefined) // the leader reports unusable messages
-  return queue.subscribe(subjects.hello(parseGroupId(group).name, '*'), ({ payload }) => {
+  return queue.subscribe(subjects.hello(parseGroupId(group).name, '*'), ({ subject, payload }) => {
     const message = readPacket(payload)?.message
-    if (message?.type === 'hello' && message.activity !== undefined) history.add(world.clock.nowMs(), message.activity)
+    if (message?.type === 'hello' && message.activity !== undefined)
+      history.add(world.clock.nowMs(), message.activity, readOwner(subject))
   })
 }

@@ -10,6 +10,7 @@ import { type KnownService, retiredKey, type ServiceSurvey } from '@verdict/prot
 import { settingAt } from '../core/machine/coordination/settings.ts'
 import { isMarkedStopped, participantsWithStores, storeOf } from '../core/machine/participant-stores.ts'
 import { type LeaderContext, unanswered } from '../leader/leader-context.ts'
+import { setBounded } from './set-bounded.ts'
 
 /** Shortest pause between two requests to all instances, however many tools look. Each instance examines its store for a report. */
 const pauseMs = 5_000
@@ -28,6 +29,9 @@ const forgottenMs = 10 * 60_000
 
 /** Services that are remembered, and instances of each. */
 const [maxServices, maxInstances] = [1_000, 256]
+
+/** Silent instances of one service that are named, so that a finding stays short. */
+const maxNamed = 3
 
 interface Instance {
   /** When this leader first heard it. */
@@ -164,10 +168,14 @@ export class InstanceReports {
   #describe(participant: ParticipantName, service: Service, reporting: number, nowMs: number): KnownService {
     const { instances, heardAtMs, absentAtMs = -Infinity } = service
     const retired = settingAt(this.#context.space, retiredKey(participant))
+    const silent = [...instances]
+      .filter(([, instance]) => isSilent(instance, nowMs))
+      .map(([id, { report }]) => report?.facts.process ?? id)
     return {
       participant,
       reporting,
-      silent: [...instances.values()].filter((instance) => isSilent(instance, nowMs)).length,
+      silent: silent.length,
+      ...(silent.length > 0 && { silentNames: silent.slice(0, maxNamed) }),
       isConnected: nowMs - absentAtMs >= pauseMs + replyMs,
       isRetired: retired !== undefined,
       ...(service.hasStopped && { hasStopped: true }),
@@ -194,11 +202,4 @@ function reportsOf(participant: ParticipantName, { instances }: Service, nowMs: 
     if (report === undefined || nowMs - report.atMs >= shownMs || isSilent(instance, nowMs)) return []
     return [{ participant, ...report.facts, ageMs: Math.round(nowMs - report.atMs) }]
   })
-}
-
-/** Sets an entry, and drops the one that was set longest ago if there are too many. */
-function setBounded<K, V>(map: Map<K, V>, key: K, value: V, limit: number): void {
-  map.delete(key)
-  const [oldest] = map.set(key, value).keys()
-  if (oldest !== undefined && map.size > limit) map.delete(oldest)
 }

@@ -4,8 +4,10 @@ import {
   countByGroup,
   findingsOfLoss,
   findingsOfSettings,
+  findingsOfStandbyWait,
   findScarceConnections,
   type OldBranch,
+  standbyWaitSeconds,
 } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { readLimit } from '../connection/reserved-connections.ts'
@@ -18,6 +20,12 @@ import type { ServerKind } from './server-kind.ts'
 import { obstacleIn, readVariables, type Variables, weaknessesIn } from './server-settings.ts'
 
 const maxOld = 1_000
+
+// Without the PROCESS privilege, the server lists only the sessions of the same user.
+const selectUnconfirmed = `select id from information_schema.processlist
+  where state like 'Waiting for semi-sync ACK%' and time > ${standbyWaitSeconds}`
+
+const standbyCheck = "SHOW STATUS LIKE 'Rpl_semi_sync%clients' counts the connected replicas."
 
 const binaryLogAdvice =
   'The binary log has the rows of prepared transactions, so change data capture may publish transactions that abort: docs/start/requirements.md#readers-of-the-binary-log.'
@@ -39,6 +47,7 @@ export async function examineServer(
   return {
     findings: [
       ...findingsOfLoss(missing),
+      ...findingsOfStandbyWait((await connection.query(selectUnconfirmed)).length, standbyCheck),
       ...findingsOfSettings(obstacle, weaknessesIn(kind, variables, durability), durability),
       ...(obstacle ? [] : findingsOfReadOnly(kind, variables)),
       ...findScarceConnections([limit]),

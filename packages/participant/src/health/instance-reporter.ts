@@ -108,6 +108,7 @@ export class InstanceReporter {
     const { prepared, open, calls, orphansBeside } = this.#readState()
     const orphans = orphansBeside(group)
     const pause = this.#context.pause()
+    const schedules = this.#context.outbox.describeSchedules()
     const lacking = world.bus.lacking?.()
     const failing = isDraining() ? undefined : this.#failingJobs.worst
     publisher.describe(group, {
@@ -119,6 +120,7 @@ export class InstanceReporter {
       ...(world.process !== undefined && { process: cutText(world.process) }),
       ...(facts.store && { store: cutText(facts.store.text) }),
       ...(pause && { pause }),
+      ...(schedules.length > 0 && { schedules }),
       ...(orphans && { orphans }),
       ...(lacking !== undefined && { lacking: cutText(lacking) }),
       ...(calls && {

@@ -1,5 +1,5 @@
-import { encodePayload, type GroupId } from '@verdict/protocol'
-import { transactionOfCall } from '@verdict/protocol/internal'
+import { cutText, encodePayload, type GroupId } from '@verdict/protocol'
+import { maxReportedSchedules, type ReportedSchedule, transactionOfCall } from '@verdict/protocol/internal'
 import type { Timer } from '@verdict/runtime'
 import type { ScheduleChange, ScheduleStore, StoredSchedules } from '../contract/schedule-store.ts'
 import {
@@ -34,6 +34,9 @@ const clockToleranceMs = 60_000
 /** How often in a row a due time may fail to be stored before that is reported. Losing to another instance explains one failure. */
 const maxFailedMoves = 10
 
+/** A schedule is checked every minute, so an older result shows that the checks fail or are paused. */
+const staleCheckMs = 150_000
+
 /** What an instance remembers about one of its schedules. */
 interface Entry {
   readonly name: string
@@ -42,6 +45,8 @@ interface Entry {
   /** The group whose row this instance has compared with its text. */
   comparedWith?: GroupId
   failedMoves: number
+  /** When the last check was completed, and the first problem that it found. */
+  checked?: { readonly atMs: number; readonly problem: CronProblem['kind'] | undefined }
 }
 
 /** What one check of the schedules has read. */
@@ -90,6 +95,21 @@ export class Cron {
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
+  }
+
+  /** Describes the schedules for operators. */
+  describe(): readonly ReportedSchedule[] {
+    const { clock } = this.#context.world
+    return this.#entries.slice(0, maxReportedSchedules).map(({ name, schedule: { text }, checked }) => {
+      const nextAtMs = new CronTimes(text).next(clock.wallMs())
+      const problem = checked && clock.nowMs() - checked.atMs < staleCheckMs ? checked.problem : 'not checked'
+      return {
+        operation: name,
+        text: cutText(text),
+        ...(nextAtMs !== undefined && { nextAtMs }),
+        ...(problem && { problem }),
+      }
+    })
   }
 
   async #poll(): Promise<void> {
@@ -174,6 +194,7 @@ export class Cron {
     if (entry.failedMoves >= maxFailedMoves) problems.push({ kind: 'row locked' })
     if (isDone) entry.comparedWith = group
     entry.reports.update(problems)
+    entry.checked = { atMs: this.#context.world.clock.nowMs(), problem: problems[0]?.kind }
     return isDone
   }
 

@@ -90,6 +90,11 @@ export class Outbox {
     return backlog && { ...backlog, dueForMs: Math.max(backlog.dueForMs, this.#relay.dueForMs) }
   }
 
+  /** Describes the schedules for operators. */
+  describeSchedules(): ReturnType<Cron['describe']> {
+    return this.#cron.describe()
+  }
+
   /** Whether a branch of this instance can store jobs for other services. */
   get canRelay(): boolean {
     return this.#context.relay !== undefined && this.#context.facts.cannotPrepare === undefined

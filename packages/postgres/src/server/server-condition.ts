@@ -5,7 +5,9 @@ import {
   countByGroup,
   findingsOfLoss,
   findingsOfSettings,
+  findingsOfStandbyWait,
   findScarceConnections,
+  standbyWaitSeconds,
 } from '@verdict/sql'
 import { transactionOf } from '../branch/gid.ts'
 import type { Connection } from '../connection/connection.ts'
@@ -64,6 +66,13 @@ const selectBlockers = `
     and holder.xact_start < clock_timestamp() - interval '2 minutes'
   group by 1, 2, 4 order by waiting desc limit 3`
 
+// The server shows what a session waits for only to its own role, and to roles with pg_read_all_stats.
+const selectUnconfirmed = `
+  select pid from pg_stat_activity where wait_event = 'SyncRep' and datname = current_database()
+    and query_start < clock_timestamp() - interval '${standbyWaitSeconds} seconds'`
+
+const standbyCheck = 'Compare SHOW synchronous_standby_names with SELECT * FROM pg_stat_replication.'
+
 const selectOld = `
   select gid, floor(extract(epoch from clock_timestamp() - prepared) * 1000)::float8 as "ageMs" from pg_prepared_xacts
   where database = current_database() and starts_with(gid, 'verdict_') and prepared < clock_timestamp() - interval '1 minute'
@@ -90,7 +99,8 @@ export async function examineServer(
   const { version, dropped } = await readFound(query)
   const condition = conditionOf(settings, { ...state, readOnly, tables: version, limits, blockers, old }, durability)
   const ofIndex = await examineQueueIndex(query)
-  return { ...condition, findings: [...findingsOfLoss(dropped), ...condition.findings, ...ofIndex] }
+  const ofStandby = findingsOfStandbyWait((await query(selectUnconfirmed)).length, standbyCheck)
+  return { ...condition, findings: [...findingsOfLoss(dropped), ...ofStandby, ...condition.findings, ...ofIndex] }
 }
 
 /** Returns what is wrong with a server, and how much room it has. */

@@ -11,7 +11,7 @@ import { note } from '../model/decision-record.ts'
 import { id, type TransactionId } from '../model/id.ts'
 import { type Key, keySchema } from '../model/key.ts'
 import { maxIdsPerMessage } from '../model/limits.ts'
-import { type ParticipantName, participant } from '../model/names.ts'
+import { type OwnerName, owner, type ParticipantName, participant } from '../model/names.ts'
 import { durationMs, index, label, listOf, objectOf, wholeNumber } from '../model/schema.ts'
 
 /** Entries in each list of aborts or locks. Further abort reasons are counted as `otherAborts`. */
@@ -53,6 +53,34 @@ export interface LabelledTransaction {
   readonly outcome: 'committed' | 'aborted' | 'in-doubt'
 }
 
+/** One aborted transaction, as its client saw it. */
+export interface AbortExample {
+  readonly id: TransactionId
+  readonly code: string
+  readonly participant?: ParticipantName
+  readonly operation?: string
+  readonly about?: string
+  /** The message of a failure, or the name of the error that the client's own code threw. Other messages may contain data of customers. */
+  readonly detail?: string
+}
+
+/** What has happened to the transactions of a client, or to those with a participant, since the last one that committed. */
+export interface CommitProgress {
+  /** The transactions that were aborted or in doubt. The most frequent code comes first. */
+  readonly uncommitted: readonly { readonly code: string; readonly count: number }[]
+  /** The time since the last commit. Absent if none is known. */
+  readonly committedMs?: number
+  /** The time since the last result. */
+  readonly quietMs: number
+}
+
+/** The progress of all clients with one owner. */
+export interface ClientProgress extends CommitProgress {
+  readonly owner: OwnerName
+  /** The usual time between two reports. Absent after too few reports, and after the client was closed. */
+  readonly pauseMs?: number
+}
+
 /** What the transactions of one client have done since its last report. The report is informational and affects no decision. */
 export interface ActivityReport extends TransactionCounts {
   readonly aborts: readonly AbortCount[]
@@ -63,6 +91,16 @@ export interface ActivityReport extends TransactionCounts {
   /** How often the client gave up waiting for each lock, with the message of the last error. */
   readonly lockTimeouts: readonly { readonly key: Key; readonly count: number; readonly message: string }[]
   readonly labelled: readonly LabelledTransaction[]
+  /**
+   * The first transaction of each entry of `aborts`.
+   * @since 0.5
+   */
+  readonly examples?: readonly AbortExample[]
+  /**
+   * The client was closed, so this is its last report.
+   * @since 0.5
+   */
+  readonly isLast?: true
 }
 
 /** The transactions of all clients in a period. */
@@ -87,6 +125,21 @@ export interface ActivitySummary {
   readonly participants: readonly (RecentFailures & { readonly participant: ParticipantName })[]
   /** The latest timeouts of each lock. */
   readonly locks: readonly (RecentFailures & { readonly key: Key })[]
+  /**
+   * The clients that have reported in the last hour.
+   * @since 0.5
+   */
+  readonly clients?: readonly ClientProgress[]
+  /**
+   * The participants that have aborted a transaction since their last commit.
+   * @since 0.5
+   */
+  readonly refusing?: readonly (CommitProgress & { readonly participant: ParticipantName })[]
+  /**
+   * The latest examples of each abort code. The newest comes first.
+   * @since 0.5
+   */
+  readonly examples?: readonly (AbortExample & { readonly owner: OwnerName; readonly ageMs: number })[]
 }
 
 const reported = wholeNumber(0, maxReportedCount)
@@ -97,6 +150,23 @@ export const abortCount: z.ZodType<AbortCount> = objectOf<AbortCount>()({
   participant: z.exactOptional(participant),
   cause: z.exactOptional(failureCause),
 })
+
+const exampleFields = {
+  id,
+  code: label(),
+  participant: z.exactOptional(participant),
+  operation: z.exactOptional(label()),
+  about: z.exactOptional(label()),
+  detail: z.exactOptional(note),
+}
+
+export const abortExample: z.ZodType<AbortExample> = objectOf<AbortExample>()(exampleFields)
+
+const progressFields = {
+  uncommitted: listOf(z.object({ code: label(), count: index }), 0, maxActivityEntries),
+  committedMs: z.exactOptional(index),
+  quietMs: index,
+}
 
 export const activityReport: z.ZodType<ActivityReport> = objectOf<ActivityReport>()({
   logged: reported,
@@ -112,6 +182,8 @@ export const activityReport: z.ZodType<ActivityReport> = objectOf<ActivityReport
     0,
     maxLabelledPerReport,
   ),
+  examples: z.exactOptional(listOf(abortExample, 0, maxIdsPerMessage)),
+  isLast: z.exactOptional(z.literal(true)),
 })
 
 const period: z.ZodType<ActivityPeriod> = objectOf<ActivityPeriod>()({
@@ -131,4 +203,9 @@ export const activitySummary: z.ZodType<ActivitySummary> = objectOf<ActivitySumm
   recent: recentFailures,
   participants: listOf(z.object({ ...recentFailuresFields, participant }), 0, maxIdsPerMessage),
   locks: listOf(z.object({ ...recentFailuresFields, key: keySchema }), 0, maxIdsPerMessage),
+  clients: z.exactOptional(
+    listOf(z.object({ ...progressFields, owner, pauseMs: z.exactOptional(index) }), 0, maxIdsPerMessage),
+  ),
+  refusing: z.exactOptional(listOf(z.object({ ...progressFields, participant }), 0, maxIdsPerMessage)),
+  examples: z.exactOptional(listOf(z.object({ ...exampleFields, owner, ageMs: index }), 0, maxIdsPerMessage)),
 })

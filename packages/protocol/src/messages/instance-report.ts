@@ -105,6 +105,25 @@ export interface InstanceFacts {
    * @since 0.5
    */
   readonly orphans?: Orphans
+  /**
+   * The schedules that the instance defines. Absent if it has none.
+   * @since 0.5
+   */
+  readonly schedules?: readonly ReportedSchedule[]
+}
+
+/** Schedules in the report of one instance. The reports of all instances must fit into one message. */
+export const maxReportedSchedules = 50
+
+/** A schedule, as of the latest check of one instance. */
+export interface ReportedSchedule {
+  readonly operation: string
+  /** The cron expression and its time zone. */
+  readonly text: string
+  /** The next time that the expression matches, in ms since 1970. */
+  readonly nextAtMs?: number
+  /** Why the schedule may not run as its expression says, such as `paused`. */
+  readonly problem?: string
 }
 
 /** Prepared branches that wait for a group which has been replaced by one of the same name, or has not answered for long. */
@@ -225,6 +244,18 @@ const facts = {
   hasStopped: z.exactOptional(z.literal(true)),
   orphans: z.exactOptional(objectOf<Orphans>()({ group: label(), count: index })),
   pause: z.exactOptional(objectOf<Pause>()({ code: label(), message: note })),
+  schedules: z.exactOptional(
+    listOf(
+      objectOf<ReportedSchedule>()({
+        operation: note,
+        text: note,
+        nextAtMs: z.exactOptional(index),
+        problem: z.exactOptional(label()),
+      }),
+      0,
+      maxReportedSchedules,
+    ),
+  ),
 }
 
 export const instanceReport: MessageSchema<InstanceReport> = objectOf<InstanceReport>()({

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { note } from '../model/decision-record.ts'
 import { type Key, makeKey } from '../model/key.ts'
 import { maxIdsPerMessage } from '../model/limits.ts'
 import { type ParticipantName, participant } from '../model/names.ts'
@@ -11,6 +12,11 @@ export interface KnownService {
   readonly reporting: number
   /** The number of instances that seem connected to NATS and have not answered. */
   readonly silent: number
+  /**
+   * The first few of these instances, each by its host and process id, or by its id if it has never answered.
+   * @since 0.5
+   */
+  readonly silentNames?: readonly string[]
   /** False if NATS has reported that no instance accepts work. */
   readonly isConnected: boolean
   /** Whether an operator has marked the service as retired. */
@@ -44,6 +50,7 @@ export const serviceSurvey: z.ZodType<ServiceSurvey> = objectOf<ServiceSurvey>()
       participant,
       reporting: index,
       silent: index,
+      silentNames: z.exactOptional(listOf(note, 0, maxIdsPerMessage)),
       isConnected: z.boolean(),
       isRetired: z.boolean(),
       hasStopped: z.exactOptional(z.literal(true)),

@@ -31,7 +31,7 @@ export async function examineOn<Connection extends { end(): Promise<void> }>(
     const cure =
       error instanceof ResourceUnfitError
         ? 'The server is running, but is not suitable. Make the change that this message describes.'
-        : 'Check that the server is running and that the service can reach it.'
+        : 'Fix the cause that this message names. If it names none, check that the service can reach the server.'
     return { findings: [{ severity: 'error', what: reasonOf(error).message, cure }] }
   } finally {
     await connection?.end()
@@ -79,4 +79,18 @@ export function findingsOfSettings(
 ): readonly StoreFinding[] {
   const as = (severity: StoreFinding['severity']) => (fault: Fault) => ({ severity, ...fault })
   return [...(obstacle ? [as('error')(obstacle)] : []), ...weaknesses.map(as(allowed === 'weak' ? 'warning' : 'error'))]
+}
+
+/** A standby that works confirms a commit within milliseconds, also from another region. */
+export const standbyWaitSeconds = 2
+
+/**
+ * The finding for commits that a synchronous standby has not confirmed.
+ * @param check how to see the standbys of this kind of server
+ */
+export function findingsOfStandbyWait(waiting: number, check: string): readonly StoreFinding[] {
+  if (waiting === 0) return []
+  const what = `${waiting === 1 ? 'A commit has' : `${waiting} commits have`} been waiting for a synchronous standby for at least ${standbyWaitSeconds} s. The server itself is running.`
+  const cure = `Start the standby, or repair its replication. ${check} Do not end the waiting sessions, because that does not roll their commits back.`
+  return [{ severity: 'error', what, cure }]
 }

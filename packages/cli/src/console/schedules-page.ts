@@ -1,0 +1,42 @@
+import { maxReportedSchedules } from '@verdict/protocol/internal'
+import type { Observation } from '../findings/observation.ts'
+import { type Markup, markup } from '../markup.ts'
+import { age, writeTable } from './elements.ts'
+import { linkToManual } from './manual-page.ts'
+import { type Page, pathOf } from './page.ts'
+
+export function schedulesPage(observed: Observation): Page {
+  const main = markup`<main class="subject"><h1>Schedules</h1>${writeSchedules(observed)}
+<p class="counts">Only running instances of release 0.5 or later report their schedules, up to ${maxReportedSchedules} each. A service's name leads to its waiting and failed runs. See the manual: ${linkToManual('docs/guides/schedules.md#why-a-schedule-does-not-run')}</p></main>`
+  return { title: 'Schedules', at: '/schedules', main }
+}
+
+/** Writes a row for each schedule, or several if its instances have different expressions. */
+export function writeSchedules({ instances }: Observation): Markup {
+  const reported = (instances ?? []).flatMap(({ participant, schedules = [], errors = [] }) =>
+    schedules.map((schedule) => ({
+      ...schedule,
+      participant,
+      errors: errors.filter(({ operation }) => operation === schedule.operation),
+    })),
+  )
+  const rows = [...Map.groupBy(reported, ({ participant, operation, text }) => `${participant} ${operation} ${text}`)]
+    .toSorted(([one], [other]) => one.localeCompare(other))
+    .map(([, same]) => {
+      const { participant = '', operation = '', text, nextAtMs } = same[0] ?? {}
+      const [error] = same.flatMap(({ errors }) => errors).toSorted((one, other) => one.ageMs - other.ageMs)
+      return [
+        markup`<a href="${pathOf({ kind: 'calls', name: participant })}">${participant}</a>`,
+        operation,
+        markup`<code>${text}</code>`,
+        new Date(nextAtMs ?? Number.NaN).toJSON()?.slice(0, 16).replace('T', ' ') ?? '–',
+        [...new Set(same.map(({ problem = 'active' }) => problem))].join(', '),
+        error === undefined ? '–' : `${error.code}, ${age(error.ageMs)} ago`,
+      ]
+    })
+  const none = instances
+    ? 'No running service reports a schedule.'
+    : 'The schedules are unknown, because no leader has listed the services.'
+  const titles = ['Service', 'Operation', 'Schedule', 'Next time (UTC)', 'State', 'Recent error']
+  return markup`<div data-live="schedules">${rows.length > 0 ? writeTable(titles, rows) : markup`<p>${none}</p>`}</div>`
+}

@@ -1,0 +1,134 @@
+import { InDoubt, TransactionAborted } from '@verdict/client'
+import { ownerName, participantName, protocolErrors, type Reason, reasonCodes } from '@verdict/protocol'
+import type { Clock } from '@verdict/runtime'
+import { expect, test } from 'vitest'
+import { ActivityReporter } from '../../client/src/health/activity-reporter.ts'
+import { ActivityHistory } from '../../coordinator/src/health/activity-history.ts'
+import { activityReport } from '../../protocol/src/messages/activity.ts'
+import { abortsPage } from '../src/console/aborts-page.ts'
+import { writeActivity } from '../src/console/activity-view.ts'
+import { diagnose } from '../src/findings/diagnose.ts'
+import { FakeGroup } from './fake-group.ts'
+import { id } from './samples.ts'
+import { runningServices, situations } from './situations.ts'
+
+const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 0, after: () => ({ cancel: () => undefined }) }
+
+/** The reporter of a client, the history of a replica and the commands. Each step is one report, and takes 5 s. */
+class Shop {
+  nowMs = 0
+  owner = 'checkout'
+  readonly #history = new ActivityHistory(0)
+  readonly reporter = new ActivityReporter(stoppedClock, (report) => {
+    this.nowMs += 5_000
+    this.#history.add(this.nowMs, activityReport.parse(report), ownerName(this.owner))
+  })
+
+  commit(participant = 'payments'): this {
+    const receipt = { id: id(1), participants: [participantName(participant)], digest: undefined, cost: undefined }
+    this.reporter.committed({ ...receipt, path: 'lone', applied: true }, 1, undefined)
+    this.reporter.flush()
+    return this
+  }
+
+  abort(times: number, code: string, more: Partial<Reason> = {}): this {
+    const reason = { code, message: 'Card 4711.', retryable: false, ...more }
+    const error =
+      code === 'in-doubt'
+        ? new InDoubt(id(2), 'no reply')
+        : new TransactionAborted(id(2), reason, false, { cause: new TypeError('Card 4711.') })
+    for (let made = 0; made < times; made += 1) this.reporter.threw(error, undefined)
+    this.reporter.flush()
+    return this
+  }
+
+  wait(ms: number): this {
+    this.nowMs += ms
+    return this
+  }
+
+  get observed() {
+    return { ...situations.well, ...runningServices, activity: this.#history.summary(this.nowMs) }
+  }
+
+  get findings(): readonly string[] {
+    return diagnose(this.observed).map(({ level, key }) => `${level}: ${key}`)
+  }
+
+  run(...args: string[]) {
+    const instances = (runningServices.instances ?? []).map((instance) => ({ ...instance, version: '0.1.0' }))
+    const { activity } = this.observed
+    return new FakeGroup({ leader: 'n1', services: () => ({ ...runningServices, instances, activity }) }).run(...args)
+  }
+}
+
+const codes = [
+  ...Object.values(reasonCodes),
+  ...Object.keys(protocolErrors),
+  'in-doubt',
+  'http-401',
+  'http-409',
+  'sold-out',
+]
+
+test.each(codes)('the status is not well if every transaction ends with %s', async (code) => {
+  for (const more of [{}, { participant: 'payments', retryable: true }, { participant: 'payments', status: 400 }]) {
+    const shop = new Shop().commit()
+    expect(shop.findings).toEqual(['well: well'])
+    const { out } = await shop.abort(20, code, more).wait(60_000).run('status')
+    expect(out).not.toContain('All is well')
+    expect(out).toMatch(new RegExp(`^None of the last 20 transactions begun by checkout .*\\(20 ${code}\\)`, 'm'))
+    expect(new Shop().abort(1, code, more).findings).toEqual(['notice: no commits'])
+  }
+})
+
+const busyShop = (): Shop => new Shop().commit().commit().commit().commit()
+
+test.each([
+  ['an idle system', new Shop(), 0],
+  ['a silent client', busyShop().wait(60_000), 0],
+  ['a sold-out shop', busyShop().abort(50, 'sold-out').abort(1, 'invalid-input'), 0],
+  ['a sold-out shop with routes', busyShop().abort(50, 'http-409'), 0],
+  ['a rotated token', busyShop().abort(50, 'http-401'), 1],
+  ['a bug in the callback', busyShop().abort(50, 'client-aborted'), 1],
+])('%s fails neither status nor doctor, and is either a notice or a finding for --strict', async (_, shop, strict) => {
+  const results = [await shop.run('status', '--json'), await shop.run('doctor'), await shop.run('doctor', '--strict')]
+  expect(results.map(({ code }) => code)).toEqual([0, 0, strict])
+  const { findings, notices = [] } = JSON.parse(results[0]?.out ?? '')
+  expect([findings.length, notices.length]).toEqual([strict, 1 - strict])
+})
+
+test('a commit ends the finding, and the status prints commits and aborts', async () => {
+  const { out } = await new Shop().abort(30, 'sold-out').commit().abort(19, 'sold-out').run('status')
+  expect(out).toMatch(
+    /^All is well\.\n\nTransactions in the last 15 minutes: 1 committed, 49 aborted \(49 sold-out\)\./,
+  )
+})
+
+test('the commits of other clients and services do not hide one that commits nothing', () => {
+  const shop = new Shop().abort(20, 'http-401', { participant: 'payments' }).commit('orders')
+  expect(shop.findings).toEqual(['wait: no commits with payments'])
+  shop.abort(20, 'client-aborted').owner = 'reports'
+  expect(shop.commit().findings).toEqual(['wait: no commits begun by checkout'])
+})
+
+test('a client counts as silent after six of its usual pauses, unless it was closed or has hardly run', () => {
+  expect(busyShop().wait(29_000).findings).toEqual(['well: well'])
+  expect(busyShop().wait(30_000).findings).toEqual(['notice: silent client checkout'])
+  expect(busyShop().wait(3_600_000).findings).toEqual(['notice: no commits'])
+  const closed = busyShop()
+  closed.reporter.close()
+  for (const shop of [closed, new Shop().commit(), busyShop().wait(120_000).commit()])
+    expect(shop.wait(60_000).findings).toEqual(['well: well'])
+})
+
+test("an abort code leads to its latest examples, which lack the messages of the application's errors", () => {
+  const shop = new Shop().abort(1, 'sold-out')
+  for (let round = 0; round < 200; round += 1) shop.abort(2, 'client-aborted').wait(-4_000)
+  expect(shop.observed.activity.examples).toHaveLength(6)
+  expect(JSON.stringify(shop.observed)).not.toContain('Card')
+  expect(writeActivity(shop.observed).text).toContain('href="aborts?code=client-aborted"')
+  const { text } = abortsPage(shop.observed, 'client-aborted').main
+  expect(text).toMatch(new RegExp(`checkout.*TypeError.*href="transaction\\?name=${id(2)}"`))
+  expect(text).not.toContain('sold-out')
+})

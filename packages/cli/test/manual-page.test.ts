@@ -1,0 +1,23 @@
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { manualPage } from '../src/console/manual-page.ts'
+
+const root = join(import.meta.dirname, '../../..')
+
+test.each(globSync('docs/operate/**/*.md', { cwd: root }))('the console shows every word of %s', async (path) => {
+  const source = readFileSync(join(root, path), 'utf8').replace(/<!--.*?-->|```\w*|\]\([^)]+\)|^ *\d+\. /gms, ' ')
+  const shown = (await manualPage(path))?.main.text.replace(/<[^>]*>|&#\d+;/g, ' ')
+  expect(shown?.match(/[a-z]+/gi)).toEqual(source.match(/[a-z]+/gi))
+  expect(shown).not.toMatch(/```|\]\(|\| --- /)
+})
+
+test('a link of a runbook leads to a heading of another page', async () => {
+  const runbook = await manualPage('docs/operate/runbooks/transactions-failing.md')
+  expect(runbook?.main.text).toContain('href="manual?page=docs/guides/isolation.md#lock-order"')
+  expect((await manualPage('docs/guides/isolation.md'))?.main.text).toContain('id="lock-order"')
+})
+
+test.each(['README.md', 'docs/../README.md', 'docs/missing.md', ''])('"%s" is no page of the manual', async (path) => {
+  expect(await manualPage(path)).toBeUndefined()
+})
