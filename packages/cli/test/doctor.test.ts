@@ -253,7 +253,9 @@ describe('verdict doctor', () => {
     const { code, out, err } = await new FakeGroup({ leader: 'n1', reports: all() }).run('doctor')
     expect({ code, out, err }).toEqual({
       code: 0,
-      out: expect.stringMatching(/^✓ NATS, members, versions, disks, waiting\n- .*: clocks, databases, orphans\n$/),
+      out: expect.stringMatching(
+        /^- notice: .*\n✓ NATS, members, versions, disks, waiting\n- .*: clocks, databases, orphans\n$/,
+      ),
       err: '',
     })
   })

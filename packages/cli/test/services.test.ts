@@ -269,6 +269,14 @@ test('no finding advises starting a late service that reports an error of its da
   expect(found.map(({ action }) => action)).toEqual(['Fix it.', expect.stringMatching(/^Fix the database of payments/)])
 })
 
+test('no finding advises ending a session while the database has an error, such as a missing standby', async () => {
+  const troubles =
+    leaderReport(situations['a full disk'])?.troubles.map((one) => ({ ...one, code: 'held' as const })) ?? []
+  const group = groupWith(running({ condition: condition('error') }), { reports: { n1: { troubles } } })
+  const { findings } = JSON.parse((await group.run('status', '--json')).out) as GroupStatus
+  expect(findings.map(({ cure }) => cure)).toEqual(['Fix it.', expect.stringMatching(/^Fix the database of payments/)])
+})
+
 describe('verdict status', () => {
   test('prints the finding with its action, and a row for each service', async () => {
     const { out } = await groupWith(service([instance(), instance({ branches: failures(60) })])).run('status')

@@ -228,7 +228,11 @@ describe('the survey of services', () => {
     service.start(1)
     service.freeze(1)
     await service.check()
-    expect(await service.check(3_600_000)).toMatchObject({ silent: 1, silentNames: [expect.any(String)], waitedMs: 2_500 })
+    expect(await service.check(3_600_000)).toMatchObject({
+      silent: 1,
+      silentNames: [expect.any(String)],
+      waitedMs: 2_500,
+    })
     await service.harness.clock.pass(3_600_000)
     const { survey } = service.harness.leader.instanceReports.look()
     expect(survey).toMatchObject({ isAnswered: false, services: [{ silent: 0 }] })

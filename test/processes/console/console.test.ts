@@ -190,7 +190,15 @@ test('every page fits a phone even with long names, and has the search box', asy
   const page = await open(await serve())
   await page.setViewportSize({ width: 390, height: 800 })
   const home = page.url()
-  for (const path of ['', 'service', 'service?name=payments', 'locks']) {
+  for (const path of [
+    '',
+    'service',
+    'service?name=payments',
+    'locks',
+    'schedules',
+    'aborts',
+    'manual?page=docs/operate/monitoring.md',
+  ]) {
     await page.goto(home + path)
     expect(await page.evaluate('document.documentElement.scrollWidth'), path).toBe(390)
     expect(await page.getByRole('searchbox', { name: 'Transaction id or label' }).count()).toBe(1)

@@ -172,7 +172,7 @@ test('an operator repairs a series of faults by following the console', async ({
   await startReplica('n3')
   const [replace = ''] = /group replace .*$/m.exec(added.out) ?? []
   await run(ops, ...replace.split(' '))
-  await waitForHeading(/^All is well/)
+  await waitForHeading(/^(All is well|No problem was found)/) // a leader that has restarted knows no commit
 
   // In the morning the books balance, and the group has recorded the operator and the reason of each repair.
   const orders = await query(database, 'select id, cents from placed_order order by id')

@@ -33,23 +33,28 @@ function findingsOf(observed: Observation): readonly Finding[] {
     ...lockTimeouts(observed),
     ...failedCalls(observed),
     ...unknownCalls(observed),
-    ...[...lateOutcomes(leader, observed.atMs), ...lateVotes(leader)].map((late) => withKnownCause(late, observed)),
+    ...lateOutcomes(leader, observed.atMs),
+    ...lateVotes(leader),
     ...silentReplicas(observed, leader),
     ...failingTransactions(observed),
     ...commitFindings(observed),
   ]
-  return [...found, ...checkFindings(observed).filter(({ key }) => found.every(({ checkKey }) => checkKey !== key))]
+  return [
+    ...causesFirst(found, observed),
+    ...checkFindings(observed).filter(({ key }) => found.every(({ checkKey }) => checkKey !== key)),
+  ]
 }
 
-/** Advice to start a late service would mislead if the service runs, and reports what is wrong with its database. */
-function withKnownCause(late: Finding, { instances = [] }: Observation): Finding {
-  const broken = instances.find(
-    ({ participant, condition }) =>
-      late.services?.includes(participant) && condition?.findings.some(({ severity }) => severity === 'error'),
-  )
-  if (broken === undefined) return late
-  const { command: _, ...facts } = late
-  return { ...facts, action: `Fix the database of ${broken.participant} first, which has failed the health check.` }
+/** Moves symptoms behind their cause, and replaces their advice. Ending a session that waits for a standby, for example, would do harm. */
+function causesFirst(findings: readonly Finding[], { instances = [] }: Observation): readonly Finding[] {
+  const broken = instances.filter(({ condition }) => condition?.findings.some(({ severity }) => severity === 'error'))
+  const isExplained = ({ isSymptom, services = [] }: Finding): boolean =>
+    isSymptom === true && broken.some(({ participant }) => services.includes(participant))
+  const symptoms = findings.filter(isExplained).map(({ command: _, ...symptom }) => ({
+    ...symptom,
+    action: `Fix the database of ${symptom.services?.join()} first, which has failed the health check.`,
+  }))
+  return [...findings.filter((finding) => !isExplained(finding)), ...symptoms]
 }
 
 /** The findings of checks that need an operator, or that concern work that is waiting. The others are advice, which only `verdict doctor` lists. */

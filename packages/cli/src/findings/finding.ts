@@ -13,6 +13,8 @@ export interface Finding {
   readonly level: Level
   /** Something could not be checked, so it may or may not be a problem. The level is `wait`. */
   readonly isUnknown?: true
+  /** It may follow from an error that the service has found in its database. The advice for that error then replaces its own. */
+  readonly isSymptom?: true
   /** The services whose health it affects. */
   readonly services?: readonly string[]
   readonly summary: string

@@ -165,6 +165,7 @@ export function stuck({ troubles }: StatusReport): readonly Finding[] {
           'Other transactions continue.',
         ...adviceByKind[kind](participant ?? '', id, ageMs),
         ...(cause && { action: cause.action }),
+        ...((first.code === 'held' || first.code === 'unreachable') && { isSymptom: true }),
       }
     },
   )
@@ -182,9 +183,12 @@ const causes: Readonly<Record<TroubleCode, { readonly reason: string; readonly a
   },
   held: {
     reason: 'another session holds what it needs',
-    action: 'End the session named in the database error. Nothing else is needed.',
+    action: 'Find that session in the database, and check what it waits for. If it was forgotten, end it.',
   },
-  unreachable: { reason: 'its database does not answer', action: 'Start its database. Nothing else is needed.' },
+  unreachable: {
+    reason: 'its database does not answer',
+    action: 'Start its database if it is down. Once it answers, the service continues within a minute.',
+  },
 }
 
 /** A service counts as running if the leader has received a message from it within this time. */
@@ -210,6 +214,7 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
     const description = `${isCut ? 'At least ' : ''}${count(waits, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`
     return {
       key: `waiting ${participant}`,
+      isSymptom: true,
       services: [participant],
       level: isUrgent ? 'act' : 'wait',
       summary: `The ${participant} service ${isRunning ? 'is behind' : 'does not answer'}. ${description}`,
@@ -277,6 +282,7 @@ export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[]
       key,
       services: [participant],
       level: isUrgent ? 'act' : 'wait',
+      isSymptom: true,
       summary: `The ${participant} service has not voted. ${count(others.length + 1, 'transaction')} ${isOne ? 'waits' : 'wait'} for it.`,
       sinceMs,
       ...labelOf(first),

@@ -9,8 +9,8 @@ import {
   groupName,
   type ParticipantName,
   participantName,
+  type Reason,
   reasonCodes,
- type Reason,
 } from '@verdict/protocol'
 import type { CallPage, CallSearch } from '@verdict/protocol/internal'
 import { CommandError } from '../terminal/exit-codes.ts'

@@ -55,7 +55,9 @@ const planned: z.ZodType<PlannedOperation> = objectOf<PlannedOperation>()({ part
 const maxRefusedKeyLength = 256
 
 // New fields belong here and not in the note, because 0.3.0 ignores unknown fields of a refusal but rejects those of a note.
-const callRefusal: z.ZodType<CallRefusal> = objectOf<Omit<CallRefusal, 'status' | 'heldBy' | 'waitingFor' | 'exception' | 'limit'>>()({
+const callRefusal: z.ZodType<CallRefusal> = objectOf<
+  Omit<CallRefusal, 'status' | 'heldBy' | 'waitingFor' | 'exception' | 'limit'>
+>()({
   code: label(),
   message: boundedText(0, maxTextLength),
   retryable: z.boolean(),
