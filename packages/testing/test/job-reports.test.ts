@@ -86,3 +86,18 @@ test('the client of a relay reports no activity, unlike that of an application',
   await client.close()
   await expect.poll(() => senders).toEqual([expect.stringContaining('shop')])
 })
+
+test('an instance reports its schedules with their next time', async () => {
+  await using verdict = await startInProcess()
+  const books = defineParticipant({
+    name: 'books',
+    resource: memoryResource(),
+    operations: { close: (): void => undefined },
+    schedules: { close: '0 3 * * *' },
+  })
+  await using _served = await books.serve({ world: verdict.world })
+  const nextAtMs = expect.toSatisfy((ms: number) => new Date(ms).getUTCHours() === 3)
+  await expect
+    .poll(async () => (await reportOf(verdict)).schedules)
+    .toEqual([{ operation: 'close', text: '0 3 * * * UTC', nextAtMs }])
+})
