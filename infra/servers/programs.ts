@@ -14,7 +14,7 @@ import { basename, delimiter, dirname, join } from 'node:path'
 const tools = join(import.meta.dirname, '..', '..', '.tools')
 
 /** How long each step of a download may take, so that a machine without a network fails instead of hanging. */
-const maxStepMs = 60_000
+const maxStepMs = 170_000
 
 /** The real path of a program on `PATH`, or undefined if it is not there. */
 export function installedProgram(program: string): string | undefined {
