@@ -15,7 +15,7 @@ export function noLeaderMessage({ group, namespace, waitedMs, address, trouble }
   const over = address === undefined ? '' : `, over NATS at ${address}`
   return (
     `No leader of the group ${group} replied within ${waitedMs / 1000} s in the namespace ${namespace}${over}. ` +
-    `${trouble === undefined ? '' : `${trouble} `}Run \`verdict status --manifest FILE\` to see which of the initial replicas are running. ` +
+    `${trouble === undefined ? '' : `${trouble} `}Check in their logs that the servers or replicas are running, or with \`verdict status --manifest FILE\` if you created the group by hand. ` +
     'If all of them are, check the NATS address, the group name and the namespace.'
   )
 }
