@@ -228,6 +228,30 @@ export const sessionMutants: readonly Mutant[] = [
     ],
   },
   {
+    fault: 'a NestJS service runs an early transaction without its database',
+    package: 'nestjs',
+    code: 'isStrict: service !== null',
+    replacement: 'isStrict: false',
+    caughtBy: [
+      test(
+        'nestjs/service',
+        'with Verdict running > transaction is refused in the factory of a provider, where the database cannot take part',
+      ),
+    ],
+  },
+  {
+    fault: 'a NestJS service closes before its open branches have ended',
+    package: 'service',
+    code: 'await this.#branchesFinished',
+    replacement: '',
+    caughtBy: [
+      test(
+        'nestjs/service',
+        'with Verdict running > a closing application on Fastify serves further requests of its open branches',
+      ),
+    ],
+  },
+  {
     fault: 'exception filters do not get the error of a request that may succeed later',
     package: 'nestjs',
     code: " || reason.operation === '(http)'",

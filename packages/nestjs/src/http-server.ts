@@ -14,17 +14,17 @@ export function serverOf(moduleRef: ModuleRef): Server | undefined {
 }
 
 /**
- * Calls `listener` when `app.close()` begins. No lifecycle hook is early enough, because `onModuleDestroy` of the application's own providers may run first.
+ * Calls `listener` when `app.close()` begins, and waits for it. No lifecycle hook is early enough, because `onModuleDestroy` of the application's own providers may run first.
  * Older versions of Nest never call `beforeClose`.
  */
-export function beforeClose(moduleRef: ModuleRef, listener: () => void): void {
+export function beforeClose(moduleRef: ModuleRef, listener: () => Promise<void>): void {
   const adapter: { beforeClose?: () => unknown } | undefined = moduleRef.get(HttpAdapterHost, {
     strict: false,
   }).httpAdapter
   if (!adapter) return
   const original = adapter.beforeClose?.bind(adapter)
-  adapter.beforeClose = () => {
-    listener()
+  adapter.beforeClose = async () => {
+    await listener()
     return original?.()
   }
 }

@@ -15,7 +15,7 @@ import {
 import { NestFactory } from '@nestjs/core'
 import { ExpressAdapter } from '@nestjs/platform-express'
 import { FastifyAdapter } from '@nestjs/platform-fastify'
-import { type Contract, connect, type Verdict } from '@verdict/client'
+import { type Contract, connect, outside, type Verdict } from '@verdict/client'
 import '@verdict/http'
 import { currentSession, defineParticipant } from '@verdict/participant'
 import type { RunningService } from '@verdict/service'
@@ -205,6 +205,70 @@ describe('with Verdict running', () => {
     await expect(start()).rejects.toThrow(message)
     // A timer that is left would blame a migration for the start that has already failed.
     expect(waits.mock.calls.filter(([, options]) => !options?.signal?.aborted)).toEqual([])
+  })
+
+  test.each<[string, (verdict: Verdict, work: () => void) => Promise<unknown>]>([
+    ['transaction', (verdict, work) => verdict.transaction(work)],
+    ['join', (verdict, work) => verdict.join(work)],
+    ['snapshot', (verdict, work) => verdict.snapshot(['stock'], work)],
+  ])('%s is refused in the factory of a provider, where the database cannot take part', async (_, begin) => {
+    const work = vi.fn()
+    const seed = {
+      provide: 'seed',
+      inject: [getVerdictToken()],
+      async useFactory(verdict: Verdict) {
+        await expect(begin(verdict, work)).rejects.toThrow('still constructing providers')
+      },
+    }
+    const imports = [VerdictModule.forRoot({ name: 'stock', database: store })]
+    await using _stock = await startApplication({ imports, providers: [seed] })
+    expect(work).not.toHaveBeenCalled()
+  })
+
+  test('a transaction is refused in the factory of the participant', async () => {
+    const useFactory = async (verdict: Verdict) => {
+      await verdict.transaction(() => undefined)
+      return defineParticipant({ name: 'stock', resource: store })
+    }
+    const participant = { inject: [getVerdictToken()], useFactory: useFactory as never }
+    const imports = [VerdictModule.forRootAsync({ useFactory: () => ({ name: 'stock' }), participant })]
+    await expect(startApplication({ imports })).rejects.toThrow('useFactory itself began it')
+  })
+
+  test('a transaction in onModuleInit runs only if the participant can be created', async () => {
+    const work = vi.fn()
+    const useFactory = (verdict: Verdict) => ({ onModuleInit: () => verdict.transaction(work).catch(() => undefined) })
+    const start = (database: object) =>
+      startApplication({
+        imports: [VerdictModule.forRoot({ name: 'stock', database })],
+        providers: [{ provide: 'seed', inject: [getVerdictToken()], useFactory }],
+      })
+    await expect(start({})).rejects.toThrow('expected a pool')
+    expect(work).not.toHaveBeenCalled()
+    await using _stock = await start(store)
+    expect(work).toHaveBeenCalledOnce()
+  })
+
+  test.each(platforms)('a closing application on %s serves further requests of its open branches', async (platform) => {
+    const onModuleDestroy = vi.fn()
+    const imports = [stockModule({ operations, routes: ['POST /reservations', 'GET /catalogue'] })]
+    const { app, url } = await listen(
+      { imports, providers: [{ provide: 'cache', useValue: { onModuleDestroy } }] },
+      platform,
+    )
+    await using orders = await startApplication({
+      imports: [VerdictModule.forRoot({ name: 'orders', calls: { stock: url } })],
+    })
+    let closed: Promise<void> | undefined
+    await orders.verdict.transaction(async () => {
+      await fetch(`${url}/reservations`, { method: 'POST' })
+      closed = outside(() => app.close())
+      expect(await outside(callsTakenBesidePeer)).toBe(0)
+      await fetch(`${url}/catalogue`)
+      expect(onModuleDestroy).not.toHaveBeenCalled()
+    })
+    await closed
+    expect(store.value('reserved')).toBe(3)
   })
 
   /** Returns a provider that makes calls while Nest shuts down, and the number of those that the application takes. */

@@ -195,5 +195,8 @@ function faultIn(options: AllOptions): string | undefined {
     return `signals is ${describeValue(signals)}: expected a list with 'SIGTERM', 'SIGINT', both or neither.`
   if (typeof calls !== 'object' || calls === null || Symbol.iterator in calls || calls instanceof URL)
     return `calls is ${kindOf(calls)}: expected the URL of each service, as in { stock: 'http://stock:3000' }.`
+  const unset = Object.keys(calls).find((service) => !calls[service])
+  if (unset !== undefined)
+    return `calls has no URL for ${unset}: expected one such as http://${unset}:3000. If it comes from an environment variable, check that the variable is set.`
   return undefined
 }

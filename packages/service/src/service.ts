@@ -10,7 +10,7 @@ import {
   withServiceControl,
 } from '@verdict/participant/internal'
 import { describeError, type LocalParticipant, participantName } from '@verdict/protocol'
-import { declarations, guardRequests, sharedValue } from '@verdict/protocol/internal'
+import { declarations, guardRequests, localInstances, sharedValue } from '@verdict/protocol/internal'
 import { connectNats, defaultsFor, timers } from '@verdict/runtime'
 import { strict } from './database.ts'
 import { InstanceStarter, isOutage, type Servable } from './instance-starter.ts'
@@ -25,6 +25,9 @@ const groupWaitMs = 1_000
 
 /** How long a shutdown waits for transactions that belong to no HTTP request. With the waits for requests and for branches, that is below 30 s. */
 const transactionsMs = 5_000
+
+/** How long a framework delays its shutdown for open branches. Its server still accepts requests meanwhile, so the instance may never become idle. */
+const branchesMs = 5_000
 
 /** The latest start in the background of each service. After a hot reload, it would otherwise replace the new code with the old when NATS returns. */
 const starters = sharedValue('starts in the background', () => new Map<string, InstanceStarter>())
@@ -41,6 +44,7 @@ export class Service<R extends Registry<R> = object> {
   #serving: Awaited<ReturnType<Servable['serve']>> | undefined
   #isPaused: boolean
   #isShuttingDown = false
+  #branchesFinished: Promise<unknown> | undefined
   #stopped: Promise<void> | undefined
   #ignoreSignals: (() => void) | undefined
 
@@ -85,7 +89,7 @@ export class Service<R extends Registry<R> = object> {
     if (!this.#isInTest) {
       for (const signal of signals) shutDownOn(signal)
       this.#ignoreSignals = stopAtShutdown({
-        pause: () => this.beginShutdown(),
+        pause: () => this.#beginShutdown(),
         stop: () => this.stop(transactionsMs),
       })
       const outage = await findOutage(this.#options)
@@ -148,9 +152,18 @@ export class Service<R extends Registry<R> = object> {
   }
 
   /** Pauses the instance permanently. It still runs the transactions of the requests that its process is answering. */
-  beginShutdown(): void {
+  #beginShutdown(): void {
     this.#isShuttingDown = true
     this.#setPaused(true)
+  }
+
+  /** Pauses the instance permanently, and waits a limited time for its branches and its running jobs. Idempotent, and never rejects. */
+  async finishBranches(): Promise<void> {
+    this.#beginShutdown()
+    const own = [...localInstances].filter(({ participant }) => participant === this.#participant)
+    // A paused instance starts no job, so `settle` only waits.
+    this.#branchesFinished ??= within(branchesMs, Promise.allSettled(own.map(({ calls }) => calls.settle())))
+    await this.#branchesFinished
   }
 
   #setPaused(isPaused: boolean): void {

@@ -21,6 +21,7 @@ test.each<[string, object, string]>([
   ['http without routes', { database, http, callers: ['orders'] }, 'http but no routes'],
   ['routes without callers', { database, http, routes: ['POST /a'] }, 'callers'],
   ['calls as a list', { calls: ['stock'] }, 'expected the URL of each service'],
+  ['a URL from a variable that is not set', { calls: { ledger: undefined } }, 'calls has no URL for ledger'],
   ['an unknown signal', { signals: ['SIGHUP'] }, 'signals is'],
 ])('the start fails for %s', async (_, options, message) => {
   await expect(startService({ name: 'stock', servers, ...options } as ServiceOptions)).rejects.toThrow(message)
