@@ -223,7 +223,7 @@ export const sessionMutants: readonly Mutant[] = [
     caughtBy: [
       test(
         'nestjs/service',
-        'with Verdict running > an application on Express takes no calls while its providers are destroyed',
+        'with Verdict running > a closing application on Express serves further requests of its open branches',
       ),
     ],
   },
