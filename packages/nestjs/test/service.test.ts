@@ -103,18 +103,12 @@ describe('with Verdict running', () => {
   const reserve = async (count: number) => (await client.transaction((tx) => tx.on('stock').reserve(count))).value
   const operations = { reserve: (count: number) => new Items().reserve(count) }
 
-  /** Starts another instance of `stock`, and returns how many of 12 calls that instance did not get. */
-  async function callsTakenBesidePeer(): Promise<number> {
-    const reserveAtPeer = vi.fn((_count: number) => 0)
-    const peer = defineParticipant({
-      name: 'stock',
-      resource: memoryResource(),
-      operations: { reserve: reserveAtPeer },
-    })
-    await using _serving = await peer.serve()
-    for (let call = 0; call < 12; call += 1) await reserve(0)
-    return 12 - reserveAtPeer.mock.calls.length
-  }
+  /** Makes one call, and returns `taken` or the code of its refusal. */
+  const tryCall = () =>
+    reserve(0).then(
+      () => 'taken',
+      (error) => error.reason.code,
+    )
 
   test.each(platforms)('a listed route on %s commits or aborts with a service that calls it', async (platform) => {
     const { url } = await listen({ imports: [stockModule()] }, platform)
@@ -168,7 +162,7 @@ describe('with Verdict running', () => {
 
   test('the factory of the participant may use a provider that injects the client, and the option paused applies to it', async () => {
     await using stock = await startApplication({ imports: [withParticipant({ paused: true })], providers })
-    expect(await callsTakenBesidePeer()).toBe(0)
+    expect(await tryCall()).toBe('unreachable')
     const service = stock.verdict as RunningService
     service.resume()
     expect(await reserve(1)).toBe(1)
@@ -271,10 +265,10 @@ describe('with Verdict running', () => {
     expect(store.value('reserved')).toBe(3)
   })
 
-  /** Returns a provider that makes calls while Nest shuts down, and the number of those that the application takes. */
+  /** Returns a provider that makes a call while Nest shuts down, and the result of that call. */
   function callingIn(hook: string) {
     const result = Promise.withResolvers<unknown>()
-    const call = vi.fn().mockImplementationOnce(() => callsTakenBesidePeer().then(result.resolve, result.resolve))
+    const call = vi.fn().mockImplementationOnce(() => tryCall().then(result.resolve, result.reject))
     return { provider: { provide: 'closing', useValue: { [hook]: call } }, result: result.promise }
   }
 
@@ -283,14 +277,14 @@ describe('with Verdict running', () => {
     const { app } = await listen({ imports: [stockModule({ operations })], providers: [provider] }, platform)
     expect(await reserve(1)).toBe(1)
     await app.close()
-    expect(await result).toBe(0)
+    expect(await result).toBe('unreachable')
   })
 
   test('an application without a server takes no calls once its providers are destroyed', async () => {
     const { provider, result } = callingIn('beforeApplicationShutdown')
     const imports = [VerdictModule.forRoot({ name: 'stock', database: store, operations })]
     await (await startApplication({ imports, providers: [provider] }))[Symbol.asyncDispose]()
-    expect(await result).toBe(0)
+    expect(await result).toBe('unreachable')
   })
 })
 
