@@ -9,6 +9,7 @@ import {
 import type { DepartingMessage } from '@verdict/runtime/simulated'
 import { AttemptChecker } from './attempt-checker.ts'
 import { accounts, customer, isDenied, openingBalance } from './bank.ts'
+import { CallerChecker } from './caller-checker.ts'
 import type { ClientResult, ObservedClient } from './clients.ts'
 import { checkDeferredCalls } from './deferred-call-checker.ts'
 import { EffectChecker } from './effect-checker.ts'
@@ -86,6 +87,7 @@ export class Invariants {
           throw new InvariantError(`${replica} proposed a decision of ${event.id} that breaks a rule: ${event.found}`)
       })
     })
+    const callers = new CallerChecker(system)
     for (const bank of system.banks) {
       const [attempts, starts] = [new AttemptChecker(system, bank), new JobStartChecker(system, bank)]
       this.#jobs.push({ attempts, starts })
@@ -98,6 +100,7 @@ export class Invariants {
       bank.onEvent((instance, event) => {
         this.#catchFailure(() => {
           attempts.onEvent(instance, event)
+          callers.onEvent(instance.name, event)
           if (customer.getStore() !== undefined)
             throw new InvariantError(`${instance.name} works in the context of ${customer.getStore()}`)
           if (event.kind === 'retrying' && isDenied(event.error))

@@ -397,6 +397,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       strictHttp: strictModes,
     }),
   ),
+  present: fc.record({ type: of('present') }),
   relayed: fc.record({
     type: of('relayed'),
     id: ids,

@@ -1,5 +1,6 @@
 import { authorityMutants } from './authority-mutants.ts'
 import { branchMutants } from './branch-mutants.ts'
+import { callerMutants } from './caller-mutants.ts'
 import { coordinationMutants } from './coordination-mutants.ts'
 import { decisionMutants } from './decision-mutants.ts'
 import { deferredCallMutants } from './deferred-call-mutants.ts'
@@ -21,6 +22,7 @@ import { unpreparedMutants } from './unprepared-mutants.ts'
 export const protocolMutants: readonly ProtocolMutant[] = [
   ...decisionMutants,
   ...branchMutants,
+  ...callerMutants,
   ...outcomeMutants,
   ...loneMutants,
   ...oneWriterMutants,

@@ -10,6 +10,7 @@ import {
   LogThrottle,
   makeToken,
   type OwnerName,
+  type ParticipantName,
   type Reason,
   type Request,
   readAnswerer,
@@ -67,6 +68,7 @@ export class Inbox {
   readonly filter: string
   readonly #bus: Bus
   readonly #subject: string
+  readonly #subjectOf: (participant: ParticipantName, instance: InstanceId) => string
   readonly #subscription: Subscription
   readonly #regained: Subscription | undefined
   readonly #waiting = new Map<number, Receiver>()
@@ -90,6 +92,7 @@ export class Inbox {
     this.#listeners = listeners
     this.#instrumentation = instrumentation
     this.#subject = subjects.inbox(owner, token)
+    this.#subjectOf = (participant, instance) => subjects.call(participant, instance, owner)
     this.filter = subjects.answers(owner, token)
     this.#subscription = bus.subscribe(this.filter, (message) => this.#receive(message), {
       onForeign: (from) => this.#misread(from, foreignMessage()),
@@ -167,6 +170,8 @@ export class Inbox {
     const packet = this.#read(subject, payload)
     if (packet === undefined) return
     const { request, message } = packet
+    if (message.type === 'stayed' && message.instance !== undefined && answerer.kind === 'participant')
+      this.#answerProbe(answerer.participant, message.instance)
     // A leader checks by this message whether the client is connected: delivery alone is the reply (rule R19).
     if (request === 0 && message.type === 'stayed') return
     if (request === 0 && message.type === 'welcome') return // the reply to `greet`
@@ -184,6 +189,12 @@ export class Inbox {
       this.counters.foreign += 1
       this.#warnOfReply(subject, `it is a ${message.type}, and answers no request to this sender`)
     }
+  }
+
+  /** An instance needs this reply to tell a client that was killed from one that is blocked (rule R7). */
+  #answerProbe(participant: ParticipantName, instance: InstanceId): void {
+    const packet = encodePacket({ request: this.#nextRequest(), message: { type: 'present' } })
+    this.#bus.publish(this.#subjectOf(participant, instance), packet, { replyTo: this.#subject })
   }
 
   #read(subject: string, payload: Uint8Array): { request: number; message: Answer } | undefined {

@@ -58,6 +58,7 @@ export type Inbound =
       readonly listed: ListedBranch
     }
   | { readonly kind: 'relayed'; readonly message: Relayed }
+  | { readonly kind: 'present'; readonly inbox: string }
   | { readonly kind: 'release'; readonly message: Release }
   | { readonly kind: 'end-read-only'; readonly message: EndReadOnly; readonly replyTo: ReplyAddress }
   | {
@@ -102,6 +103,7 @@ export function readClient(to: Addressee, arrived: BusMessage, audience: 'any' |
   const replyTo = replyAddressOf(to, arrived, owner, request)
   const refuse = (why: string): Inbound => withReplyTo(rejected('malformed-message', why), replyTo)
   const { type } = message
+  if (type === 'present') return replyTo === undefined ? noInbox : { kind: 'present', inbox: replyTo.inbox }
   if (type !== 'call' && type !== 'relayed' && type !== 'release' && type !== 'finish' && type !== 'alone')
     return refuse(`clients may not send ${message.type} on this subject`)
   if (parseId(message.id).owner !== owner) return refuse('the transaction belongs to another owner')

@@ -52,6 +52,7 @@ import { busyNothing, lostBranch, refusedVote, unknownBranch } from '../core/uns
 import type { AdmissionQueue, Admittable } from './admission-queue.ts'
 import { BranchRunner } from './branch-runner.ts'
 import type { BranchCounts, BranchTable } from './branch-table.ts'
+import { CallerWatch, watchAfterMs } from './caller-watch.ts'
 import { EndedReaders } from './ended-readers.ts'
 import type { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
@@ -69,6 +70,7 @@ const offerTransitMs = 100
 
 /** All branches of one instance: passes messages to them as events, and performs their effects. */
 export class Branches {
+  readonly callers: CallerWatch
   readonly #context: InstanceContext
   readonly #voter: StoreVoter
   readonly #inDoubt: InDoubtBranches
@@ -100,7 +102,11 @@ export class Branches {
     this.#cleanup = cleanup
     this.#onePhase = new OnePhaseOutcomes(context, (id) => this.ended(id, 'aborted'))
     this.#endedReaders = new EndedReaders(context)
-    this.#wakeTimers = new WakeTimers(context, (runner) => this.#apply(runner, { kind: 'timer' }))
+    this.callers = new CallerWatch(context)
+    this.#wakeTimers = new WakeTimers(context, (runner) => {
+      this.#apply(runner, { kind: 'timer' })
+      this.callers.watch(runner)
+    })
     this.#admission = admission
   }
 
@@ -128,6 +134,7 @@ export class Branches {
   /** @param isDirect whether the call was sent to this instance, and not to any */
   call({ message, replyTo }: Arrived<'call'>, isDirect: boolean): void {
     const { id, token } = message
+    this.callers.heard(replyTo.inbox)
     const runner = token === undefined ? undefined : this.#table.find(id)
     if (token === undefined) this.#firstCall(message, replyTo, isDirect)
     else if (runner === undefined) {
@@ -365,6 +372,7 @@ export class Branches {
     for (const { unit } of this.#table.all) unit.end('in-doubt')
     this.#endedReaders.stop()
     this.#wakeTimers.stop()
+    this.callers.stop()
   }
 
   #firstCall(message: Call, replyTo: ReplyAddress, isDirect: boolean): void {
@@ -401,7 +409,7 @@ export class Branches {
     }
     const begun = newBranch({ id, token: this.#newToken(), nonce, trace }, call, world.clock.nowMs(), settings)
     if (isHttp) this.#startedRequests.add(message, begun.branch.endsAtMs)
-    this.#begin(begun, otherBranches)
+    this.callers.opened(this.#begin(begun, otherBranches, watchAfterMs), message, replyTo.inbox)
   }
 
   /** The reply to an owner that waits for an HTTP request without a branch here. `free` and `draining` both let it send the request again (rule H11). */
@@ -456,7 +464,11 @@ export class Branches {
     return makeToken<Token>(this.#context.world.random.bytes(12))
   }
 
-  #begin({ branch, effects }: ReturnType<typeof newBranch>, otherBranches: number | undefined): void {
+  #begin(
+    { branch, effects }: ReturnType<typeof newBranch>,
+    otherBranches: number | undefined,
+    wakeWithinMs?: number,
+  ): BranchRunner {
     const runner: BranchRunner = new BranchRunner(
       this.#context,
       branch,
@@ -466,7 +478,8 @@ export class Branches {
     runner.otherBranches = otherBranches
     this.#table.add(runner)
     for (const effect of effects) this.#perform(runner, effect)
-    this.#wakeTimers.set(runner)
+    this.#wakeTimers.set(runner, wakeWithinMs)
+    return runner
   }
 
   /** Sends an event to a branch. An error that this throws affects no other branch. */
@@ -654,8 +667,8 @@ export class WakeTimers {
     this.#wake = wake
   }
 
-  /** Sets the timer of a branch, if it needs one. */
-  set(runner: BranchRunner): void {
+  /** Sets the timer of a branch, if it needs one. A new timer fires after `withinMs` at the latest. */
+  set(runner: BranchRunner, withinMs: number = Number.POSITIVE_INFINITY): void {
     const { clock } = this.#context.world
     const wakeAtMs = this.#stopped ? undefined : branchWakeAtMs(runner.branch, this.#context.settings)
     const armed = this.#timers.get(runner)
@@ -665,11 +678,12 @@ export class WakeTimers {
       this.#timers.delete(runner)
       return
     }
-    const timer = clock.after(wakeAtMs - clock.nowMs(), () => {
+    const atMs = Math.min(wakeAtMs, clock.nowMs() + withinMs)
+    const timer = clock.after(atMs - clock.nowMs(), () => {
       this.#timers.delete(runner)
       this.#wake(runner)
     })
-    this.#timers.set(runner, { atMs: wakeAtMs, timer })
+    this.#timers.set(runner, { atMs, timer })
   }
 
   stop(): void {

@@ -496,6 +496,9 @@ export class Instance {
       case 'relayed':
         this.#contain(inbound.message.id, () => this.#branches.relayed(inbound))
         return
+      case 'present':
+        this.#branches.callers.heard(inbound.inbox)
+        return
       case 'release':
         this.#contain(inbound.message.id, () => this.#branches.release(inbound.message))
         return

@@ -20,6 +20,7 @@ import {
   type ReadOnlyEnded,
   type ReplyAddress,
   type ReportedHazard,
+  type Revision,
   reasonCodes,
   type Subjects,
   type Sweep,
@@ -75,6 +76,17 @@ export class Publisher {
     const { participant, instance } = this.#sender
     const message: CallResult = { type: 'result', instance, ...reply }
     this.#publish(answerSubject(inbox, { kind: 'participant', participant }), { request, message })
+  }
+
+  /** Checks whether a client is connected. The probe is a `stayed`, like that of a leader, because clients of earlier releases ignore it without a warning. */
+  probe(inbox: string, onNoResponders: () => void): void {
+    const { participant, instance } = this.#sender
+    this.#publish(
+      answerSubject(inbox, { kind: 'participant', participant }),
+      { request: 0, message: { type: 'stayed', session: 0 as Revision, isOver: false, instance } },
+      // Only the NATS server replies there. It is the one subject on which a participant may receive "no responders".
+      { replyTo: this.#subjects.standingInstance(participant, instance), onNoResponders },
+    )
   }
 
   endReadOnlyAnswer(

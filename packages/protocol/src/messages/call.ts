@@ -193,3 +193,14 @@ export const release: MessageSchema<Release> = objectOf<Release>()({
   token,
   outcome: z.exactOptional(outcome),
 })
+
+/**
+ * A client's reply to the probe of an instance, which is a `stayed` with the field `instance`. It has a request number and a reply subject,
+ * which identifies the client, but gets no reply.
+ * @since 0.5
+ */
+export interface Present {
+  readonly type: 'present'
+}
+
+export const present: MessageSchema<Present> = objectOf<Present>()({ type: z.literal('present') })

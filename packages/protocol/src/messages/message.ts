@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { maxTextLength } from '../model/limits.ts'
 import { boundedText, label, type Members, type MessageSchema, objectOf } from '../model/schema.ts'
 import { type Held, type Hold, held, hold, type Lift, type Lifted, lift, lifted } from './barrier.ts'
-import { type Call, type CallResult, call, callResult, type Release, release } from './call.ts'
+import { type Call, type CallResult, call, callResult, type Present, present, type Release, release } from './call.ts'
 import { type Abort, abort, type Commit, commit, type Decided, decided } from './commit.ts'
 import { type CallEnded, callEnded, type EndCall, endCall } from './end-call.ts'
 import { type EndReadOnly, endReadOnly, type ReadOnlyEnded, readOnlyEnded } from './end-read-only.ts'
@@ -114,6 +114,7 @@ const clientMessages: Members<Request | Answer> = [
   callResult,
   relayed,
   release,
+  present,
   endReadOnly,
   readOnlyEnded,
   alone,
@@ -212,6 +213,7 @@ export type Request =
   | Call
   | Relayed
   | Release
+  | Present
   | EndReadOnly
   | Alone
   | Commit

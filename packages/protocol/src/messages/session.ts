@@ -10,6 +10,7 @@ import {
   maxWhatLength,
   minLeaseMs,
 } from '../model/limits.ts'
+import { type InstanceId, instance } from '../model/names.ts'
 import { type Payload, payload } from '../model/payload.ts'
 import {
   boundedText,
@@ -96,6 +97,12 @@ export interface Stayed {
   readonly tokens?: readonly Revision[]
   /** The releases are recorded. */
   readonly released?: true
+  /**
+   * Set if an instance of a participant sends the message, with request 0, to see whether the client is connected. The client replies with `present`, and
+   * ignores the other fields (rule R7).
+   * @since 0.5
+   */
+  readonly instance?: InstanceId
 }
 
 export const stayed: MessageSchema<Stayed> = objectOf<Stayed>()({
@@ -104,6 +111,7 @@ export const stayed: MessageSchema<Stayed> = objectOf<Stayed>()({
   isOver: z.boolean(),
   tokens: z.exactOptional(listOf(revision, 0, maxClaimsOfSession)),
   released: z.exactOptional(z.literal(true)),
+  instance: z.exactOptional(instance),
 })
 
 /** One operation of a session on its claims, or on a setting. */

@@ -60,8 +60,8 @@ export const reasonCodes = {
    */
   budgetSpent: 'budget-spent',
   /**
-   * A participant does not have the branch that the commit request describes. The branch had timed out, or had executed different calls. This code is also
-   * used when an HTTP request or its response was lost, and the route may have run.
+   * A participant does not have the branch that the commit request describes. The branch had timed out, had lost its client, or had executed different calls.
+   * This code is also used when an HTTP request or its response was lost, and the route may have run.
    */
   unknownBranch: 'unknown-branch',
   /** A branch was already prepared, or the transaction was already decided, with a different branch list. */

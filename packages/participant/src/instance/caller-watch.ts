@@ -1,0 +1,128 @@
+import { type Call, type Reason, reasonCodes } from '@verdict/protocol'
+import { snapshotOperation } from '@verdict/protocol/internal'
+import type { Subscription, Timer } from '@verdict/runtime'
+import { mayBeDropped } from '../core/branch.ts'
+import type { BranchRunner } from './branch-runner.ts'
+import type { InstanceContext } from './instance-context.ts'
+
+/** The age from which the caller of a branch is watched. Most branches end earlier, and so cost no probe. */
+export const watchAfterMs = 500
+
+const probeIntervalMs = 250
+
+/** How long a caller must be absent. That is at least ten of its attempts to reconnect. */
+const goneAfterMs = 2_000
+
+/**
+ * An absence counts only if it begins this soon after a message of the caller. NATS also disconnects a caller that is blocked or cut off, and that may come
+ * back. But that happens only after missed pings, which take at least 10 seconds with `verdict server`.
+ */
+const maxSilenceMs = 5_000
+
+const callerGone: Reason = {
+  code: reasonCodes.unknownBranch,
+  message: `The branch was rolled back to release its locks, because the client was disconnected from NATS for ${goneAfterMs} ms. Run the transaction again.`,
+  retryable: true,
+}
+
+/** The client that has opened some branches, which is identified by its inbox. */
+interface Caller {
+  readonly inbox: string
+  readonly runners: Set<BranchRunner>
+  heardAtMs: number
+  probes: number
+  /** The latest unbroken series of probes that had no responders, by their numbers. */
+  absence: { readonly sinceMs: number; readonly first: number; last: number } | undefined
+  timer: Timer | undefined
+}
+
+/**
+ * Rolls back the open branches of a caller whose process has ended (rule R7). Such a caller replies until it suddenly has no subscription. Silence alone
+ * proves nothing, so in every other case a branch keeps its usual time limits. A wrong guess aborts a transaction, but cannot change an outcome.
+ */
+export class CallerWatch {
+  readonly #context: Pick<InstanceContext, 'world' | 'publisher'>
+  readonly #firstCalls = new WeakMap<BranchRunner, { readonly inbox: string; readonly atMs: number }>()
+  readonly #callers = new Map<string, Caller>()
+  readonly #reconnects: Subscription | undefined
+  #reconnectedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(context: Pick<InstanceContext, 'world' | 'publisher'>) {
+    this.#context = context
+    this.#reconnects = context.world.bus.whenRegained?.(() => {
+      this.#reconnectedAtMs = this.#nowMs
+    })
+  }
+
+  /** Notes the caller of a new branch. A snapshot locks no rows, and a client of 0.1.0, which sends no `ageMs`, would warn about a probe. */
+  opened(runner: BranchRunner, { operation, ageMs }: Call, inbox: string): void {
+    if (operation !== snapshotOperation && ageMs !== undefined)
+      this.#firstCalls.set(runner, { inbox, atMs: this.#nowMs })
+  }
+
+  /** Probes the caller of a branch for as long as the branch depends on it. All branches of one caller share the probes. */
+  watch(runner: BranchRunner): void {
+    const firstCall = this.#firstCalls.get(runner)
+    if (firstCall === undefined) return
+    const { inbox, atMs } = firstCall
+    const known = this.#callers.get(inbox)
+    const caller = known ?? {
+      inbox,
+      runners: new Set(),
+      heardAtMs: atMs,
+      probes: 0,
+      absence: undefined,
+      timer: undefined,
+    }
+    caller.runners.add(runner)
+    if (known !== undefined) return
+    this.#callers.set(inbox, caller)
+    this.#probe(caller)
+  }
+
+  /** A call, or the reply to a probe, has arrived. */
+  heard(inbox: string): void {
+    const caller = this.#callers.get(inbox)
+    if (caller === undefined) return
+    caller.heardAtMs = this.#nowMs
+    caller.absence = undefined
+  }
+
+  stop(): void {
+    this.#reconnects?.unsubscribe()
+    for (const { timer } of this.#callers.values()) timer?.cancel()
+    this.#callers.clear()
+  }
+
+  get #nowMs(): number {
+    return this.#context.world.clock.nowMs()
+  }
+
+  #probe(caller: Caller): void {
+    for (const runner of caller.runners) if (!needsCaller(runner)) caller.runners.delete(runner)
+    if (caller.runners.size === 0) {
+      this.#callers.delete(caller.inbox)
+      return
+    }
+    const probe = ++caller.probes
+    this.#context.publisher.probe(caller.inbox, () => this.#missed(caller, probe))
+    caller.timer = this.#context.world.clock.after(probeIntervalMs, () => this.#probe(caller))
+  }
+
+  /** Counts probes instead of time, so that a pause of this instance cannot make an absence look longer. */
+  #missed(caller: Caller, probe: number): void {
+    if (caller.absence?.last === probe - 1) caller.absence.last = probe
+    else caller.absence = { sinceMs: this.#nowMs, first: probe, last: probe }
+    const { absence, heardAtMs, runners } = caller
+    if ((absence.last - absence.first) * probeIntervalMs < goneAfterMs) return
+    if (absence.sinceMs - heardAtMs > maxSilenceMs) return
+    // After a failure of NATS, the caller may need much longer to reconnect than this instance did.
+    if (heardAtMs < this.#reconnectedAtMs) return
+    for (const runner of runners) if (needsCaller(runner)) runner.drop(callerGone)
+  }
+}
+
+/** Whether a branch is open and has received no request to prepare or commit. After such a request it can finish without its caller. */
+function needsCaller({ branch }: BranchRunner): boolean {
+  return mayBeDropped(branch) && branch.sealed === undefined
+}
