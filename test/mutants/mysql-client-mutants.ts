@@ -5,8 +5,35 @@ function mutant(fault: string, code: string, replacement: string, title: string)
   return { fault, package: 'mysql', code, replacement, caughtBy }
 }
 
-/** The rules for the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
+function repeated(when: string, code: string, replacement: string, title: string): Mutant {
+  const caughtBy = [test('mysql/lock-retries', title)]
+  return { fault: `a MySQL statement is repeated ${when}`, package: 'mysql', code, replacement, caughtBy }
+}
+
+/** The rules for repeated statements, the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
 export const mysqlClientMutants: readonly Mutant[] = [
+  repeated('behind a stuck holder', ' || !hasAdvanced', '', 'only while its row gets new holders'),
+  repeated(
+    'after a deadlock',
+    'errorNumber(error) !== errorNumbers.lockTimeout || ',
+    '',
+    'has rolled back the whole transaction',
+  ),
+  repeated(
+    'although the timeout has undone its transaction',
+    ' && !this.#connection.rollsBackOnTimeout',
+    '',
+    'has rolled back the whole transaction',
+  ),
+  repeated('although it may have changed a variable', '!this.#hasSessionState && ', '', 'which a trigger may change'),
+  repeated('out of order', 'isUndone && isLast', 'isUndone', 'behind a later statement'),
+  repeated('after its branch has ended', 'isLast && !this.#ended', 'isLast', 'after the end of its branch'),
+  repeated(
+    'together with one that has succeeded',
+    ' && !/;\\s*[^\\s;]/.test(text) && !hasOwnLimit',
+    ' && !hasOwnLimit',
+    'follows another in one text',
+  ),
   mutant(
     'a later MySQL transaction changes the level of its branch',
     '!this.#isFixed && ',

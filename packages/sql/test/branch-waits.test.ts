@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest'
 import { LockMonitor } from '../src/branch/lock-monitor.ts'
 import { ownersAt } from '../src/branch/session-owners.ts'
 import { BranchWaits, type ReadSessionWaits } from '../src/deadlocks/branch-waits.ts'
+import { ReadBudget } from '../src/deadlocks/read-budget.ts'
 
 const [a, b, c] = ['a', 'b', 'c'] as [TransactionId, TransactionId, TransactionId]
 const address = 'db:5432'
@@ -62,4 +63,33 @@ test('a wait names the sessions that block it, but none for a holder that the se
   const waits = waiting('seen', async () => [{ waiter: 1, what: 'account', blockers: [2, c] }])
   const [waiter, holder] = [expect.stringMatching(/\/1$/), expect.stringMatching(/\/2$/)]
   expect((await waits.read(0))?.[0]?.sessions).toEqual({ waiter, holders: [holder] })
+})
+
+test('the server is not asked before the budget for reads allows it', async () => {
+  const [budget, paused] = [new ReadBudget(), Promise.withResolvers<void>()]
+  vi.spyOn(budget, 'pauseMs', 'get').mockReturnValue(1)
+  vi.spyOn(budget, 'pause').mockReturnValue(paused.promise)
+  const read = vi.fn<ReadSessionWaits>(async () => [])
+  const waits = new BranchWaits('slow', address, read, budget)
+  const reading = waits.read(0)
+  waits.add(1, a).runningSinceMs = -1
+  paused.resolve()
+  await reading
+  expect(read.mock.calls).toEqual([[[1]]])
+})
+
+test('a row has a new holder only if none of the earlier holders of the same statement is left', async () => {
+  let blockers: readonly number[] = []
+  const waits = new BranchWaits('queue', address, async () => [{ waiter: 1, what: 'item', blockers }])
+  const activity = waits.add(1, a)
+  const monitor = new LockMonitor(inspector, 60_000, activity)
+  const runStatement = async (...reads: readonly (readonly number[])[]): Promise<boolean> => {
+    monitor.begin()
+    for (blockers of reads) await waits.read(0)
+    monitor.end()
+    return activity.newHolderAtMs !== undefined
+  }
+  expect(await runStatement([2], [], [2, 3], [2])).toBe(false)
+  expect(await runStatement([4])).toBe(false)
+  expect(await runStatement([4], [], [5])).toBe(true)
 })

@@ -25,7 +25,7 @@ export const callerMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'absence.sinceMs - heardAtMs > maxSilenceMs',
     replacement: 'false',
-    caughtBy: [attack('callers', 'a blocked client keeps its transaction')],
+    caughtBy: [attack('callers', 'has disconnected it for missed pings')],
   },
   {
     rule: 'R7',

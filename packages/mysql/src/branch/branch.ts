@@ -45,6 +45,7 @@ import { MysqlSnapshot, type SnapshotContext } from '../snapshots/snapshot.ts'
 import { operations } from '../tracing.ts'
 import { poolOf } from './branch-pool.ts'
 import { findHiddenCommand, hasTriedToWrite, trackTransaction } from './hidden-writes.ts'
+import type { LockRetries } from './lock-retries.ts'
 import { BranchSession, type Sql } from './session.ts'
 
 /** The session that operations of a MySQL or MariaDB participant receive. */
@@ -66,6 +67,8 @@ export interface BranchContext extends SnapshotContext {
   readonly locks: LockInspector
   /** Shows the deadlock detector whether a statement is running. */
   readonly activity: SessionActivity | undefined
+  /** Undefined if the database has a table that would keep the writes of a failed statement. */
+  readonly lockRetries: LockRetries | undefined
   /** How long the server keeps the transaction without a message of its client. Undefined: as it is set. */
   readonly silenceS: number | undefined
   readonly readOnly: boolean
@@ -133,6 +136,8 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
     this.#sql = new BranchSession(connection, {
       id,
       lockMonitor: new LockMonitor(locks, lockTimeoutS * 1_000, context.activity),
+      lockRetries: context.lockRetries,
+      activity: context.activity,
       sharing: { isStrict, lockTimeoutMs, budgetMs, listenersOf: connection.listenersOf },
       restart: (level) => this.#restartCommands(level),
     })

@@ -10,6 +10,7 @@ import {
   type LockMonitor,
   type PoolDifference,
   Savepoints,
+  type SessionActivity,
   SharedSession,
   type SharingOptions,
   statementAfterEnd,
@@ -24,6 +25,7 @@ import { type ClientSession, clientOf } from './branch-client.ts'
 import type { Answer, ClientCall } from './client-call.ts'
 import { countWrites, hasTriedToWrite } from './hidden-writes.ts'
 import { type CheckedCall, Isolation, type IsolationHost } from './isolation.ts'
+import { isRepeatable, type LockRetries } from './lock-retries.ts'
 import { NamedLocks } from './named-locks.ts'
 import {
   changesOnlyRows,
@@ -115,6 +117,8 @@ const skippedCommand: PoolDifference = {
 export interface SessionOptions {
   readonly id: TransactionId | undefined
   readonly lockMonitor: LockMonitor
+  readonly lockRetries: LockRetries | undefined
+  readonly activity: SessionActivity | undefined
   readonly sharing: SharingOptions
   /** The commands that roll the transaction of the branch back, and begin it again at an isolation level. */
   readonly restart: (level: string) => readonly string[]
@@ -134,6 +138,8 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
   readonly #connection: Connection
   readonly #work: SessionWork
   readonly #lockMonitor: LockMonitor
+  readonly #lockRetries: LockRetries | undefined
+  readonly #activity: SessionActivity | undefined
   readonly #savepoints: Savepoints
   readonly #inner: Subtransactions
   readonly #shared: SharedSession
@@ -150,12 +156,16 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
   #keepsLocks = false
   #hasRead = false
   #sharesLocks = false
+  /** Whether a statement may have called a routine or set a variable. A failed statement does not undo its changes to variables. */
+  #hasSessionState = false
   #failure: Error | undefined
   #lastError: Error | undefined
 
-  constructor(connection: Connection, { id, lockMonitor, sharing, restart }: SessionOptions) {
+  constructor(connection: Connection, { id, lockMonitor, lockRetries, activity, sharing, restart }: SessionOptions) {
     this.#connection = connection
     this.#lockMonitor = lockMonitor
+    this.#lockRetries = lockRetries
+    this.#activity = activity
     this.#restartCommands = restart
     this.#work = new SessionWork(id)
     this.#shared = new SharedSession(sharing, (client) => this.#savepoints.find(client))
@@ -376,12 +386,17 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
     this.#hasRead = true
     this.namedLocks.note(statement, call.options.sql)
     if (mayChangeSession(statement)) this.#connection.hasSentCommands = true
-    if (mayChangeSession(statement) || leavesValue(text)) this.#shared.noteSessionChange(client)
+    if (mayChangeSession(statement) || leavesValue(text)) {
+      this.#shared.noteSessionChange(client)
+      this.#hasSessionState = true
+    }
     if (takesSharedLock(text)) this.#sharesLocks = true
     if (this.locksReads || !statement.isRead) this.#keepsLocks = true
     const switching = this.#lastInsertIds.switchTo(turnOf, !statement.isRead && !isSetting(text))
     if (switching.length > 0) this.#connection.begin(switching).catch(() => undefined) // a failure closes the session
-    return await (checked.isReadOnly && statement.mayLock ? this.#sendReadOnly(call) : this.#send(checked.call))
+    return await (checked.isReadOnly && statement.mayLock
+      ? this.#sendReadOnly(call)
+      : this.#send(checked.call, statement))
   }
 
   /** Tells `Isolation` about a command. If that may need the server, returns the statements that must precede the command. */
@@ -463,12 +478,22 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
     }
   }
 
-  async #send(call: ClientCall): Promise<Answer> {
+  /** Whether a statement that has timed out has left nothing behind, and would keep its place among the statements of the branch. */
+  #mayRepeat(statement: Statement, call: ClientCall): boolean {
+    const isUndone = !this.#hasSessionState && !this.#connection.rollsBackOnTimeout
+    const isLast = this.#connection.running === 0 && this.#preparing === undefined
+    return isUndone && isLast && !this.#ended && isRepeatable(statement, call)
+  }
+
+  /** @param classified given for a statement of the application, which may be repeated after a lock timeout */
+  async #send(call: ClientCall, classified?: Statement): Promise<Answer> {
     const sentAtMs = timers.nowMs()
     this.#running += 1
     this.#lockMonitor.begin()
     try {
-      const sent = this.#connection.send(call)
+      const send = (): Promise<Answer> => this.#connection.send(call)
+      const mayRepeat = (): boolean => classified !== undefined && this.#mayRepeat(classified, call)
+      const sent = this.#lockRetries?.run(call, { send, mayRepeat, activity: this.#activity }) ?? send()
       const answer = await (this.#checks?.verify(sent) ?? sent)
       if (changesRows(answer[0])) this.#wrote = true
       return answer

@@ -71,13 +71,14 @@ interface Greeting extends FlushSettings, DefaultsRow {
   readonly user: string
   readonly database: string | null
   readonly locksInView: number
+  readonly rollsBack: number
 }
 
 function greeting(kind: ServerKind, initial: InitialState | undefined): string {
   const server = kind === 'MySQL' ? '@@server_uuid' : '@@server_id' // MariaDB has `server_uid`, too, which changes with the network card
   const locksInView = initial?.knowsSnapshotIsolation ? '@@innodb_snapshot_isolation' : '0'
   return `select connection_id() as id, ${server} as server, current_user() as user, database() as \`database\`,
-    ${defaultsColumns(kind)}, ${locksInView} as locksInView, ${flushSettings}`
+    ${defaultsColumns(kind)}, ${locksInView} as locksInView, @@innodb_rollback_on_timeout as rollsBack, ${flushSettings}`
 }
 
 /** What is sent after each reset. */
@@ -112,6 +113,8 @@ export class Connection implements PooledConnection {
   readonly defaults: Defaults
   /** Whether a write or a locking read takes the read view too, as with MariaDB's `innodb_snapshot_isolation`. */
   readonly locksInView: boolean
+  /** Whether a lock timeout undoes the whole transaction, and not only the statement. */
+  readonly rollsBackOnTimeout: boolean
   readonly user: string
   /** The database of the service, quoted for SQL. An operation may have chosen another one for its statements. */
   readonly database: string
@@ -141,6 +144,7 @@ export class Connection implements PooledConnection {
     this.history = createHash('sha256').update(String(server)).digest('hex').slice(0, historyLength)
     this.defaults = defaultsIn(greeted)
     this.locksInView = greeted.locksInView === 1
+    this.rollsBackOnTimeout = greeted.rollsBack !== 0
     this.user = user
     this.database = `\`${database?.replaceAll('`', '``')}\``
     this.isDurable = settings.isDurable

@@ -1,7 +1,7 @@
 // MariaDB shows its lock waits only through a cache, which it refreshes when no session has read it for 100 ms. Instances that read it whenever they like would
 // keep it stale forever. So all instances read at the same ticks of the server's clock, and each checks that the cache is newer than its request.
 import { randomUUID } from 'node:crypto'
-import type { SessionWait } from '@verdict/sql'
+import type { ReadBudget, SessionWait } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 
 const tickUs = 125_000 // divides a second, and leaves 25 ms for the reads of all instances
@@ -41,11 +41,11 @@ export interface BlockedSession {
   readonly host: string | null
 }
 
-/** Reads all lock waits of a MariaDB server at the next tick. The result is empty if the cache stays older than the call. */
-export async function readAtNextTick(connection: Connection): Promise<readonly BlockedSession[]> {
+/** Reads all lock waits of a MariaDB server at the next tick. The result is empty if the cache stays older than the call. Sleeping costs no budget. */
+export async function readAtNextTick(connection: Connection, budget: ReadBudget): Promise<readonly BlockedSession[]> {
   for (let tick = 0; tick < maxTicks; tick += 1) {
     const [cache] = await connection.query<{ isFresh: number }>(selectIsFresh, [randomUUID()])
-    if (cache?.isFresh) return await connection.query<BlockedSession>(selectWaits)
+    if (cache?.isFresh) return await budget.spend(() => connection.query<BlockedSession>(selectWaits))
   }
   return []
 }

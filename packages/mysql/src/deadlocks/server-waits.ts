@@ -1,4 +1,4 @@
-import type { SessionPools, SessionWait } from '@verdict/sql'
+import { ReadBudget, type SessionPools, type SessionWait } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { type ServerKind, stallsToListLocks } from '../server/server-kind.ts'
@@ -16,6 +16,7 @@ export async function showsLockWaits(connection: Connection): Promise<boolean> {
 
 /** Reads the lock waits of a server. Once the server has refused that for lack of a privilege, it is not asked again, and lock timeouts end deadlocks. */
 export class ServerWaits {
+  readonly budget: ReadBudget = new ReadBudget()
   readonly #kind: ServerKind
   readonly #sessions: SessionPools<Connection>
   readonly #mysql = new MysqlWaits()
@@ -29,20 +30,22 @@ export class ServerWaits {
 
   /** The waits of these sessions, and possibly of others. They are not older than the call. */
   async read(waiters: readonly number[]): Promise<readonly SessionWait[]> {
-    if (this.#kind === 'MySQL') return await this.#ask((connection) => this.#mysql.read(connection, waiters))
+    if (this.#kind === 'MySQL')
+      return await this.#ask((connection) => this.budget.spend(() => this.#mysql.read(connection, waiters)))
     await this.#tick // which may have passed at the server already
     return groupByWaiter(await this.atNextTick())
   }
 
   /** All waits of a MariaDB server. Callers share one read, because it occupies a session until the tick. */
   atNextTick(): Promise<readonly BlockedSession[]> {
-    this.#tick ??= this.#ask(readAtNextTick).finally(() => {
+    this.#tick ??= this.#ask((connection) => readAtNextTick(connection, this.budget)).finally(() => {
       this.#tick = undefined
     })
     return this.#tick
   }
 
   async #ask<T>(read: (connection: Connection) => Promise<readonly T[]>): Promise<readonly T[]> {
+    await this.budget.pause()
     try {
       return this.#isDenied ? [] : await this.#sessions.readWaits(read)
     } catch (error) {

@@ -142,14 +142,16 @@ async function attemptToCreate(connection: Connection, table: string): Promise<v
 }
 
 /** Warns of tables whose engine knows no transactions: what operations write there is final at once. */
-export async function warnOfEngines(connection: Connection): Promise<void> {
+export async function warnOfEngines(connection: Connection): Promise<{ readonly isAllInnoDb: boolean }> {
   // MariaDB would wait for a table that is being altered. That ALTER may be waiting for a prepared branch, which only this instance can resolve.
   const noWait = connection.kind === 'MariaDB' ? 'set statement lock_wait_timeout = 0 for ' : ''
   const text = `${noWait}select table_name as name, engine as engine from information_schema.tables
     where table_schema = database() and table_type = 'BASE TABLE' and engine <> 'InnoDB' order by table_name limit 5`
-  for (const { name, engine } of await connection.query<{ name: string; engine: string }>(text))
+  const tables = await connection.query<{ name: string; engine: string }>(text)
+  for (const { name, engine } of tables)
     warnOnce(
       `The table ${name} is ${engine}, expected InnoDB: writes to this table take effect at once, and stay even if the transaction aborts.`,
       { code: 'VERDICT_TABLE_WITHOUT_TRANSACTIONS' },
     )
+  return { isAllInnoDb: tables.length === 0 }
 }

@@ -42,7 +42,9 @@ export class LockMonitor {
     timers.clearTimeout(this.#timer)
     this.#timer = undefined
     this.#last = []
-    if (this.#activity) this.#activity.runningSinceMs = Number.POSITIVE_INFINITY
+    if (this.#activity === undefined) return
+    this.#activity.runningSinceMs = Number.POSITIVE_INFINITY
+    this.#activity.holders = []
   }
 
   /** The holders of the lock that an error is about, if they are known. */

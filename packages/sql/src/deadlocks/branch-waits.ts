@@ -3,12 +3,17 @@ import type { LockWait, LockWaitSource } from '@verdict/participant'
 import type { TransactionId } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
 import { ownersAt, type SessionOwners } from '../branch/session-owners.ts'
+import { ReadBudget } from './read-budget.ts'
 
 /** What the session of an open branch is doing. The branch's `LockMonitor` updates it. */
 export interface SessionActivity {
   readonly id: TransactionId
   /** Since when statements have been running, by `timers.nowMs`. It is infinite while none runs. */
   runningSinceMs: number
+  /** The holders that blocked the running statements at the last read that showed any. */
+  holders?: SessionWait['blockers']
+  /** When a read last showed that all those holders had been replaced, by `timers.nowMs`. */
+  newHolderAtMs?: number
 }
 
 /** A lock wait as the server shows it. Sessions are given by their ids at the server. */
@@ -28,10 +33,15 @@ export class BranchWaits implements LockWaitSource {
   /** Begins the name of each session, so that names differ between stores. */
   readonly #prefix: string
   readonly #readWaits: ReadSessionWaits
+  readonly #budget: ReadBudget
   readonly #open = new Map<number, SessionActivity>()
 
-  /** `place` and `address` are those of `ownersAt`. Session names omit the address, because the instances of a participant may use different ones. */
-  constructor(place: string, address: string, readWaits: ReadSessionWaits) {
+  /**
+   * `place` and `address` are those of `ownersAt`. Session names omit the address, because the instances of a participant may use different ones.
+   * @param budget the budget that `readWaits` spends
+   */
+  constructor(place: string, address: string, readWaits: ReadSessionWaits, budget: ReadBudget = new ReadBudget()) {
+    this.#budget = budget
     this.#owners = ownersAt(place, address)
     this.#prefix = `${createHash('sha256').update(place).digest('hex').slice(0, 16)}/`
     this.#readWaits = readWaits
@@ -49,6 +59,7 @@ export class BranchWaits implements LockWaitSource {
   }
 
   async read(minRunningMs: number): Promise<readonly LockWait[] | undefined> {
+    if (this.#budget.pauseMs > 0) await this.#budget.pause()
     if (!this.#hasRunSince(timers.nowMs() - minRunningMs)) return undefined
     const running = new Map([...this.#open].filter(([, { runningSinceMs }]) => Number.isFinite(runningSinceMs)))
     const owners = new Map(this.#owners)
@@ -57,6 +68,7 @@ export class BranchWaits implements LockWaitSource {
     return waits.flatMap(({ waiter, what, blockers }) => {
       const activity = running.get(waiter)
       if (activity === undefined || activity !== this.#open.get(waiter)) return []
+      noteHolders(activity, blockers)
       const named = blockers.flatMap((blocker) => this.#name(blocker, owners))
       const holders = blockers.flatMap((blocker) => (typeof blocker === 'number' ? [this.#prefix + blocker] : []))
       return [{ waiter: activity.id, what, blockers: named, sessions: { waiter: this.#prefix + waiter, holders } }]
@@ -78,4 +90,11 @@ export class BranchWaits implements LockWaitSource {
     if (transaction !== ownersBefore.get(blocker)) return []
     return [transaction === undefined ? { session: `${this.#prefix}${blocker}` } : { transaction }]
   }
+}
+
+function noteHolders(activity: SessionActivity, holders: SessionWait['blockers']): void {
+  if (holders.length === 0 || !Number.isFinite(activity.runningSinceMs)) return
+  const { holders: before = [] } = activity
+  if (before.length > 0 && !holders.some((holder) => before.includes(holder))) activity.newHolderAtMs = timers.nowMs()
+  activity.holders = holders
 }

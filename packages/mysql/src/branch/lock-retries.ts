@@ -1,0 +1,61 @@
+// PostgreSQL starts its lock timeout again for each new holder of a row. InnoDB has one timeout for the whole queue, so the end of a long queue times out
+// although the row is passed on all the time. A timeout undoes only the statement, so a statement whose queue has advanced is sent again.
+import { isDeepStrictEqual } from 'node:util'
+import { timers } from '@verdict/runtime'
+import type { SessionActivity } from '@verdict/sql'
+import { errorNumber, errorNumbers } from '../connection/server-error.ts'
+import type { Answer, ClientCall } from './client-call.ts'
+import { changesOnlyRows, type Statement } from './statement.ts'
+
+/** A statement that took this long has probably waited for its lock. A faster one may come from the holder itself, and shows no progress. */
+const minWaitMs = 100
+
+interface Attempt {
+  readonly call: ClientCall
+  readonly sentAtMs: number
+  /** Whether an equal statement has got its locks meanwhile. This shows progress even if the server does not list its lock waits. */
+  isEqualServed: boolean
+}
+
+/** What a statement needs from its session. */
+interface Sender {
+  readonly activity: SessionActivity | undefined
+  send(): Promise<Answer>
+  /** Whether the statement can be sent again now, with no other effect than a longer wait. */
+  mayRepeat(): boolean
+}
+
+/** Lets the statements of one resource keep waiting for a row for as long as that row changes its holder. */
+export class LockRetries {
+  readonly #attempts = new Set<Attempt>()
+
+  /** Sends a statement, and again after each lock timeout during which its queue has advanced. The end of the branch's budget ends the session. */
+  async run(call: ClientCall, sender: Sender): Promise<Answer> {
+    for (;;) {
+      const attempt: Attempt = { call, sentAtMs: timers.nowMs(), isEqualServed: false }
+      this.#attempts.add(attempt)
+      try {
+        const answer = await sender.send()
+        if (timers.nowMs() - attempt.sentAtMs >= minWaitMs) this.#noteServed(call)
+        return answer
+      } catch (error) {
+        const hasAdvanced = attempt.isEqualServed || (sender.activity?.newHolderAtMs ?? 0) > attempt.sentAtMs
+        if (errorNumber(error) !== errorNumbers.lockTimeout || !hasAdvanced || !sender.mayRepeat()) throw error
+      } finally {
+        this.#attempts.delete(attempt)
+      }
+    }
+  }
+
+  #noteServed(served: ClientCall): void {
+    const contentOf = ({ options, values = options.values }: ClientCall): unknown => [options.sql, values]
+    for (const attempt of this.#attempts)
+      attempt.isEqualServed ||= isDeepStrictEqual(contentOf(attempt.call), contentOf(served))
+  }
+}
+
+/** Whether a call is a single statement about rows that has no time limit of its own. */
+export function isRepeatable({ text }: Statement, { options }: ClientCall): boolean {
+  const hasOwnLimit = options.timeout !== undefined || /\b(?:nowait|wait\s+\d)/i.test(text)
+  return changesOnlyRows(text) && !/;\s*[^\s;]/.test(text) && !hasOwnLimit
+}

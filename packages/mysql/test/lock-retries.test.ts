@@ -1,0 +1,127 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { TransactionId } from '@verdict/protocol'
+import { timers } from '@verdict/runtime'
+import { LockMonitor, type SessionActivity } from '@verdict/sql'
+import { expect, test } from 'vitest'
+import type { Answer, ClientCall } from '../src/branch/client-call.ts'
+import { LockRetries } from '../src/branch/lock-retries.ts'
+import { BranchSession } from '../src/branch/session.ts'
+import type { Connection } from '../src/connection/connection.ts'
+
+const take = 'update item set free = free - 1 where id = ?'
+const serverError = (errno: number): Error => Object.assign(new Error('failed'), { errno, sqlState: 'HY000' })
+const inspector = { holdersNow: async () => [], holdersBehind: async () => [] }
+
+/** A session whose statements wait until the test ends them. */
+function open(lockRetries = new LockRetries(), rollsBackOnTimeout = false) {
+  const waiting: PromiseWithResolvers<Answer>[] = []
+  const sent: string[] = []
+  const defaults = { level: 'read committed', isReadOnly: false }
+  const connection = {
+    client: { config: {} },
+    defaults,
+    readDefaults: async () => defaults,
+    rollsBackOnTimeout,
+    get running() {
+      return waiting.length
+    },
+    send({ options }: ClientCall) {
+      const reply = Promise.withResolvers<Answer>()
+      sent.push(options.sql)
+      waiting.push(reply)
+      return reply.promise
+    },
+  }
+  const activity: SessionActivity = { id: 'a' as TransactionId, runningSinceMs: 0 }
+  const session = new BranchSession(connection as unknown as Connection, {
+    id: undefined,
+    lockMonitor: new LockMonitor(inspector, 1_000),
+    sharing: { isStrict: false, lockTimeoutMs: 1_000, budgetMs: undefined, listenersOf: () => [] },
+    restart: () => [],
+    lockRetries,
+    activity,
+  })
+  const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+  return {
+    session,
+    async start(statement: Parameters<BranchSession['query']>[0] = take, id = 1) {
+      session.query(statement, [id]).catch(() => undefined)
+      await turn()
+      expect(waiting).not.toEqual([])
+    },
+    async succeed() {
+      waiting.shift()?.resolve([[], undefined])
+      await turn()
+    },
+    /** Fails the running statement, and returns whether it was sent again. */
+    async isRepeated({ hasNewHolder = true, errno = 1205 } = {}) {
+      const before = sent.length
+      if (hasNewHolder) activity.newHolderAtMs = timers.nowMs()
+      waiting.shift()?.reject(serverError(errno))
+      await turn()
+      return sent.length > before
+    },
+    [Symbol.dispose]: () => session.end(),
+  }
+}
+
+test('a statement is repeated after a lock timeout only while its row gets new holders', async () => {
+  using branch = open()
+  await branch.start()
+  expect(await branch.isRepeated()).toBe(true)
+  expect(await branch.isRepeated({ hasNewHolder: false })).toBe(false)
+})
+
+test('an equal statement that has waited and succeeded shows progress, but one with other values does not', async () => {
+  const retries = new LockRetries()
+  using served = open(retries)
+  using equal = open(retries)
+  using other = open(retries)
+  await Promise.all([served.start(), equal.start(), other.start(take, 2)])
+  await sleep(110) // the duration of the statement
+  await served.succeed()
+  expect(await equal.isRepeated({ hasNewHolder: false })).toBe(true)
+  expect(await other.isRepeated({ hasNewHolder: false })).toBe(false)
+})
+
+test.each([
+  ['calls a procedure', 'call take(?)'],
+  ['calls a stored function', 'select take(?)'],
+  ['follows another in one text', `insert into sale values (1); ${take}`],
+  ['assigns a variable', 'update item set free = @n := @n + 1'],
+  ['has WAIT', 'select * from item for update wait 1'],
+  ['has the option timeout', { sql: take, timeout: 5_000 }],
+])('a statement is not repeated if it %s', async (_, statement) => {
+  using branch = open()
+  await branch.start(statement)
+  expect(await branch.isRepeated()).toBe(false)
+})
+
+test('a statement is not repeated after its branch has set a variable, which a trigger may change', async () => {
+  using branch = open()
+  await branch.start('set @sum = ?')
+  await branch.succeed()
+  await branch.start()
+  expect(await branch.isRepeated()).toBe(false)
+})
+
+test('a statement is not repeated behind a later statement', async () => {
+  using branch = open()
+  await branch.start()
+  await branch.start('delete from item where id = ?')
+  expect(await branch.isRepeated()).toBe(false)
+})
+
+test('a statement is not repeated after the end of its branch', async () => {
+  using branch = open()
+  await branch.start()
+  branch.session.end()
+  expect(await branch.isRepeated()).toBe(false)
+})
+
+test('a statement is not repeated if the server has rolled back the whole transaction', async () => {
+  using timedOut = open(undefined, true)
+  using victim = open()
+  await Promise.all([timedOut.start(), victim.start()])
+  expect([await timedOut.isRepeated(), await victim.isRepeated({ errno: 1213 })]).toEqual([false, false])
+})
