@@ -44,6 +44,7 @@ function open(lockRetries = new LockRetries(), rollsBackOnTimeout = false) {
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
   return {
     session,
+    activity,
     async start(statement: Parameters<BranchSession['query']>[0] = take, id = 1) {
       session.query(statement, [id]).catch(() => undefined)
       await turn()
@@ -82,6 +83,20 @@ test('an equal statement that has waited and succeeded shows progress, but one w
   await served.succeed()
   expect(await equal.isRepeated({ hasNewHolder: false })).toBe(true)
   expect(await other.isRepeated({ hasNewHolder: false })).toBe(false)
+})
+
+test('a statement with other values shows progress until the lock waits have been read often enough', async () => {
+  const retries = new LockRetries()
+  using served = open(retries)
+  using unread = open(retries)
+  using stuck = open(retries)
+  await Promise.all([served.start(), unread.start(take, 2), stuck.start(take, 3)])
+  await sleep(110) // the duration of the statement
+  await served.succeed()
+  unread.activity.unchangedReads = 2
+  stuck.activity.unchangedReads = 3
+  expect(await unread.isRepeated({ hasNewHolder: false })).toBe(true)
+  expect(await stuck.isRepeated({ hasNewHolder: false })).toBe(false)
 })
 
 test.each([

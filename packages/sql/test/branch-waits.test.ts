@@ -93,3 +93,12 @@ test('a row has a new holder only if none of the earlier holders of the same sta
   expect(await runStatement([4])).toBe(false)
   expect(await runStatement([4], [], [5])).toBe(true)
 })
+
+test('reads that show no new holder are counted, also if they show nothing', async () => {
+  let blockers: readonly number[] = []
+  const waits = new BranchWaits('counted', address, async () => [{ waiter: 1, what: 'item', blockers }])
+  const activity = Object.assign(waits.add(1, a), { runningSinceMs: -1 })
+  const counts = [activity.unchangedReads]
+  for (blockers of [[2], [], [2], [3]]) counts.push(await waits.read(0).then(() => activity.unchangedReads))
+  expect(counts).toEqual([undefined, 1, 2, 3, 0])
+})

@@ -10,7 +10,7 @@ import { mariaDbPrograms, mysqlPrograms, startMysql, withPerformanceSchema } fro
 const programs = [mysqlPrograms(), mariaDbPrograms()].filter((found) => found !== undefined)
 
 /** The queue of a rush lasts for more than two lock timeouts. */
-const [buyers, holdMs, lockTimeoutMs] = [16, 150, 1_000]
+const [buyers, holdMs, lockTimeoutMs] = [24, 150, 1_000]
 
 describe.each(programs)('on $kind', (found) => {
   const stack = new AsyncDisposableStack()

@@ -147,6 +147,31 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
     expect(warnings).toEqual([])
   })
 
+  test('the services of a chain release their locks when its owner is gone, with no further permission', async () => {
+    await using bus = await connectNats({ servers: login('orders'), name: 'killed' })
+    const publish = vi.spyOn(bus, 'publish')
+    const client = await connect({ world: { clock: systemClock, random: systemRandom, bus }, owner: 'orders' })
+    const never = new Promise<void>(() => {})
+    client
+      .transaction(
+        (tx) =>
+          tx
+            .on<Stock>('stock')
+            .reserve('gone')
+            .then(() => never),
+        { budgetMs: 60_000 },
+      )
+      .catch(() => undefined)
+    const hasReplied = (): boolean =>
+      publish.mock.calls.some(
+        ([to, payload]) => to.includes('.ledger.') && decodePacket(payload).message.type === 'present',
+      )
+    await until(hasReplied, 8_000)
+    await bus.close()
+    expect(await settled('gone')).toEqual([undefined, undefined])
+    expect([warnings, events.filter(({ kind }) => kind === 'rejected')]).toEqual([[], []])
+  })
+
   test.each(kinds)('a chain of %s aborts with the subject that its owner may not publish on', async (kind) => {
     const subject = kind === 'HTTP' ? 'ledger.all.kiosk' : 'ledger.kiosk' // a request first asks all instances
     const message = expect.stringContaining(`NATS does not let the user kiosk publish on verdict.v1.call.${subject}`)

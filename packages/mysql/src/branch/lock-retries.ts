@@ -5,16 +5,21 @@ import { timers } from '@verdict/runtime'
 import type { SessionActivity } from '@verdict/sql'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import type { Answer, ClientCall } from './client-call.ts'
-import { changesOnlyRows, type Statement } from './statement.ts'
+import { changesOnlyRows, labelOf, type Statement } from './statement.ts'
 
 /** A statement that took this long has probably waited for its lock. A faster one may come from the holder itself, and shows no progress. */
 const minWaitMs = 100
+
+/** It takes this many reads of the lock waits to show that a holder is stuck. In a long queue, they can take longer than one lock timeout. */
+const conclusiveReads = 3
 
 interface Attempt {
   readonly call: ClientCall
   readonly sentAtMs: number
   /** Whether an equal statement has got its locks meanwhile. This shows progress even if the server does not list its lock waits. */
   isEqualServed: boolean
+  /** The same for a statement that may have other values, and so may have waited for another row. */
+  isSimilarServed: boolean
 }
 
 /** What a statement needs from its session. */
@@ -32,14 +37,14 @@ export class LockRetries {
   /** Sends a statement, and again after each lock timeout during which its queue has advanced. The end of the branch's budget ends the session. */
   async run(call: ClientCall, sender: Sender): Promise<Answer> {
     for (;;) {
-      const attempt: Attempt = { call, sentAtMs: timers.nowMs(), isEqualServed: false }
+      const attempt: Attempt = { call, sentAtMs: timers.nowMs(), isEqualServed: false, isSimilarServed: false }
       this.#attempts.add(attempt)
       try {
         const answer = await sender.send()
         if (timers.nowMs() - attempt.sentAtMs >= minWaitMs) this.#noteServed(call)
         return answer
       } catch (error) {
-        const hasAdvanced = attempt.isEqualServed || (sender.activity?.newHolderAtMs ?? 0) > attempt.sentAtMs
+        const hasAdvanced = hasQueueAdvanced(attempt, sender.activity)
         if (errorNumber(error) !== errorNumbers.lockTimeout || !hasAdvanced || !sender.mayRepeat()) throw error
       } finally {
         this.#attempts.delete(attempt)
@@ -49,9 +54,18 @@ export class LockRetries {
 
   #noteServed(served: ClientCall): void {
     const contentOf = ({ options, values = options.values }: ClientCall): unknown => [options.sql, values]
-    for (const attempt of this.#attempts)
+    const label = labelOf(served.options.sql)
+    for (const attempt of this.#attempts) {
+      attempt.isSimilarServed ||= labelOf(attempt.call.options.sql) === label
       attempt.isEqualServed ||= isDeepStrictEqual(contentOf(attempt.call), contentOf(served))
+    }
   }
+}
+
+function hasQueueAdvanced(attempt: Attempt, activity: SessionActivity | undefined): boolean {
+  const { newHolderAtMs = 0, unchangedReads = conclusiveReads } = activity ?? {}
+  if (attempt.isEqualServed || newHolderAtMs > attempt.sentAtMs) return true
+  return attempt.isSimilarServed && unchangedReads < conclusiveReads
 }
 
 /** Whether a call is a single statement about rows that has no time limit of its own. */

@@ -45,6 +45,7 @@ export class LockMonitor {
     if (this.#activity === undefined) return
     this.#activity.runningSinceMs = Number.POSITIVE_INFINITY
     this.#activity.holders = []
+    this.#activity.unchangedReads &&= 0
   }
 
   /** The holders of the lock that an error is about, if they are known. */

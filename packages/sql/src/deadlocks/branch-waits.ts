@@ -14,6 +14,8 @@ export interface SessionActivity {
   holders?: SessionWait['blockers']
   /** When a read last showed that all those holders had been replaced, by `timers.nowMs`. */
   newHolderAtMs?: number
+  /** How many reads since then, or since the statements began, have shown no new holder. Undefined if nothing reads the waits of this resource. */
+  unchangedReads?: number | undefined
 }
 
 /** A lock wait as the server shows it. Sessions are given by their ids at the server. */
@@ -35,6 +37,7 @@ export class BranchWaits implements LockWaitSource {
   readonly #readWaits: ReadSessionWaits
   readonly #budget: ReadBudget
   readonly #open = new Map<number, SessionActivity>()
+  #isRead = false
 
   /**
    * `place` and `address` are those of `ownersAt`. Session names omit the address, because the instances of a participant may use different ones.
@@ -49,7 +52,7 @@ export class BranchWaits implements LockWaitSource {
 
   /** Watches the session of a branch until `delete`. Pass the result to the branch's `LockMonitor`. */
   add(session: number, id: TransactionId): SessionActivity {
-    const activity = { id, runningSinceMs: Number.POSITIVE_INFINITY }
+    const activity = { id, runningSinceMs: Number.POSITIVE_INFINITY, unchangedReads: this.#isRead ? 0 : undefined }
     this.#open.set(session, activity)
     return activity
   }
@@ -59,11 +62,15 @@ export class BranchWaits implements LockWaitSource {
   }
 
   async read(minRunningMs: number): Promise<readonly LockWait[] | undefined> {
+    if (!this.#isRead) for (const activity of this.#open.values()) activity.unchangedReads = 0
+    this.#isRead = true
     if (this.#budget.pauseMs > 0) await this.#budget.pause()
     if (!this.#hasRunSince(timers.nowMs() - minRunningMs)) return undefined
     const running = new Map([...this.#open].filter(([, { runningSinceMs }]) => Number.isFinite(runningSinceMs)))
     const owners = new Map(this.#owners)
-    const waits = await this.#readWaits([...running.keys()])
+    const waits = await this.#readWaits([...running.keys()]).finally(() => {
+      for (const activity of running.values()) activity.unchangedReads = (activity.unchangedReads ?? 0) + 1
+    })
     // If a session has passed to another branch during the query, it is unknown which of the two the server saw. The next read shows it.
     return waits.flatMap(({ waiter, what, blockers }) => {
       const activity = running.get(waiter)
@@ -95,6 +102,9 @@ export class BranchWaits implements LockWaitSource {
 function noteHolders(activity: SessionActivity, holders: SessionWait['blockers']): void {
   if (holders.length === 0 || !Number.isFinite(activity.runningSinceMs)) return
   const { holders: before = [] } = activity
-  if (before.length > 0 && !holders.some((holder) => before.includes(holder))) activity.newHolderAtMs = timers.nowMs()
+  if (before.length > 0 && !holders.some((holder) => before.includes(holder))) {
+    activity.newHolderAtMs = timers.nowMs()
+    activity.unchangedReads = 0
+  }
   activity.holders = holders
 }
