@@ -32,7 +32,10 @@ describe('random call trees, under lost, doubled and late messages and dying pro
     addReached(reached, history.reached)
   })
 
-  test('reach every counted state of the relay', () => {
+  test('reach every counted state of the relay', async () => {
+    // Any new message changes the history of each seed, so further seeds run while a state is missing.
+    for (let seed = seeds + 1; seed <= 4 * seeds && unreached(reached, chainStates).length > 0; seed += 1)
+      addReached(reached, (await runChainHistory(seed, { given: seed % 2 === 0 ? manyCopies : [] })).reached)
     expect(unreached(reached, chainStates)).toEqual([])
   })
 
