@@ -133,6 +133,10 @@ test('`verdict console` has its page, though NATS does not answer', async () => 
     const [cookie = ''] = (await fetch(link)).headers.getSetCookie()
     const loaded = ['/', '/console.css', '/live.js'].map((path) => fetch(new URL(path, link), { headers: { cookie } }))
     expect((await Promise.all(loaded)).map(({ status }) => status)).toEqual([200, 200, 200])
+    const runbook = await fetch(new URL('/manual?page=docs/operate/runbooks/no-leader.md', link), {
+      headers: { cookie },
+    })
+    expect(await runbook.text()).toContain('<h2 id="symptom">')
   } finally {
     served.kill('SIGTERM')
     await ended(served)

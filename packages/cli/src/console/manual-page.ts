@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import { basename, join, posix } from 'node:path'
-import { type Markup, markup } from '../markup.ts'
-import { writeTable } from './elements.ts'
+import type { Token } from 'markdown-it'
+import { Markup, markup } from '../markup.ts'
 import type { Page } from './page.ts'
 
-// Shows the manual of the installed package, so that runbooks match the release and need no internet access. It reads only the Markdown that the manual uses.
+// Shows the manual of the installed package, so that runbooks match the release and need no internet access.
 
 /** The root of the package. This code runs in `dist/chunks`, or from source in `packages/cli/src/console`. */
 const root = join(import.meta.dirname, basename(import.meta.dirname) === 'console' ? '../../../..' : '../..')
@@ -12,85 +12,64 @@ const root = join(import.meta.dirname, basename(import.meta.dirname) === 'consol
 /** No part of such a path can lead out of the manual. */
 const pagePath = /^docs(\/[\w-]+)+\.md$/
 
-/** Links to a page by its path from the root of the package, which may end with an anchor. Any other target gives only the text. */
-export function linkToManual(target: string, text: string | readonly Markup[] = target): Markup {
-  return pagePath.test(target.replace(/#.*/, ''))
-    ? markup`<a href="manual?page=${target}">${text}</a>`
-    : markup`${text}`
+/** The address of a page, given its path from the root of the package, which may end with an anchor. Undefined for any other target. */
+function addressOf(target: string): string | undefined {
+  return pagePath.test(target.replace(/#.*/, '')) ? `manual?page=${target}` : undefined
+}
+
+/** Links to a page of the manual. Any other target gives only the text. */
+export function linkToManual(target: string): Markup {
+  const address = addressOf(target)
+  return address === undefined ? markup`${target}` : markup`<a href="${address}">${target}</a>`
 }
 
 /** Returns undefined if the manual has no such page. */
 export async function manualPage(path: string): Promise<Page | undefined> {
   const text = pagePath.test(path) ? await readFile(join(root, path), 'utf8').catch(() => undefined) : undefined
   if (text === undefined) return undefined
-  const [, title = path] = /^# (.*)/m.exec(text) ?? []
-  return { title, main: markup`<main class="manual">${writeBlocks(text.replaceAll('\r', ''), path)}</main>` }
+  return await renderMarkdown(text, path)
 }
 
-/** The kinds of block, in the order in which they are tried. */
-const blocks = new RegExp(
-  [
-    /^<!--[\s\S]*?-->/,
-    /^```.*\n(?<code>[\s\S]*?)^```/,
-    /^(?<marks>#{1,6}) (?<heading>.*)/,
-    /(?<table>(?:^\|.*\n?)+)/,
-    /(?<list>(?:^(?:-|\d+\.) .*(?:\n+ +.*)*\n*)+)/,
-    /(?<paragraph>^.+(?:\n(?!```|<!--|- |1\. ).+)*)/,
-  ]
-    .map(({ source }) => source)
-    .join('|'),
-  'gm',
-)
+/** Renders the text of the page at `path`. HTML stays text, and only links within the manual are kept. */
+export async function renderMarkdown(text: string, path: string): Promise<Page> {
+  const { default: MarkdownIt } = await import('markdown-it')
+  const markdown = new MarkdownIt({ html: false })
+  const { rules } = markdown.renderer
+  rules['table_open'] = () => '<div class="wide"><table>'
+  rules['table_close'] = () => '</table></div>'
+  // The package has no pictures.
+  rules['image'] = (tokens, at) => markup`${tokens[at]?.content}`.text
+  // Comments mark generated and tested parts of the manual. With HTML turned off, they would show as text.
+  const tokens = markdown.parse(text.replace(/^ *<!--.*?-->/gms, ''), {})
+  let title: string | undefined
+  for (const [at, token] of tokens.entries()) {
+    restrictLinks(token.children ?? [], path)
+    if (token.type !== 'heading_open') continue
+    const heading = tokens[at + 1]?.content ?? ''
+    title ??= heading
+    token.attrSet('id', anchorOf(heading))
+  }
+  const body = new Markup(markdown.renderer.render(tokens, markdown.options, {}))
+  return { title: title ?? path, main: markup`<main class="manual">${body}</main>` }
+}
 
-function writeBlocks(text: string, path: string): readonly Markup[] {
-  return [...text.matchAll(blocks)].map(({ groups = {} }) => {
-    const { code, marks = '', heading, table, list, paragraph } = groups
-    if (code !== undefined) return markup`<pre><code>${code}</code></pre>`
-    if (heading !== undefined) {
-      const anchor = heading
-        .toLowerCase()
-        .replace(/[^\w -]/g, '')
-        .replaceAll(' ', '-')
-      return markup`<h${marks.length} id="${anchor}">${writeInline(heading, path)}</h${marks.length}>`
+/** The anchor that GitHub gives to a heading. */
+function anchorOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/[^\w -]/g, '')
+    .replaceAll(' ', '-')
+}
+
+/** Points links within the manual to the console, and leaves only the text of other links. */
+function restrictLinks(tokens: readonly Token[], path: string): void {
+  let address: string | undefined
+  for (const token of tokens) {
+    if (token.type === 'link_open') {
+      const target = String(token.attrGet('href'))
+      address = addressOf(target.startsWith('#') ? path + target : posix.join(path, '..', target))
+      token.attrSet('href', address ?? '')
     }
-    if (table !== undefined) {
-      const [titles = [], , ...rows] = table
-        .trim()
-        .split('\n')
-        .map((row) => writeCells(row, path))
-      return writeTable(titles, rows)
-    }
-    if (list !== undefined) return writeList(list, path)
-    return markup`${paragraph !== undefined && markup`<p>${writeInline(paragraph, path)}</p>`}`
-  })
-}
-
-function writeCells(row: string, path: string): readonly Markup[] {
-  const cells = row.split(/(?<!\\)\|/).slice(1, -1)
-  return cells.map((cell) => markup`${writeInline(cell.replaceAll('\\|', '|'), path)}`)
-}
-
-function writeList(list: string, path: string): Markup {
-  const items = list.split(/\n(?=\S)/).map((item) => {
-    const indent = item.indexOf(' ') + 1
-    return markup`<li>${writeBlocks(item.slice(indent).replaceAll(`\n${' '.repeat(indent)}`, '\n'), path)}</li>`
-  })
-  return list.startsWith('-')
-    ? markup`<ul>${items}</ul>`
-    : markup`<ol start="${Number.parseInt(list, 10)}">${items}</ol>`
-}
-
-const spans = /`([^`]+)`|\*\*(.+?)\*\*|\*(\w[^*`]*)\*|!?\[([^\]]+)\]\(([^)]+)\)|.[^`*![]*/gs
-
-function writeInline(text: string, path: string): readonly Markup[] {
-  return [...text.matchAll(spans)].map(([plain, code, strong, emphasis, label, target = '']) => {
-    if (code !== undefined) return markup`<code>${code}</code>`
-    if (strong !== undefined) return markup`<strong>${writeInline(strong, path)}</strong>`
-    if (emphasis !== undefined) return markup`<em>${emphasis}</em>`
-    if (label === undefined) return markup`${plain}`
-    return linkToManual(
-      target.startsWith('#') ? path + target : posix.join(path, '..', target),
-      writeInline(label, path),
-    )
-  })
+    if (token.tag === 'a') token.hidden = address === undefined
+  }
 }
