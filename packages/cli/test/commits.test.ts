@@ -18,6 +18,7 @@ const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 0, after: () => ({ c
 class Shop {
   nowMs = 0
   owner = 'checkout'
+  reportsEachStep = true
   readonly #history = new ActivityHistory(0)
   readonly reporter = new ActivityReporter(stoppedClock, (report) => {
     this.nowMs += 5_000
@@ -27,7 +28,7 @@ class Shop {
   commit(participant = 'payments'): this {
     const receipt = { id: id(1), participants: [participantName(participant)], digest: undefined, cost: undefined }
     this.reporter.committed({ ...receipt, path: 'lone', applied: true }, 1, undefined)
-    this.reporter.flush()
+    if (this.reportsEachStep) this.reporter.flush()
     return this
   }
 
@@ -38,7 +39,7 @@ class Shop {
         ? new InDoubt(id(2), 'no reply')
         : new TransactionAborted(id(2), reason, false, { cause: new TypeError('Card 4711.') })
     for (let made = 0; made < times; made += 1) this.reporter.threw(error, undefined)
-    this.reporter.flush()
+    if (this.reportsEachStep) this.reporter.flush()
     return this
   }
 
@@ -85,17 +86,36 @@ test.each(codes)('the status is not well if every transaction ends with %s', asy
 const busyShop = (): Shop => new Shop().commit().commit().commit().commit()
 
 test.each([
-  ['an idle system', new Shop(), 0],
-  ['a silent client', busyShop().wait(60_000), 0],
-  ['a sold-out shop', busyShop().abort(50, 'sold-out').abort(1, 'invalid-input'), 0],
-  ['a sold-out shop with routes', busyShop().abort(50, 'http-409'), 0],
-  ['a rotated token', busyShop().abort(50, 'http-401'), 1],
-  ['a bug in the callback', busyShop().abort(50, 'client-aborted'), 1],
-])('%s fails neither status nor doctor, and is either a notice or a finding for --strict', async (_, shop, strict) => {
+  ['an idle system', new Shop()],
+  ['a silent client', busyShop().wait(60_000)],
+  ...[
+    'sold-out',
+    'client-aborted',
+    'invalid-input',
+    ...[401, 402, 404, 409, 410, 422].map((status) => `http-${status}`),
+  ].map((code): [string, Shop] => [`a shop that refuses every order with ${code}`, busyShop().abort(50, code)]),
+])('%s is a notice, and changes no exit code', async (_, shop) => {
   const results = [await shop.run('status', '--json'), await shop.run('doctor'), await shop.run('doctor', '--strict')]
-  expect(results.map(({ code }) => code)).toEqual([0, 0, strict])
-  const { findings, notices = [] } = JSON.parse(results[0]?.out ?? '')
-  expect([findings.length, notices.length]).toEqual([strict, 1 - strict])
+  expect(results.map(({ code }) => code)).toEqual([0, 0, 0])
+  expect(JSON.parse(results[0]?.out ?? '')).toMatchObject({ findings: [], notices: [expect.any(String)] })
+  expect(results[2]?.out).toContain('- notice: ')
+})
+
+test('failures in a row fail the doctor', async () => {
+  const shop = busyShop().abort(50, 'operation-failed', { participant: 'payments' })
+  expect((await shop.run('doctor')).code).toBe(1)
+})
+
+test('within one report, the aborts after the last commit count, and earlier ones do not', () => {
+  const afterCommit = (times: number): readonly string[] => {
+    const shop = new Shop()
+    const more = { participant: 'payments' }
+    shop.reportsEachStep = false
+    shop.commit().abort(30, 'http-401', more).commit().abort(times, 'http-401', more).reporter.flush()
+    return shop.findings
+  }
+  expect(afterCommit(19)).toEqual(['well: well'])
+  expect(afterCommit(20)).toEqual(['notice: no commits begun by checkout', 'notice: no commits with payments'])
 })
 
 test('a commit ends the finding, and the status prints commits and aborts', async () => {
@@ -107,9 +127,9 @@ test('a commit ends the finding, and the status prints commits and aborts', asyn
 
 test('the commits of other clients and services do not hide one that commits nothing', () => {
   const shop = new Shop().abort(20, 'http-401', { participant: 'payments' }).commit('orders')
-  expect(shop.findings).toEqual(['wait: no commits with payments'])
+  expect(shop.findings).toEqual(['notice: no commits with payments'])
   shop.abort(20, 'client-aborted').owner = 'reports'
-  expect(shop.commit().findings).toEqual(['wait: no commits begun by checkout'])
+  expect(shop.commit().findings).toEqual(['notice: no commits begun by checkout'])
 })
 
 test('a client counts as silent after six of its usual pauses, unless it was closed or has hardly run', () => {

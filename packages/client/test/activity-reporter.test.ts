@@ -81,6 +81,7 @@ describe('ActivityReporter', () => {
         { code: 'sold-out', participant: payments, count: 1 },
         { code: 'unreachable', participant: payments, count: 2, cause },
       ],
+      abortsAfterCommit: [1, 2],
       examples: [
         { id, code: 'sold-out', participant: payments, about: 'refused' },
         { id, code: 'unreachable', participant: payments, detail: 'Why.' },

@@ -70,6 +70,27 @@ test('a list that is cut has an instance of every service', () => {
   expect(survey.services.map(({ reporting }) => reporting)).toEqual([256, 1])
 })
 
+test.each([
+  [2, 150],
+  [maxIdsPerMessage, 1_000],
+])('256 instances of %i services list %i schedules, and leave room in the status', (services, listed) => {
+  const harness = LeaderHarness.leading()
+  harness.leader.instanceReports.look()
+  for (let number = 0; number < maxIdsPerMessage; number += 1) {
+    const schedules = Array.from({ length: 50 }, (_, at) => ({
+      operation: `sendMonthlyInvoices${at}`,
+      text: '0 3 * * * America/New_York',
+      nextAtMs: 1_800_000_000_000 + number,
+      ...(number === 7 && { problem: 'paused' }),
+    }))
+    harness.sendAs(`p${number % services}` as ParticipantName, { ...report, instance: instance(p, number), schedules })
+  }
+  const { instances } = harness.leader.instanceReports.look()
+  expect(instances).toHaveLength(maxIdsPerMessage)
+  expect(instances.flatMap(({ schedules = [] }) => schedules)).toHaveLength(listed)
+  expect(JSON.stringify(instances).length).toBeLessThan(150_000)
+})
+
 /** A leader that has recorded the store of one service. The test starts, stops and freezes the instances. */
 class Service {
   readonly harness: LeaderHarness

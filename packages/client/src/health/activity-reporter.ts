@@ -34,6 +34,18 @@ class Tally {
   readonly lockTimeouts = new Map<Key, ActivityReport['lockTimeouts'][number]>()
   readonly labelled: LabelledTransaction[] = []
   readonly examples: AbortExample[] = []
+  /** The counts of `aborts` at the time of the last commit. */
+  #beforeCommit: readonly number[] | undefined
+
+  commit(counter: (typeof counterOf)[keyof typeof counterOf]): void {
+    this.counts[counter] += 1
+    this.#beforeCommit = Array.from(this.aborts.values(), ({ count }) => count)
+  }
+
+  get abortsAfterCommit(): readonly number[] {
+    const before = this.#beforeCommit
+    return before ? Array.from(this.aborts.values(), ({ count }, at) => count - (before[at] ?? 0)) : []
+  }
 }
 
 /**
@@ -52,8 +64,8 @@ export class ActivityReporter {
   }
 
   committed({ id, path, participants }: Receipt, durationMs: number, about: string | undefined): void {
-    const { counts, latencies, commits } = this.#current()
-    counts[counterOf[path]] += 1
+    this.#current().commit(counterOf[path])
+    const { latencies, commits } = this.#current()
     const latency = latencyClassOf(durationMs)
     latencies[latency] = (latencies[latency] ?? 0) + 1
     for (const participant of participants)
@@ -64,7 +76,7 @@ export class ActivityReporter {
 
   /** Counts a transaction that has thrown. An error that means that nothing was begun is not counted. */
   threw(error: unknown, about: string | undefined): void {
-    if (isCommittedWithHazards(error)) this.#current().counts.logged += 1
+    if (isCommittedWithHazards(error)) this.#current().commit('logged')
     else if (isInDoubt(error)) {
       this.#current().counts.inDoubt += 1
       this.#label(error.id, about, 'in-doubt')
@@ -91,7 +103,7 @@ export class ActivityReporter {
   flush(more: Pick<ActivityReport, 'isLast'> = {}): void {
     this.#timer?.cancel()
     if (this.#tally === undefined) return
-    const { counts, latencies, aborts, commits, lockTimeouts, labelled, examples } = this.#tally
+    const { counts, latencies, aborts, commits, lockTimeouts, labelled, examples, abortsAfterCommit } = this.#tally
     this.#tally = undefined
     try {
       this.#send({
@@ -102,6 +114,7 @@ export class ActivityReporter {
         lockTimeouts: [...lockTimeouts.values()],
         labelled,
         ...(examples.length > 0 && { examples }),
+        ...(abortsAfterCommit.some((count) => count > 0) && { abortsAfterCommit }),
         ...more,
       })
     } catch (error) {

@@ -63,21 +63,34 @@ export class CommitHistory {
   readonly #examples: (AbortExample & { readonly owner: OwnerName; readonly atMs: number })[] = []
 
   add(nowMs: number, owner: OwnerName, report: ActivityReport): void {
-    const { logged, onePhase, readOnly, inDoubt, aborts, commits, examples = [], isLast } = report
+    const {
+      logged,
+      onePhase,
+      readOnly,
+      inDoubt,
+      aborts,
+      commits,
+      examples = [],
+      abortsAfterCommit = [],
+      isLast,
+    } = report
     const hasCommitted = logged + onePhase + readOnly > 0
     const hasResults = hasCommitted || inDoubt > 0 || aborts.length > 0
     const client = hasResults ? touch(this.#clients, owner, nowMs) : this.#clients.get(owner)
     if (client === undefined) return
     if (isLast) client.reportsAtMs = []
     else if (hasResults) client.reportsAtMs = [...client.reportsAtMs, nowMs].slice(-keptReports)
-    client.abort('in-doubt', inDoubt)
-    for (const { participant, code, count } of aborts) {
-      client.abort(code, count)
-      if (participant !== undefined) touch(this.#participants, participant, nowMs).abort(code, count)
-    }
-    // A report does not say in which order its transactions ended, so its commits count as the latest.
     if (hasCommitted) client.commit()
-    for (const { participant } of commits) touch(this.#participants, participant, nowMs).commit()
+    else client.abort('in-doubt', inDoubt)
+    const committed = new Set(commits.map(({ participant }) => participant))
+    for (const participant of committed) touch(this.#participants, participant, nowMs).commit()
+    for (const [at, { participant, code, count }] of aborts.entries()) {
+      // Clients before 0.5 do not report the order, so their commits count as the latest results.
+      const later = abortsAfterCommit[at] ?? 0
+      client.abort(code, hasCommitted ? later : count)
+      if (participant !== undefined)
+        touch(this.#participants, participant, nowMs).abort(code, committed.has(participant) ? later : count)
+    }
     for (const example of examples) {
       const isSame = ({ code }: AbortExample): boolean => code === example.code
       if (this.#examples.filter(isSame).length >= examplesPerCode)

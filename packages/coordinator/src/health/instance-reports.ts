@@ -6,7 +6,7 @@ import {
   type ParticipantName,
   type RunningInstance,
 } from '@verdict/protocol'
-import { type KnownService, retiredKey, type ServiceSurvey } from '@verdict/protocol/internal'
+import { type KnownService, maxListedSchedules, retiredKey, type ServiceSurvey } from '@verdict/protocol/internal'
 import { settingAt } from '../core/machine/coordination/settings.ts'
 import { isMarkedStopped, participantsWithStores, storeOf } from '../core/machine/participant-stores.ts'
 import { type LeaderContext, unanswered } from '../leader/leader-context.ts'
@@ -131,7 +131,7 @@ export class InstanceReports {
       .map(({ instance }) => instance)
     const isAnswered = ageMs >= replyMs || all.every(([, service]) => this.#hasAnswered(service))
     return {
-      instances: instances.slice(0, maxIdsPerMessage),
+      instances: limitSchedules(instances.slice(0, maxIdsPerMessage)),
       survey: { ageMs, isAnswered, known: services.length, services: services.slice(0, maxIdsPerMessage) },
     }
   }
@@ -190,6 +190,20 @@ export class InstanceReports {
     setBounded(this.#services, participant, service, maxServices)
     return service
   }
+}
+
+/** Lists a schedule only once if the instances of its service agree on it. A status that is too large would lose the health of most instances. */
+function limitSchedules(instances: readonly RunningInstance[]): readonly RunningInstance[] {
+  const listed = new Set<string>()
+  return instances.map(({ schedules: all = [], ...instance }) => {
+    const schedules = all.filter(({ operation, text, problem }) => {
+      const key = `${instance.participant} ${operation} ${text} ${problem}`
+      if (listed.has(key) || listed.size >= maxListedSchedules) return false
+      listed.add(key)
+      return true
+    })
+    return { ...instance, ...(schedules.length > 0 && { schedules }) }
+  })
 }
 
 function isSilent({ askedAtMs = Infinity }: Instance, nowMs: number): boolean {

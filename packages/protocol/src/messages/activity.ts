@@ -97,6 +97,11 @@ export interface ActivityReport extends TransactionCounts {
    */
   readonly examples?: readonly AbortExample[]
   /**
+   * For each entry of `aborts`, how many of its transactions ended after the last commit of this report. Absent if no abort followed a commit.
+   * @since 0.5
+   */
+  readonly abortsAfterCommit?: readonly number[]
+  /**
    * The client was closed, so this is its last report.
    * @since 0.5
    */
@@ -183,6 +188,7 @@ export const activityReport: z.ZodType<ActivityReport> = objectOf<ActivityReport
     maxLabelledPerReport,
   ),
   examples: z.exactOptional(listOf(abortExample, 0, maxIdsPerMessage)),
+  abortsAfterCommit: z.exactOptional(listOf(reported, 0, maxIdsPerMessage)),
   isLast: z.exactOptional(z.literal(true)),
 })
 

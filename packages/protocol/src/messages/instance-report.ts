@@ -106,7 +106,7 @@ export interface InstanceFacts {
    */
   readonly orphans?: Orphans
   /**
-   * The schedules that the instance defines. Absent if it has none.
+   * The schedules that the instance defines. Absent if it has none. The leader's status omits those that it lists for another instance of the service.
    * @since 0.5
    */
   readonly schedules?: readonly ReportedSchedule[]
@@ -114,6 +114,9 @@ export interface InstanceFacts {
 
 /** Schedules in the report of one instance. The reports of all instances must fit into one message. */
 export const maxReportedSchedules = 50
+
+/** Schedules in the status of the leader, where they usually take less than a tenth of a message. */
+export const maxListedSchedules = 1_000
 
 /** A schedule, as of the latest check of one instance. */
 export interface ReportedSchedule {
