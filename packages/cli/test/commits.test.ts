@@ -94,11 +94,20 @@ test.each([
     'invalid-input',
     ...[401, 402, 404, 409, 410, 422].map((status) => `http-${status}`),
   ].map((code): [string, Shop] => [`a shop that refuses every order with ${code}`, busyShop().abort(50, code)]),
-])('%s is a notice, and changes no exit code', async (_, shop) => {
+])('%s is a notice for scripts, and changes no exit code', async (_, shop) => {
   const results = [await shop.run('status', '--json'), await shop.run('doctor'), await shop.run('doctor', '--strict')]
   expect(results.map(({ code }) => code)).toEqual([0, 0, 0])
   expect(JSON.parse(results[0]?.out ?? '')).toMatchObject({ findings: [], notices: [expect.any(String)] })
   expect(results[2]?.out).toContain('- notice: ')
+})
+
+test.each([
+  ['sold-out', 'notice'],
+  ['http-409', 'notice'],
+  ['http-401', 'wait'],
+  ['client-aborted', 'wait'],
+])('aborts in a row with %s have the level %s', (code, level) => {
+  expect(busyShop().abort(50, code).findings).toEqual([`${level}: no commits begun by checkout`])
 })
 
 test('failures in a row fail the doctor', async () => {
@@ -115,7 +124,7 @@ test('within one report, the aborts after the last commit count, and earlier one
     return shop.findings
   }
   expect(afterCommit(19)).toEqual(['well: well'])
-  expect(afterCommit(20)).toEqual(['notice: no commits begun by checkout', 'notice: no commits with payments'])
+  expect(afterCommit(20)).toEqual(['wait: no commits begun by checkout', 'wait: no commits with payments'])
 })
 
 test('a commit ends the finding, and the status prints commits and aborts', async () => {
@@ -127,9 +136,9 @@ test('a commit ends the finding, and the status prints commits and aborts', asyn
 
 test('the commits of other clients and services do not hide one that commits nothing', () => {
   const shop = new Shop().abort(20, 'http-401', { participant: 'payments' }).commit('orders')
-  expect(shop.findings).toEqual(['notice: no commits with payments'])
+  expect(shop.findings).toEqual(['wait: no commits with payments'])
   shop.abort(20, 'client-aborted').owner = 'reports'
-  expect(shop.commit().findings).toEqual(['notice: no commits begun by checkout'])
+  expect(shop.commit().findings).toEqual(['wait: no commits begun by checkout'])
 })
 
 test('a client counts as silent after six of its usual pauses, unless it was closed or has hardly run', () => {

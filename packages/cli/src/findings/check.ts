@@ -42,8 +42,9 @@ export function toCheckFindings({
   action,
   command,
   warning,
+  mayBeIntended,
 }: Finding): readonly CheckFinding[] {
-  if (level === 'well' || level === 'notice') return []
+  if (level === 'well' || level === 'notice' || mayBeIntended) return []
   const finding = quote === undefined ? summary : `${summary} ${quote.by}: "${quote.text}"`
   const cure = [action, command && `\`${command.text}\``, warning].filter((part) => part !== undefined).join(' ')
   return [{ key, level, finding, cure, ...(isUnknown && { unknown: true }) }]
@@ -51,6 +52,8 @@ export function toCheckFindings({
 
 /** The notices of a diagnosis, as the field that `--json` prints. Scripts treat every finding as a problem, so notices are listed apart. */
 export function toNotices(diagnosis: readonly Finding[]): { readonly notices?: readonly string[] } {
-  const notices = diagnosis.filter(({ level }) => level === 'notice').map(({ summary }) => summary)
+  const notices = diagnosis
+    .filter(({ level, mayBeIntended }) => level === 'notice' || mayBeIntended)
+    .map(({ summary }) => summary)
   return notices.length === 0 ? {} : { notices }
 }

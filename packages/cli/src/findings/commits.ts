@@ -1,11 +1,12 @@
+import { protocolErrors, reasonCodes } from '@verdict/protocol'
 import { type ActivityPeriod, type ClientProgress, type CommitProgress, historyMs } from '@verdict/protocol/internal'
 import { describeAge } from '../terminal/age.ts'
 import { count, type Finding } from './finding.ts'
 import type { Observation } from './observation.ts'
 import { findingsOfService, servicesOf } from './services.ts'
 
-// Health needs recent commits. No abort code tells a sold-out shop from a faulty release, so all of these findings are notices, which change no exit code.
-// Failures have their own findings in services.ts.
+// Health needs recent commits. The codes of the aborts choose only the level of these findings, never whether there is one. No code proves that an abort was
+// unintended, so none of them changes an exit code. Failures have their own findings in services.ts.
 
 /** So many aborts in a row are no chance: if every second order is sold out, they happen once in a million. */
 const minInRow = 20
@@ -75,6 +76,17 @@ export function commitFindings(observed: Observation): readonly Finding[] {
   ]
 }
 
+const verdictCodes: ReadonlySet<string> = new Set([
+  ...Object.values(reasonCodes),
+  ...Object.keys(protocolErrors),
+  'in-doubt',
+])
+
+/** Whether a service has chosen this code for a refusal. A route has only its status to choose, and 409 is the status of a refusal. */
+function isOwnRefusal({ code }: { readonly code: string }): boolean {
+  return code.startsWith('http-') ? code === 'http-409' : !verdictCodes.has(code)
+}
+
 function uncommitted(which: string, { uncommitted: aborts, committedMs, quietMs }: CommitProgress): readonly Finding[] {
   const total = sum(aborts)
   const hasRecentCommit = committedMs !== undefined && committedMs < historyMs
@@ -83,7 +95,8 @@ function uncommitted(which: string, { uncommitted: aborts, committedMs, quietMs 
   return [
     {
       key: `no commits ${which}`,
-      level: 'notice',
+      level: total < minInRow || sum(aborts.filter(isOwnRefusal)) > total / 2 ? 'notice' : 'wait',
+      mayBeIntended: true,
       summary: `None of the last ${count(total, 'transaction')} ${which} ${verb} (${describeCodes(aborts)}).`,
       ...(committedMs !== undefined && { sinceMs: committedMs }),
       data: 'Safe. Every transaction has one outcome in all services.',

@@ -15,6 +15,8 @@ export interface Finding {
   readonly isUnknown?: true
   /** It may follow from an error that the service has found in its database. The advice for that error then replaces its own. */
   readonly isSymptom?: true
+  /** Scripts get it as a notice, whatever its level is. */
+  readonly mayBeIntended?: true
   /** The services whose health it affects. */
   readonly services?: readonly string[]
   readonly summary: string
