@@ -14,6 +14,8 @@ const shortMs = 250
 /** Several times as long as a commit takes that nothing delays. */
 const commitMs = 60
 
+const pauseStepMs = 5
+
 const steps = ['join', 'close', 'pin', 'reopen'] as const
 
 interface Snapshot<Session extends object> {
@@ -233,6 +235,8 @@ function succeeds(step: Promise<unknown>): Promise<boolean> {
   )
 }
 
-function pause(durationMs: number): Promise<undefined> {
-  return new Promise((resolve) => timers.setTimeout(() => resolve(undefined), durationMs))
+/** Waits in short steps, so that one stall of a busy process cannot use up the time that a commit is given. */
+async function pause(durationMs: number): Promise<undefined> {
+  for (let leftMs = durationMs; leftMs > 0; leftMs -= pauseStepMs)
+    await new Promise((resolve) => timers.setTimeout(resolve, Math.min(leftMs, pauseStepMs)))
 }
