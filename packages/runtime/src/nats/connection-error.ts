@@ -74,7 +74,8 @@ function explain(cause: unknown, login: string | undefined): string {
 }
 
 /** Whether a connection has failed because of the options, the login or TLS. Waiting does not help then, as it does if no server answers. */
-export function isMisconfigured({ cause }: NatsConnectionError): boolean {
+export function isMisconfigured(error: NatsConnectionError): boolean {
+  const { cause } = error
   const lacksTls = cause instanceof Error && /'tls'/.test(cause.message)
   return cause instanceof NatsOptionsError || isRefusal(cause) || isUntrusted(codeOf(cause)) || lacksTls
 }
