@@ -257,7 +257,8 @@ describe('with Verdict running', () => {
     await orders.verdict.transaction(async () => {
       await fetch(`${url}/reservations`, { method: 'POST' })
       closed = outside(() => app.close())
-      expect(await outside(callsTakenBesidePeer)).toBe(0)
+      const newCall = outside(() => client.transaction((tx) => tx.on('stock').reserve(0), { budgetMs: 500 }))
+      await expect(newCall).rejects.toMatchObject({ reason: { retryable: true } })
       await fetch(`${url}/catalogue`)
       expect(onModuleDestroy).not.toHaveBeenCalled()
     })

@@ -73,6 +73,9 @@ export const reasons: fc.Arbitrary<Reason> = fc.record(
     status: fc.integer({ min: 400, max: 499 }),
     participant: participants,
     operation: fc.string({ minLength: 1, maxLength: 64 }),
+    waitingFor: participants,
+    exception: fc.constant('BadGatewayException'),
+    limit: fc.constant('maxWaitingCalls'),
     heldBy: fc.array(
       fc.record(
         { what: fc.string(), mode: fc.string({ minLength: 1 }), transaction: ids, other: fc.string() },

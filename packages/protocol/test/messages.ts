@@ -91,7 +91,23 @@ const causes = fc.record({ code: labels, message: fc.string(), retryable: fc.boo
 const recentFailures = (more: object = {}): fc.Arbitrary<object> =>
   some({ total: counts, failed: counts, cause: causes, quietMs: counts, ...more }, 'cause', 'quietMs')
 const reported = fc.nat(maxReportedCount)
+const exampleFields = {
+  id: ids,
+  code: labels,
+  participant: participants,
+  operation: labels,
+  about: labels,
+  detail: labels,
+}
+const progressFields = {
+  uncommitted: few(fc.record({ code: labels, count: counts })),
+  committedMs: counts,
+  quietMs: counts,
+}
 const activityReports = fc.record({
+  examples: few(fc.record(exampleFields)),
+  abortsAfterCommit: few(reported),
+  isLast: isTrue,
   ...{ logged: reported, onePhase: reported, readOnly: reported, inDoubt: reported },
   aborts: few(
     some({ code: labels, count: reported, participant: participants, cause: causes }, 'participant', 'cause'),
@@ -118,12 +134,17 @@ const activitySummaries = fc.record({
   recent: recentFailures(),
   participants: few(recentFailures({ participant: participants })),
   locks: few(recentFailures({ key: keys })),
+  clients: few(fc.record({ ...progressFields, owner: owners, pauseMs: counts })),
+  refusing: few(fc.record({ ...progressFields, participant: participants })),
+  examples: few(fc.record({ ...exampleFields, owner: owners, ageMs: counts })),
 })
 const knownServices = some(
   {
     ...{ participant: participants, reporting: counts, silent: counts, heardMs: counts },
     ...{ isConnected: fc.boolean(), isRetired: fc.boolean(), hasStopped: isTrue },
+    silentNames: few(labels),
   },
+  'silentNames',
   'hasStopped',
   'heardMs',
 )
@@ -140,6 +161,7 @@ const optionalFacts = [
   'isStopping',
   'hasStopped',
   'pause',
+  'schedules',
 ] as const
 const instanceFacts = {
   calls: some(
@@ -162,6 +184,7 @@ const instanceFacts = {
   lacking: fc.string(),
   isStopping: isTrue,
   hasStopped: isTrue,
+  schedules: few(fc.record({ operation: labels, text: labels, nextAtMs: counts, problem: labels })),
   orphans: fc.record({ group: labels, count: counts }),
   pause: fc.record({ code: of('address-moved'), message: fc.string() }),
   instance: instances,
