@@ -5,7 +5,7 @@ import { timers } from '@verdict/runtime'
 import type { SessionActivity } from '@verdict/sql'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import type { Answer, ClientCall } from './client-call.ts'
-import { changesOnlyRows, labelOf, type Statement } from './statement.ts'
+import { changesOnlyRows, firstWord, labelOf, readsLastResult, type Statement } from './statement.ts'
 
 /** A statement that took this long has probably waited for its lock. A faster one may come from the holder itself, and shows no progress. */
 const minWaitMs = 100
@@ -68,8 +68,23 @@ function hasQueueAdvanced(attempt: Attempt, activity: SessionActivity | undefine
   return attempt.isSimilarServed && unchangedReads < conclusiveReads
 }
 
-/** Whether a call is a single statement about rows that has no time limit of its own. */
+/** Whether a call is a single statement about rows that has no time limit of its own, and whose failed run cannot affect the next one. */
 export function isRepeatable({ text }: Statement, { options }: ClientCall): boolean {
-  const hasOwnLimit = options.timeout !== undefined || /\b(?:nowait|wait\s+\d)/i.test(text)
+  if (readsSessionValue(text) || insertsSeveralRows(text)) return false
+  const hasOwnLimit = options.timeout !== undefined || /\b(?:nowait|wait\s+[\d?:])/i.test(text)
   return changesOnlyRows(text) && !/;\s*[^\s;]/.test(text) && !hasOwnLimit
+}
+
+/** A failed statement sets ROW_COUNT() to -1, and can advance LAST_INSERT_ID() and sequences. With an argument, LAST_INSERT_ID only sets the value. */
+function readsSessionValue(text: string): boolean {
+  const lastId = /\blast_insert_id\b(?!\s*\(\s*[^\s)])|@@(?:\w+\.)?identity\b|\bprevious\s+value\b|\.currval\b/i
+  return readsLastResult(text) || lastId.test(text)
+}
+
+/** The rows before the one that timed out have changed LAST_INSERT_ID(), which a trigger may read. In a table without InnoDB they also remain. */
+function insertsSeveralRows(text: string): boolean {
+  return (
+    ['insert', 'replace'].includes(firstWord(text)) &&
+    /\)\s*,\s*\(|\bvalues?\s*[?:]|\b(?:select|table)\b(?!`)/i.test(text)
+  )
 }

@@ -4,7 +4,7 @@ import { ParticipantError } from './errors.ts'
 /** The timeouts and limits of one instance. Each is a number, 0 or more. They do not affect the safety of your data. */
 export interface ParticipantSettings {
   /**
-   * The maximum time that one statement waits for a lock. A new transaction waits half of this time, and a retried
+   * How long a statement waits for a lock whose holder does not change. A new transaction waits half of this time, and a retried
    * transaction waits longer. This timeout also breaks the deadlocks between participants that Verdict cannot detect.
    */
   readonly lockTimeoutMs: number

@@ -10,7 +10,7 @@ export const watchAfterMs = 500
 
 const probeIntervalMs = 250
 
-/** How long a caller must be absent. That is at least ten of its attempts to reconnect. */
+/** How long a caller must be absent. It tries each server again after at most 200 ms, or 1.1 seconds with TLS. */
 const goneAfterMs = 2_000
 
 /**
