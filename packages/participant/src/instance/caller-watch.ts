@@ -10,7 +10,7 @@ export const watchAfterMs = 500
 
 const probeIntervalMs = 250
 
-/** How long a caller must be absent. It tries each server again after at most 200 ms, or 1.1 seconds with TLS. */
+/** How long a caller must be absent. It tries each server again after at most 200 ms. */
 const goneAfterMs = 2_000
 
 /**

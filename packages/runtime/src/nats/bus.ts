@@ -108,6 +108,7 @@ export async function connectNats(options: NatsOptions): Promise<NatsBus> {
         ignoreAuthErrorAbort: true,
         reconnectTimeWait: reconnectWaitMs,
         reconnectJitter: reconnectJitterMs,
+        reconnectJitterTLS: reconnectJitterMs,
         pingInterval: pingIntervalMs,
         noAsyncTraces: true,
         ...access.options,
