@@ -102,15 +102,16 @@ test('a statement with other values shows progress until the lock waits have bee
 test.each([
   ['calls a procedure', 'call take(?)'],
   ['calls a stored function', 'select take(?)'],
-  ['follows another in one text', `insert into sale values (1); ${take}`],
+  ['follows another in one text', `update sale set n = n + 1; ${take}`],
   ['assigns a variable', 'update item set free = @n := @n + 1'],
   ['has WAIT', 'select * from item for update wait 1'],
   ['has WAIT with a placeholder', 'select * from item for update wait ?'],
-  ['reads LAST_INSERT_ID()', 'insert into line (sale, item) values (LAST_INSERT_ID( ), ?)'],
-  ['reads @@last_insert_id', 'insert into line set sale = @@last_insert_id'],
-  ['reads @@identity', 'insert into line set sale = @@session.identity'],
+  ['reads LAST_INSERT_ID()', 'update line set sale = LAST_INSERT_ID( ), item = ?'],
+  ['reads @@last_insert_id', 'update line set sale = @@last_insert_id'],
+  ['reads @@identity', 'update line set sale = @@session.identity'],
   ['reads ROW_COUNT()', 'update item set sold = sold + row_count()'],
-  ['reads a sequence', 'insert into line values (previous value for ids, next value for ids)'],
+  ['reads a sequence', 'update line set sale = previous value for ids'],
+  ['inserts one row', 'insert into item (id, sold) values (?, 1) on duplicate key update sold = sold + values(sold)'],
   ['inserts several rows', 'insert into line (item) values (1), (2)'],
   ['inserts a list of rows', 'insert into line (item) values ?'],
   ['inserts the rows of a query', 'replace into archive.item select * from item'],
@@ -123,7 +124,6 @@ test.each([
 
 test.each([
   'update counter set n = last_insert_id(n + 1)',
-  'insert into item (id, sold) values (?, 1) on duplicate key update sold = sold + values(sold)',
   'select * from item where id = ? for update',
 ])('a usual statement for a busy row is repeated: %s', async (statement) => {
   using branch = open()

@@ -70,7 +70,7 @@ function hasQueueAdvanced(attempt: Attempt, activity: SessionActivity | undefine
 
 /** Whether a call is a single statement about rows that has no time limit of its own, and whose failed run cannot affect the next one. */
 export function isRepeatable({ text }: Statement, { options }: ClientCall): boolean {
-  if (readsSessionValue(text) || insertsSeveralRows(text)) return false
+  if (readsSessionValue(text) || inserts(text)) return false
   const hasOwnLimit = options.timeout !== undefined || /\b(?:nowait|wait\s+[\d?:])/i.test(text)
   return changesOnlyRows(text) && !/;\s*[^\s;]/.test(text) && !hasOwnLimit
 }
@@ -81,10 +81,7 @@ function readsSessionValue(text: string): boolean {
   return readsLastResult(text) || lastId.test(text)
 }
 
-/** The rows before the one that timed out have changed LAST_INSERT_ID(), which a trigger may read. In a table without InnoDB they also remain. */
-function insertsSeveralRows(text: string): boolean {
-  return (
-    ['insert', 'replace'].includes(firstWord(text)) &&
-    /\)\s*,\s*\(|\bvalues?\s*[?:]|\b(?:select|table)\b(?!`)/i.test(text)
-  )
+/** A failed insert has changed LAST_INSERT_ID(), which a trigger may read. */
+function inserts(text: string): boolean {
+  return ['insert', 'replace'].includes(firstWord(text))
 }
