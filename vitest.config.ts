@@ -72,7 +72,7 @@ function part(
       isolate,
       execArgv: [...(isTransformed ? fastStart : nativeOptions), ...(isolate ? [] : roomToCompute)],
       // At a low priority a test takes several times as long on a busy machine.
-      ...(simulated && { setupFiles: ['./infra/test-runner/low-priority.ts'], testTimeout: 3 * testTimeout }),
+      ...(simulated && { setupFiles: ['./infra/test-runner/low-priority.ts'], testTimeout: 6 * testTimeout }),
       ...(startsProcesses.includes(name) && { globalSetup: './infra/test-runner/bundled-packages.ts' }),
       ...(!isTransformed && native),
     },

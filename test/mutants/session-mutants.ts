@@ -28,7 +28,7 @@ export const sessionMutants: readonly Mutant[] = [
       {
         kind: 'test',
         file: 'test/processes/libraries/joined-database.test.ts',
-        name: 'a strict pool refuses code that a read-only branch has left running',
+        name: 'a strict pool runs code that a read-only branch has left running only after a commit',
       },
     ],
   },
@@ -37,7 +37,7 @@ export const sessionMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'this.#shared.keepSettings(client, setConfig)',
     replacement: 'void 0',
-    caughtBy: [test('postgres/session-state', 'strict refuses a query of the pool beside a client whose function')],
+    caughtBy: [test('postgres/session-state', "beside a client whose function has changed the session's tenant")],
   },
   {
     fault: 'a parallel client replaces the tenant that a hook has set',

@@ -50,10 +50,13 @@ function causesFirst(findings: readonly Finding[], { instances = [] }: Observati
   const broken = instances.filter(({ condition }) => condition?.findings.some(({ severity }) => severity === 'error'))
   const isExplained = ({ isSymptom, services = [] }: Finding): boolean =>
     isSymptom === true && broken.some(({ participant }) => services.includes(participant))
-  const symptoms = findings.filter(isExplained).map(({ command: _, ...symptom }) => ({
-    ...symptom,
-    action: `Fix the database of ${symptom.services?.join()} first, which has failed the health check.`,
-  }))
+  const symptoms = findings.filter(isExplained).map((finding) => {
+    const { command: _command, ...symptom } = finding
+    return {
+      ...symptom,
+      action: `Fix the database of ${symptom.services?.join()} first, which has failed the health check.`,
+    }
+  })
   return [...findings.filter((finding) => !isExplained(finding)), ...symptoms]
 }
 

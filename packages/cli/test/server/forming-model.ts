@@ -93,7 +93,7 @@ export class FormingModel {
   }
 
   grow(size: number): void {
-    const names = [...'abcde'].slice(0, size)
+    const names = ['a', 'b', 'c', 'd', 'e'].slice(0, size)
     for (const name of names.slice(this.peers.length)) this.machines.push({ name, volume: emptyVolume })
     this.peers = names
   }

@@ -130,7 +130,8 @@ function search(size: number, losses: Losses): readonly string[] {
       history.run()
     } catch (cause) {
       const steps = history.model.machines.map(({ process }) => JSON.stringify([process?.step, process?.card]))
-      if (!(cause instanceof UndetectedCopy)) throw new Error(`Seed ${seed}: ${cause}\n${steps.join('\n')}`, { cause })
+      if (!(cause instanceof UndetectedCopy))
+        throw new Error(`Seed ${seed}: ${String(cause)}\n${steps.join('\n')}`, { cause })
       undetected += 1
     }
     for (const each of history.model.seen) seen.add(each)
