@@ -2,10 +2,10 @@ import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign } f
 
 // The keys and JWTs of NATS. Its library for JWTs declares itself unsupported, and the one for keys cannot derive a key from given bytes.
 
-/** The first byte of a public key, by which NATS knows what the key belongs to. */
-const prefixes = { account: 0, operator: 14 << 3, user: 20 << 3 } as const
+type KeyKind = 'account' | 'operator' | 'user'
 
-type KeyKind = keyof typeof prefixes
+/** The first byte of a public key, by which NATS knows what the key belongs to. */
+const prefixes: Readonly<Record<KeyKind, number>> = { account: 0, operator: 14 << 3, user: 20 << 3 }
 
 /** The PKCS #8 header of an Ed25519 private key. */
 const privateKeyHeader = Buffer.from('302e020100300506032b657004220420', 'hex')
