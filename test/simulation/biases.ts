@@ -72,6 +72,7 @@ export const biases = {
     ],
     from: 400_000,
     seeds,
+    rareSeeds: [400_004],
   },
   'instances that end for a new release, and connections that move to other servers': {
     given: [

@@ -9,7 +9,7 @@ import { rareStates } from './states.ts'
 const seeds = 10
 
 /** Seeds that reach what the others lack, until the protocol changes. */
-const rareSeeds = [23, 26, 40, 50, 56, 64]
+const rareSeeds = [23, 26, 29, 40, 41, 50, 52, 55, 56, 64]
 
 /** How many of a mix's first seeds are run each time. `npm run mutants` runs all. */
 const seedsOfMix = 2

@@ -152,7 +152,7 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
     const start = () => connect({ servers: nats.url, owner: 'checkout', namespace, signal: AbortSignal.timeout(1_000) })
     return {
       start,
-      message: /group main .*namespace late.*Run `verdict status/,
+      message: /group main .*namespace late.*`verdict status/,
       fix: () => serveGroup(namespace, nats.url),
     }
   },
