@@ -122,14 +122,14 @@ test.each([
   expect(await branch.isRepeated()).toBe(false)
 })
 
-test.each([
-  'update counter set n = last_insert_id(n + 1)',
-  'select * from item where id = ? for update',
-])('a usual statement for a busy row is repeated: %s', async (statement) => {
-  using branch = open()
-  await branch.start(statement)
-  expect(await branch.isRepeated()).toBe(true)
-})
+test.each(['update counter set n = last_insert_id(n + 1)', 'select * from item where id = ? for update'])(
+  'a usual statement for a busy row is repeated: %s',
+  async (statement) => {
+    using branch = open()
+    await branch.start(statement)
+    expect(await branch.isRepeated()).toBe(true)
+  },
+)
 
 test('a statement is not repeated after its branch has set a variable, which a trigger may change', async () => {
   using branch = open()
