@@ -42,12 +42,14 @@ export async function takenUp(shop: Shop, backend: TraceBackend): Promise<string
   const crash = armCrash([await leaderOf(shop)], 'after prepare')
   const placing = submitOrder(shop, key, newOrder())
   await crash.victim()
-  await shop.checkout.kill()
+  // Checkout fails like a machine, whose connection stays open. After a kill, the branches that have not voted would be rolled back within 3 s.
+  process.kill(Number(shop.checkout.pid), 'SIGSTOP')
   // Checked before the customer can retry.
   const isTakenUp = await until(() => takeUpOf(backend, key), takeUpMs).then(
     () => true,
     () => false,
   )
+  await shop.checkout.kill()
   const gone = [...shop.replicas, shop.checkout].filter(({ running }) => !running)
   await Promise.all(gone.map((service) => service.start()))
   await placing

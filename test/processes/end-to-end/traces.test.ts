@@ -248,7 +248,7 @@ describe('an order whose leader is killed after the decision, before the outcome
   })
 })
 
-describe('an order whose leader and client are killed during prepare', () => {
+describe('an order whose leader and client fail during prepare', () => {
   test('is resumed by another leader in a separate trace that is linked with the first', async () => {
     const id = await takenUp(shop, backend)
     const trace = await until(async () => {
