@@ -1,10 +1,12 @@
 import { attack, type Catcher, type Mutant, test } from './mutant.ts'
 
-const ring = (style: string): Catcher => ({
+const burst = (name: string): Catcher => ({
   kind: 'test',
   file: 'test/simulation/bursts/burst-histories.test.ts',
-  name: `in a ring of the style ${style}`,
+  name,
 })
+
+const ring = (style: string): Catcher => burst(`in a ring of the style ${style}`)
 
 /** The rules that keep transactions from deadlocking on the slots of instances. */
 export const admissionMutants: readonly Mutant[] = [
@@ -35,6 +37,20 @@ export const admissionMutants: readonly Mutant[] = [
     code: 'this.#admission.promote(existing, message.otherBranches)',
     replacement: '',
     caughtBy: [attack('load', 'in opposite orders by submit all commit')],
+  },
+  {
+    fault: 'the rank for admission rises only when the client repeats a call',
+    package: 'client',
+    code: 'if (n === 1) this.#announceRanks()',
+    replacement: '',
+    caughtBy: [burst('with parallel calls to services that have two instances each')],
+  },
+  {
+    fault: 'the rank for admission rises only when the leader repeats a one-shot',
+    package: 'coordinator',
+    code: "announces ? [prepareAt(commit, branch, 'all')] : []",
+    replacement: '[]',
+    caughtBy: [ring('submit')],
   },
   {
     fault: 'the rank for admission leaves out the branch of the callback',

@@ -19,6 +19,7 @@ import {
   withHandledRejection,
 } from '@verdict/protocol'
 import {
+  announceRankAfterMs,
   calledInSavepoint,
   currentContext,
   type LocalBranch,
@@ -27,12 +28,14 @@ import {
   type StrictHttp,
   strictHttpToSend,
 } from '@verdict/protocol/internal'
+import type { Timer } from '@verdict/runtime'
 import { OwnBranches } from './context/own-branches.ts'
 import { type CallOutcome, otherRun } from './core/answer.ts'
 import { type BranchReport, beginCall, noteAnswer, noteRelayed, type Opening } from './core/enlisted-branches.ts'
 import { ClientError } from './core/errors.ts'
 import { budgetOf } from './core/options.ts'
 import { callInBranch, callOperation, type Invocation } from './requests/call.ts'
+import { announceRank } from './requests/choose-instance.ts'
 import { reasonOf, type TransactionState } from './transaction-state.ts'
 
 /** A call of an operation. */
@@ -69,6 +72,8 @@ interface PendingCall {
   readonly sinceMs: number
   /** Whether NATS has reported no responders for the last attempt. */
   hasNoResponders: boolean
+  /** Runs while the participant has still to learn of a branch that has opened since the call was sent. */
+  announcement?: Timer | undefined
 }
 
 /** Sends the calls of an interactive transaction. Calls to one participant run in order, and calls to different participants run concurrently. */
@@ -331,6 +336,18 @@ export class CallQueue {
     return count
   }
 
+  /** A branch has opened, which raises the rank of the first calls that were sent in parallel. */
+  #announceRanks(): void {
+    const { context, plan, branches } = this.#state
+    for (const [participant, pending] of this.#pendingCalls) {
+      if (branches.byParticipant.get(participant)?.opening !== undefined) continue
+      pending.announcement ??= context.world.clock.after(announceRankAfterMs, () => {
+        pending.announcement = undefined
+        announceRank(context, plan.id, participant, this.#countOpenBranches())
+      })
+    }
+  }
+
   async #send({ participant, here, begun, caller }: QueuedCall, invocation: Invocation): Promise<CallOutcome> {
     const { operation } = invocation
     const { context, plan, nonce, branches, requests } = this.#state
@@ -345,12 +362,14 @@ export class CallQueue {
     const onOpening = (opening: Opening, report: BranchReport): void => {
       noteAnswer(branch, opening, report)
       context.heldOpenings.add(opening.token)
+      if (n === 1) this.#announceRanks()
     }
     const sinceMs = context.world.clock.nowMs()
     const label = `${participant}.${operation.name}${caller === undefined ? '' : ` (called by ${caller})`}`
     const pending: PendingCall = { label, caller, sinceMs, hasNoResponders: false }
     this.#pendingCalls.set(participant, pending)
     const onReply = (): void => {
+      pending.announcement?.cancel()
       if (this.#pendingCalls.get(participant) === pending) this.#pendingCalls.delete(participant)
     }
     begun?.then(onReply, () => undefined)

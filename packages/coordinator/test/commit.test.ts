@@ -464,7 +464,8 @@ describe('R5: before another copy of a one-shot is sent, all instances are queri
       expect(harness.vote(p, busy(1, 'nothing'))).toEqual([])
       expect(harness.vote(p, busy(2, 'underway', true))).toEqual([])
     }
-    expect(requestedAtMs).toEqual([500, 1_500, 2_500, 3_500])
+    // The first query announces the rank that the vote of the other branch has raised.
+    expect(requestedAtMs).toEqual([25, 525, 1_525, 2_525])
   })
 
   test('a lock timeout is not a refusal while another instance runs it', () => {

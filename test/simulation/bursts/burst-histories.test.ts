@@ -7,6 +7,10 @@ describe('transactions without a shared row all commit, although they fill every
     expect((await runBurstHistory(1, { style })).committed).toBe(48)
   })
 
+  test('with parallel calls to services that have two instances each', async () => {
+    expect((await runBurstHistory(8_800_022)).committed).toBe(192)
+  })
+
   test.each([1, 2, 3, 4, 5, 6])('in the history %i', async (seed) => {
     expect((await runBurstHistory(seed)).committed).toBeGreaterThan(0)
   })

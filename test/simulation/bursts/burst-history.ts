@@ -56,7 +56,7 @@ export async function runBurstHistory(seed: number, options: { readonly style?: 
     return database
   })
   await until(() => instances.size === plan.services.length * plan.instances)
-  if (plan.jitterMs > 0) delayRequests(simulation, plan.jitterMs)
+  if (plan.jitterMs > 0) delayRequests(simulation, plan)
   const [runs, beganMs] = [[] as Run<unknown>[], simulation.nowMs]
   for (const visit of plan.visits)
     simulation.plan(visit.delayMs, () => {
@@ -78,13 +78,14 @@ export async function runBurstHistory(seed: number, options: { readonly style?: 
   return { seed, ...counts, faults: {}, orders: {}, reached, virtualMs: tookMs, traceHash: simulation.trace.hash }
 }
 
-/** Gives each sender its own delay to each service. NATS keeps the messages of one sender in order. */
-function delayRequests(simulation: Simulation, maxMs: number): void {
+/** Gives each sender, or each transaction, its own delay to each service. */
+function delayRequests(simulation: Simulation, { jitterMs, reorders }: BurstPlan): void {
   const [random, delays] = [simulation.random.fork('delays'), new Map<string, number>()]
   simulation.network.intercept((departing) => {
-    if (!['call', 'prepare'].includes(readMessage(departing)?.type ?? '')) return 'pass'
-    const link = `${departing.from} ${departing.subject}`
-    const delayMs = delays.get(link) ?? random.between(0, maxMs)
+    const message = readMessage(departing)
+    if (message?.type !== 'call' && message?.type !== 'prepare') return 'pass'
+    const link = `${reorders ? message.id : departing.from} ${departing.subject}`
+    const delayMs = delays.get(link) ?? random.between(0, jitterMs)
     delays.set(link, delayMs)
     return { delayMs }
   })

@@ -36,6 +36,8 @@ export interface BurstPlan {
   readonly workMs: number
   /** The longest delay of a call or a prepare. With a delay, the parallel calls of several transactions reach each service in another order. */
   readonly jitterMs: number
+  /** Whether the transactions of one sender overtake each other, as if each had a process of its own. */
+  readonly reorders: boolean
   readonly visits: readonly Visit[]
 }
 
@@ -72,5 +74,14 @@ export function drawBurst(random: SeededRandom, style?: Style): BurstPlan {
     const from = [service, random.integer(1, instances)] as const
     return { key: `k${n}`, style: chosen, route, from, delayMs: random.between(0, spreadMs) }
   })
-  return { services, instances, capacity, jitterMs, workMs: random.pick([1, 20]), visits }
+  const workMs = random.pick([1, 20])
+  return {
+    services,
+    instances,
+    capacity,
+    jitterMs,
+    reorders: style !== undefined || random.chance(0.5),
+    workMs,
+    visits,
+  }
 }

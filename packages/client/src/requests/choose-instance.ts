@@ -40,11 +40,7 @@ export async function chooseInstance(context: ClientContext, choice: Choice): Pr
   const offers = context.offers.get(participant) ?? newOffers()
   context.offers.set(participant, offers)
   const subject = subjects.takenCall(participant, owner)
-  // With the nonce of the transaction, an instance of 0.4.0 could reply with the result of the request.
-  const message = (): Call => {
-    const nonce = makeToken<Nonce>(random.bytes(12))
-    return { type: 'call', id, nonce, n: 1, operation: offerOperation, args: withoutArguments, leftMs: offerMs }
-  }
+  const message = (): Call => question(context, id)
   const nowMs = clock.nowMs()
   const isQuestionDue = beginQuestion(offers, nowMs)
   const fresh = offeringInstance(offers, nowMs - offerMs, random.fraction())
@@ -72,6 +68,23 @@ export async function chooseInstance(context: ClientContext, choice: Choice): Pr
   if (result.kind === 'answered' && !isQuestionDue) await pause(clock, gatherMs, signal)
   const instance = offeringInstance(offers, Number.NEGATIVE_INFINITY, random.fraction())
   return instance === undefined ? await chooseInstance(context, choice) : { kind: 'answered', value: instance }
+}
+
+/** Reports to all instances how many branches a transaction has now, because its first call may be waiting for a slot at one of them (rule R7). */
+export function announceRank(
+  context: ClientContext,
+  id: TransactionId,
+  participant: ParticipantName,
+  otherBranches: number,
+): void {
+  const { inbox, subjects, owner } = context
+  inbox.askForOffers(subjects.takenCall(participant, owner), { ...question(context, id), otherBranches })
+}
+
+/** The question has a nonce of its own. With that of the transaction, an instance of 0.4.0 could reply with the result of the request. */
+function question({ world }: ClientContext, id: TransactionId): Call {
+  const nonce = makeToken<Nonce>(world.random.bytes(12))
+  return { type: 'call', id, nonce, n: 1, operation: offerOperation, args: withoutArguments, leftMs: offerMs }
 }
 
 function readOffer(answer: Answer): { kind: 'answer'; value: RequestResult<InstanceId> } | undefined {

@@ -29,7 +29,7 @@ import {
   type Vote,
   waitedForItself,
 } from '@verdict/protocol'
-import type { RequestCopies } from '@verdict/protocol/internal'
+import { announceRankAfterMs, type RequestCopies } from '@verdict/protocol/internal'
 
 /** The progress of one branch. */
 export interface BranchProgress {
@@ -100,6 +100,8 @@ export interface Commit {
   isOutlived: boolean
   /** When the first attempt began: older transactions wait longer for locks (rule R7). */
   begunAtMs: number | undefined
+  /** When the one-shots that have not voted learn that a further branch is prepared, in case they are waiting for a slot (rule R7). */
+  announceAtMs: number | undefined
   trace: TraceContext | undefined
   /** What the client calls the transaction. */
   about: string | undefined
@@ -134,6 +136,7 @@ export function newCommit(id: TransactionId, hasIdempotencyKey: boolean): Commit
     budgetMs: undefined,
     isOutlived: false,
     begunAtMs: undefined,
+    announceAtMs: undefined,
     trace: undefined,
     about: undefined,
   }
@@ -218,7 +221,8 @@ export function advanceCommit(commit: Commit, event: CommitEvent, nowMs: number,
 /** When the commit needs its next `timer`. */
 export function wakeAtMs(commit: Commit): number | undefined {
   if (commit.stage === 'deciding') return undefined
-  return branchesToPrepare(commit).reduce((earliest, branch) => Math.min(earliest, branch.resendAtMs), commit.endsAtMs)
+  const latestMs = Math.min(commit.endsAtMs, commit.announceAtMs ?? Number.POSITIVE_INFINITY)
+  return branchesToPrepare(commit).reduce((earliest, branch) => Math.min(earliest, branch.resendAtMs), latestMs)
 }
 
 /** Whether this participant has still to vote. */
@@ -380,6 +384,8 @@ function onVote(
       // A called branch is not executed again. A one-shot may be, and certainly writes nothing only if its operations are declared read-only.
       branch.harmless = vote.kind === 'read-only' && (branch.listed.kind === 'called' || vote.declared === true)
       branch.locksOnly = vote.kind === 'prepared' && vote.locksOnly === true
+      if (vote.kind === 'prepared' && commit.sealed.operations !== undefined && !commit.sealed.ordered)
+        commit.announceAtMs ??= nowMs + announceRankAfterMs
       return whenAllVoted(commit) ?? (commit.sealed.ordered ? prepareAll(commit, nowMs, timing) : [])
   }
 }
@@ -497,9 +503,12 @@ function onUnreachable(
 
 function onTimer(commit: Commit, undecodable: Reason | undefined, nowMs: number, timing: CommitTiming): CommitEffect[] {
   if (nowMs >= commit.endsAtMs) return [propose(commit, 'aborted', undecodable ?? timeoutReason(commit, nowMs))]
-  return branchesToPrepare(commit)
-    .filter(({ resendAtMs }) => nowMs >= resendAtMs)
-    .map((branch) => prepareBranch(commit, branch, nowMs, timing))
+  const announces = commit.announceAtMs !== undefined && nowMs >= commit.announceAtMs
+  if (announces) commit.announceAtMs = undefined
+  return branchesToPrepare(commit).flatMap((branch) => {
+    if (nowMs >= branch.resendAtMs) return [prepareBranch(commit, branch, nowMs, timing)]
+    return announces ? [prepareAt(commit, branch, 'all')] : []
+  })
 }
 
 function prepareAll(commit: Commit, nowMs: number, timing: CommitTiming): CommitEffect[] {

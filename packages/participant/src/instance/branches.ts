@@ -147,18 +147,19 @@ export class Branches {
    * not reply (rule R5).
    */
   locateCall({ message, replyTo }: Arrived<'locate-call'>): void {
+    const runner = this.#table.find(message.id)
+    if (runner !== undefined) this.#admission.promote(runner, message.otherBranches)
     if (message.operation === offerOperation) {
-      this.#offer(message, replyTo)
+      // With a rank, the question only serves to announce it.
+      if (message.otherBranches === undefined) this.#offer(message, replyTo)
       return
     }
-    const runner = this.#table.find(message.id)
     if (runner === undefined) {
       if (this.#wouldTake(message.id, message.otherBranches))
         this.#context.publisher.result(replyTo, message, undefined, { kind: 'free' })
       return
     }
     if (runner.branch.nonce !== message.nonce) return
-    this.#admission.promote(runner, message.otherBranches)
     this.#apply(runner, { kind: 'locate-requested', call: arrivedCall(message, replyTo) })
   }
 

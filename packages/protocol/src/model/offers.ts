@@ -17,3 +17,6 @@ export const withoutArguments: Payload = encodePayload(undefined, 'Nothing')
 export function isWithoutArguments(args: Payload): boolean {
   return args.length === withoutArguments.length && args.every((byte, index) => byte === withoutArguments[index])
 }
+
+/** How long the other branches of a transaction may lag behind one that has opened, before they are sent their new rank. Most reply sooner, and need no message. */
+export const announceRankAfterMs = 25
