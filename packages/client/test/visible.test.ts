@@ -52,6 +52,21 @@ describe('a transaction without the option wait', () => {
     expect(tookMs).toBeLessThan(visibleWithinMs / 2)
   })
 
+  test('needs one request if the leader holds its reply back until the commit is applied', async () => {
+    const peers = newPeers()
+    peers.onCommit = () => committed(true)
+    expect((await peers.run((verdict) => transfer(verdict))).receipt.applied).toBe(true)
+    expect(peers.commits).toMatchObject([{ wait: 'decided', holdMs: 100 }])
+  })
+
+  test('counts the time for which the leader has held its reply back towards the limit', async () => {
+    const peers = newPeers()
+    const took = { messages: 4, votesMs: 0, logMs: 0, heldMs: 100 }
+    peers.onCommit = (_, nth) => (nth === 0 ? { kind: 'committed', applied: false, hazards: [], took } : 'silence')
+    const { tookMs } = await timed(peers, (verdict) => transfer(verdict))
+    expect(tookMs).toBeLessThan(visibleWithinMs - 50)
+  })
+
   test('has the values of a one-shot that came with the decision', async () => {
     const peers = newPeers()
     const results = [[value('done')], [value('reserved')]]

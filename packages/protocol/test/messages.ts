@@ -44,7 +44,10 @@ const milliseconds = fc.double({ min: 0, max: 1e6, noNaN: true })
 const readings = fc.double({ min: -1e6, max: 1e6, noNaN: true }).map((value) => value + 0) // -0 arrives as 0
 const times = fc.array(readings, { minLength: 3, maxLength: 4 })
 const durations = fc.record({ runMs: milliseconds, commitMs: milliseconds })
-const costs = fc.record({ messages: fc.nat(1_000), votesMs: milliseconds, logMs: milliseconds })
+const costs = fc.record(
+  { messages: fc.nat(1_000), votesMs: milliseconds, logMs: milliseconds, heldMs: milliseconds },
+  { requiredKeys: ['messages', 'votesMs', 'logMs'] },
+)
 const lone = fc.record({ id: onceIds, branches: calledBranches.map((all) => all.slice(0, 1)) })
 const leftMs = fc.nat(20 * 60_000)
 const counts = fc.maxSafeNat()
@@ -550,6 +553,7 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
       ordered: isTrue,
       isolation,
       thenApplied: isTrue,
+      holdMs: fc.nat(1_000),
       about: labels,
       relayed: fc.array(
         fc.record({ caller: participants, called: participants, operation: labels, count: fc.integer({ min: 1 }) }),

@@ -27,6 +27,8 @@ export interface OutcomeCost extends Pick<Cost, 'hops' | 'flushes' | 'logEntries
   readonly messages: number
   /** Times that the group or the participant reported. */
   readonly steps: readonly Step[]
+  /** How long the leader has waited for the branches after its decision. */
+  readonly heldMs?: number | undefined
 }
 
 /** Cost of a one-phase commit: request, one flush of effects and journal row, reply. */
@@ -41,7 +43,14 @@ export function onePhaseReadCost(took: LoneDurations | undefined, oneShot: boole
 
 /** Cost of a logged commit: request, prepares, votes, the log's round trip, reply; the flushes of the branches, then that of the log. */
 export function loggedCost(took: CommitCost | undefined): OutcomeCost {
-  return { hops: 6, flushes: 2, logEntries: 1, messages: took?.messages ?? 0, steps: groupSteps(took) }
+  return {
+    hops: 6,
+    flushes: 2,
+    logEntries: 1,
+    messages: took?.messages ?? 0,
+    steps: groupSteps(took),
+    heldMs: took?.heldMs,
+  }
 }
 
 /** As `loggedCost`, but only up to the votes: every branch was read-only. */
@@ -87,7 +96,7 @@ export class CostCounter {
 
   /** The whole cost, once the outcome is known. Time that no step accounts for is `on the way`. */
   cost(spent: OutcomeCost): Cost {
-    const nowMs = this.#decidedMs ?? this.#nowMs()
+    const nowMs = Math.max(this.#steppedMs, (this.#decidedMs ?? this.#nowMs()) - (spent.heldMs ?? 0))
     const { hops, flushes, logEntries } = spent
     const reportedMs = spent.steps.reduce((sum, { ms }) => sum + ms, 0)
     // Participants and the group measure with their own clocks, so the rest may come out slightly negative.

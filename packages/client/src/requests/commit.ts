@@ -46,6 +46,9 @@ const appliedPauseMs = 50
 
 const maxAppliedPauseMs = 1_000
 
+/** How long the leader may hold its reply back for `wait: 'visible'`. If the leader dies meanwhile, the client has to ask the next one, so the time is short. */
+const maxHoldMs = 100
+
 /** A transaction with its sealed branch list, whose commit is requested. */
 export interface SealedTransaction {
   readonly id: TransactionId
@@ -326,7 +329,7 @@ async function requestCommit(
     relayed,
   } = sealed
   let partial: TransactionResult | undefined
-  // With `visible` the client first requests the outcome, and then waits for the branches. So it knows the outcome early.
+  // With `visible` one reply usually says `applied`. If the branches are slow, or the leader is older than 0.5, a second request waits for them.
   const first = wait === 'applied' ? 'applied' : 'decided'
   const read = (decided: Decided): ReturnType<typeof readDecided> => {
     if (decided.id !== id) return undefined
@@ -352,7 +355,10 @@ async function requestCommit(
             ...(relayed && { relayed }),
             // Missing results arrive with acknowledgements. Once the budget is spent, the client asks for the outcome alone.
             wait: nowMs >= endsAtMs ? 'decided' : partial === undefined ? first : 'applied',
-            ...(wait === 'visible' && { thenApplied: true as const }),
+            ...(wait === 'visible' && {
+              thenApplied: true as const,
+              holdMs: wholeMs(Math.min(maxHoldMs, endsAtMs - nowMs)),
+            }),
             ...(operations && { operations }),
             ...(logOperations && { steps: logOperations }),
           },
@@ -390,9 +396,10 @@ async function untilVisible(
   { id, list, digest, endsAtMs, signal, costs }: SealedTransaction & { readonly digest: Digest },
   known: TransactionResult,
 ): Promise<TransactionResult> {
+  if (known.kind !== 'committed' || known.applied) return known
   const nowMs = world.clock.nowMs()
-  const deadlineMs = Math.min(endsAtMs, nowMs + visibleWithinMs)
-  if (known.kind !== 'committed' || known.applied || deadlineMs <= nowMs) return known
+  const deadlineMs = Math.min(endsAtMs, nowMs + visibleWithinMs - (known.spent.heldMs ?? 0))
+  if (deadlineMs <= nowMs) return known
   costs.decided()
   const response = await request<TransactionResult>(world, inbox, {
     subject: subjects.group(group.id, owner),

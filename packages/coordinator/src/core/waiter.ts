@@ -17,9 +17,13 @@ export interface Waiter {
   readonly wait: 'decided' | 'applied'
   /** The client will request `applied` after this reply. */
   readonly thenApplied?: true | undefined
+  /** How long the reply may wait for the branches after the decision. */
+  readonly holdMs?: number | undefined
+  /** Since when it does. */
+  readonly heldSinceMs?: number
   readonly oneShot: boolean
   /** What its commit has cost, once this leader has decided it. */
-  readonly cost?: CommitCost
+  readonly cost?: CommitCost | undefined
 }
 
 /** Values by branch, in the order of the list; undefined where they are not known. */

@@ -132,8 +132,8 @@ export class Commits {
   /** Handles the owner's request to commit. `bytes` is the size of its message. */
   commit(message: CommitRequest, replyTo: ReplyAddress, bytes: number): void {
     const { id, list, digest, operations, leftMs, ageMs = 0, ordered, isolation, wait, thenApplied } = message
-    const { trace, about } = message
-    const waiter: Waiter = { replyTo, digest, wait, thenApplied, oneShot: list[0]?.kind === 'oneShot' }
+    const { holdMs, trace, about } = message
+    const waiter: Waiter = { replyTo, digest, wait, thenApplied, holdMs, oneShot: list[0]?.kind === 'oneShot' }
     const nowMs = this.#context.clock.nowMs()
     const endsAtMs = nowMs + Math.min(leftMs, this.#maxBudgetMs)
     const logOperations = message.steps ?? logOperationsOf(list, operations)
@@ -443,7 +443,7 @@ export class Commits {
         const isUrgent = waiters.some(({ wait, thenApplied }) => wait === 'applied' || thenApplied === true)
         this.#deliveries.begin(record, results, !isUrgent)
         for (const waiter of waiters) {
-          this.#deliveries.reply(record, cost === undefined ? waiter : { ...waiter, cost }, results)
+          this.#deliveries.replyToDecision(record, cost === undefined ? waiter : { ...waiter, cost }, results)
         }
         break
       }

@@ -60,6 +60,9 @@ export class Deliveries {
   readonly #recent: RecentResults
   readonly #waveTimer: WakeTimer
   readonly #settleTimer: WakeTimer
+  /** When the replies that are held back must be sent. */
+  readonly #holds = new TimerQueue<TransactionId>()
+  readonly #holdTimer: WakeTimer
   /** The key of the last unsettled record of earlier leaders that was read from the store; undefined when all were. */
   #inherited: { readonly after: string | undefined } | undefined = { after: undefined }
   #nextWaveMs = Number.NEGATIVE_INFINITY
@@ -74,6 +77,7 @@ export class Deliveries {
     this.#recent = new RecentResults(settings.maxRecentResultsBytes)
     this.#waveTimer = new WakeTimer(clock, () => this.#wave())
     this.#settleTimer = new WakeTimer(clock, () => this.#flushSettled())
+    this.#holdTimer = new WakeTimer(clock, () => this.#endHolds(clock.nowMs()))
   }
 
   /** Begins with the outcomes that earlier leaders left unsettled. */
@@ -84,6 +88,12 @@ export class Deliveries {
   stop(): void {
     this.#waveTimer.stop()
     this.#settleTimer.stop()
+    this.#holdTimer.stop()
+    try {
+      this.#endHolds(Number.POSITIVE_INFINITY)
+    } catch {
+      // A replica that has failed may no longer read its store. Then the clients ask the next leader.
+    }
   }
 
   /** Outcomes that some branch has not acknowledged, as far as this leader has read them from the store. */
@@ -172,13 +182,45 @@ export class Deliveries {
     const { settings, instrumentation } = this.#context
     const isPatient = waiter.wait === 'applied' && waiter.digest === record.digest && record.outcome === 'committed'
     // The record of an earlier leader may still wait in the store. It is only read if its participants keep up.
-    const keepsUp = !recipientsOf(record).some((participant) => this.#backlog.isCrowded(participant))
-    if (isPatient && keepsUp) this.begin(record)
+    if (isPatient && this.#keepsUp(record)) this.begin(record)
     const pending = this.#pending.get(record.id)
     const isOnItsWay = pending !== undefined && !this.#isApplied(record) && !record.hazards.some(isOpen)
     if (isPatient && isOnItsWay) {
       instrumentation.displaced(joinWaiters(pending.waiters, waiter, settings.maxWaiters), pending.waiters)
     } else this.#reply(record, waiter, results)
+  }
+
+  /**
+   * Replies to a client that was waiting when the outcome was decided. If the client allows it, the reply to a commit is held back for a moment, because
+   * the branches usually apply the commit within that time. Results are held back only if there was room for them.
+   */
+  replyToDecision(record: StoredRecord, waiter: Waiter, results?: Results): void {
+    const { holdMs = 0 } = waiter
+    const hasResults = this.#pending.get(record.id)?.bytes === bytesOf(results ?? [])
+    if (holdMs === 0 || waiter.wait === 'applied' || !hasResults || !this.#keepsUp(record)) {
+      this.reply(record, waiter, results)
+      return
+    }
+    const heldSinceMs = this.#context.clock.nowMs()
+    this.#holds.set(record.id, heldSinceMs + holdMs)
+    this.#holdTimer.setAt(heldSinceMs + holdMs)
+    this.reply(record, { ...waiter, wait: 'applied', heldSinceMs }, results)
+  }
+
+  #endHolds(untilMs: number): void {
+    for (const id of this.#holds.takeDue(untilMs, Number.POSITIVE_INFINITY)) {
+      const pending = this.#pending.get(id)
+      if (pending === undefined) continue
+      for (const waiter of pending.waiters.splice(0)) {
+        if (waiter.heldSinceMs === undefined) pending.waiters.push(waiter)
+        else this.#reply(pending.delivery.record, waiter)
+      }
+    }
+    this.#holdTimer.setAt(this.#holds.nextMs())
+  }
+
+  #keepsUp(record: StoredRecord): boolean {
+    return !recipientsOf(record).some((participant) => this.#backlog.isCrowded(participant))
   }
 
   acknowledged(participant: ParticipantName, { id, digest, applied, results }: Ack): void {
@@ -312,6 +354,7 @@ export class Deliveries {
     const pending = this.#pending.get(id)
     if (pending !== undefined)
       for (const waiter of pending.waiters.splice(0)) this.#reply(pending.delivery.record, waiter)
+    this.#holds.set(id, undefined)
     this.#settling.push(id)
     if (this.#settling.length === maxSettledIds) this.#flushSettled()
     else this.#armSettle()
@@ -445,15 +488,18 @@ export class Deliveries {
 
   #reply(record: DecisionRecord, waiter: Waiter, results?: Results): void {
     const { id } = record
-    const { publisher, space } = this.#context
+    const { publisher, space, clock } = this.#context
+    const { digest, oneShot, heldSinceMs } = waiter
+    const cost =
+      waiter.cost && heldSinceMs !== undefined ? { ...waiter.cost, heldMs: clock.nowMs() - heldSinceMs } : waiter.cost
     const knownResults = results ?? this.#pending.get(id)?.delivery.results ?? this.#recent.get(id)
     const decided = (found: Results | undefined) =>
       ({
         type: 'decided',
         id,
-        digest: waiter.digest,
+        digest,
         epoch: epochOf(space),
-        answer: replyFrom(record, waiter, this.#isApplied(record), found),
+        answer: replyFrom(record, { digest, oneShot, cost }, this.#isApplied(record), found),
       }) as const
     publisher.reply(waiter.replyTo, decided(knownResults), decided(undefined))
   }

@@ -79,6 +79,11 @@ export interface Commit {
   readonly wait: 'decided' | 'applied'
   /** The client will request `applied` as soon as it has this reply, so the leader does not send the outcome as `unhurried`. */
   readonly thenApplied?: true
+  /**
+   * With `thenApplied`: how long after its decision the leader may hold the reply back, so that the reply can also say `applied`. That saves the second request.
+   * @since 0.5
+   */
+  readonly holdMs?: number
   readonly trace?: TraceContext
   /** The client's label for the transaction. It is shown next to the id. */
   readonly about?: string
@@ -102,6 +107,7 @@ export const commit: MessageSchema<Commit> = objectOf<Commit>()({
   steps: z.exactOptional(branchOperations),
   wait: z.enum(['decided', 'applied']),
   thenApplied: z.exactOptional(z.literal(true)),
+  holdMs: z.exactOptional(leftMs),
   trace: z.exactOptional(trace),
   about,
   relayed: z.exactOptional(listOf(relayedCalls, 1, maxRelayedInCommit)),
@@ -122,9 +128,19 @@ export interface CommitCost {
   readonly votesMs: number
   /** The time from proposing the decision until its entry was applied. It is 0 if nothing was logged. */
   readonly logMs: number
+  /**
+   * How long the leader has held the reply back after the decision (`holdMs`).
+   * @since 0.5
+   */
+  readonly heldMs?: number
 }
 
-const cost = objectOf<CommitCost>()({ messages: index, votesMs: durationMs, logMs: durationMs })
+const cost = objectOf<CommitCost>()({
+  messages: index,
+  votesMs: durationMs,
+  logMs: durationMs,
+  heldMs: z.exactOptional(durationMs),
+})
 
 /** Requests the abort of a transaction whose commit was requested before. */
 export interface Abort {
