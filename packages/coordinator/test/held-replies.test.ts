@@ -59,3 +59,14 @@ test('a client of 0.4.0 gets the decision at once', async () => {
   const { replies } = await decide({})
   expect(replies()).toMatchObject([{ answer: { kind: 'committed', applied: false } }])
 })
+
+test('a settled entry that is due soon is proposed together with the next decision', async () => {
+  const { harness, acknowledge } = await decide()
+  acknowledge(p)
+  acknowledge(q)
+  await harness.clock.pass(60)
+  expect(harness.proposals('settled')).toEqual([])
+  const reason = { code: 'client-aborted', message: 'Given up.', retryable: true }
+  harness.request({ type: 'abort', id: id(2), list, digest: sealed(id(2), list).digest, reason })
+  expect(harness.proposals('settled')).toMatchObject([{ ids: [id(1)] }])
+})

@@ -113,6 +113,10 @@ export function answerSubject(inbox: string, answerer: Answerer): string {
 
 /** The sender of a reply, from the subject of the reply; undefined for any other subject. */
 export function readAnswerer(subject: string): Answerer | undefined {
+  return answerers(subject)
+}
+
+const answerers = cached((subject): Answerer | undefined => {
   const [, , kind, , , senderKind, first, second, ...rest] = subject.split('.')
   if (kind !== 'ans' || first === undefined || rest.length > 0) return undefined
   return attempt(() => {
@@ -121,20 +125,12 @@ export function readAnswerer(subject: string): Answerer | undefined {
     parseGroupId(first)
     return { kind: 'replica', group: first as GroupId, replica: second }
   })
-}
+})
 
 /** Whether a reply subject is an inbox of `owner`. Requests with another one are refused, so that no reply goes to an inbox of another owner (rule R15). */
 export function isInboxOf(subject: string, of: Namespace, owner: OwnerName): boolean {
-  const [name, version, kind, o, x, ...rest] = subject.split('.')
-  return (
-    name === of &&
-    version === 'v1' &&
-    kind === 'ans' &&
-    o === owner &&
-    x !== undefined &&
-    isToken(x) &&
-    rest.length === 0
-  )
+  const prefix = `${of}.v1.ans.${owner}.`
+  return subject.startsWith(prefix) && isToken(subject.slice(prefix.length))
 }
 
 /** The owner that sent a request, from the last token of its subject; undefined when that is no owner's name. */
@@ -144,10 +140,14 @@ export function readOwner(subject: string): OwnerName | undefined {
 
 /** The participant that sent a vote, acknowledgement, hazard, inquiry or sweep. */
 export function readVoter(subject: string): ParticipantName | undefined {
+  return voters(subject)
+}
+
+const voters = cached((subject) => {
   const [, , kind, , participant, ...rest] = subject.split('.')
   if (kind !== 'vote' || participant === undefined || rest.length > 0) return undefined
   return attempt(() => participantName(participant))
-}
+})
 
 /** The participant whose store an instance reports to the groups. */
 export function readRecalled(subject: string): ParticipantName | undefined {
@@ -158,13 +158,17 @@ export function readRecalled(subject: string): ParticipantName | undefined {
 
 /** The group whose replica sent a control message or an announcement. */
 export function readControllingGroup(subject: string): GroupId | undefined {
+  return controllingGroups(subject)
+}
+
+const controllingGroups = cached((subject) => {
   const [, , kind, group] = subject.split('.')
   if ((kind !== 'ctl' && kind !== 'news') || group === undefined) return undefined
   return attempt(() => {
     parseGroupId(group)
     return group as GroupId
   })
-}
+})
 
 /** The group name that a hello looks for. */
 export function readGreetedGroup(subject: string): GroupName | undefined {
@@ -192,6 +196,20 @@ export function senderOf(subject: string): string | undefined {
 function isRequest(subject: string): boolean {
   const [, , kind = '', , target] = subject.split('.')
   return target !== undefined && ['hello', 'call', 'group', 'look', 'operate', 'status'].includes(kind)
+}
+
+/** A process receives most of its messages on a few subjects. Beyond this number, the cache starts anew. */
+const maxCachedSubjects = 1_024
+
+/** Parses each valid subject only once. */
+function cached<T>(parse: (subject: string) => T | undefined): (subject: string) => T | undefined {
+  const known = new Map<string, T>()
+  return (subject) => {
+    const value = known.get(subject) ?? parse(subject)
+    if (known.size >= maxCachedSubjects) known.clear()
+    if (value !== undefined) known.set(subject, value)
+    return value
+  }
 }
 
 function attempt<T>(read: () => T | undefined): T | undefined {

@@ -21,7 +21,8 @@ export const systemClock: Clock = {
       else callback()
     }
     let timer = wait(delayMs)
-    return { cancel: () => clearTimeout(timer) }
+    // Node keeps the list of a cancelled timer that is not referenced, and wakes the process when that list is due. There is a list for each duration.
+    return { cancel: () => clearTimeout(timer.ref()) }
   },
 }
 

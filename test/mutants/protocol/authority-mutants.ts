@@ -36,8 +36,8 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     rule: 'R15',
     fault: `a request is answered in another owner's inbox`,
     package: 'protocol',
-    code: 'o === owner &&',
-    replacement: 'o !== undefined &&',
+    code: 'subject.startsWith(prefix) && isToken(subject.slice(prefix.length))',
+    replacement: "isToken(subject.split('.')[4] ?? '')",
     caughtBy: [attack('answers', 'R15: a request whose reply subject belongs to another client gets no reply')],
   },
   {

@@ -420,6 +420,7 @@ export class Commits {
     const command: Command =
       under === undefined ? { kind: 'decide', decision } : { kind: 'decideUnder', decision, steps: under, clockUs }
     if (under !== undefined) this.#coordination.recordReleases()
+    this.#deliveries.settleAlong()
     const applied = await propose(command)
     if (under !== undefined) this.#coordination.changed(under.map(({ place: key }) => key))
     instrumentation.decided(decision, applied)

@@ -66,6 +66,7 @@ export class Deliveries {
   /** The key of the last unsettled record of earlier leaders that was read from the store; undefined when all were. */
   #inherited: { readonly after: string | undefined } | undefined = { after: undefined }
   #nextWaveMs = Number.NEGATIVE_INFINITY
+  #settlingSinceMs = 0
   #bytes = 0
 
   constructor(context: LeaderContext, instances: InstanceRouter, coordination: Coordination) {
@@ -355,9 +356,18 @@ export class Deliveries {
     if (pending !== undefined)
       for (const waiter of pending.waiters.splice(0)) this.#reply(pending.delivery.record, waiter)
     this.#holds.set(id, undefined)
+    if (this.#settling.length === 0) this.#settlingSinceMs = this.#context.clock.nowMs()
     this.#settling.push(id)
     if (this.#settling.length === maxSettledIds) this.#flushSettled()
     else this.#armSettle()
+  }
+
+  /** A decision is being proposed. If the `settled` entry is due soon, it is proposed now, so that both share their messages and their flush. */
+  settleAlong(): void {
+    const { clock, settings } = this.#context
+    if (this.#settling.length === 0 || clock.nowMs() - this.#settlingSinceMs < settings.settleDelayMs / 2) return
+    this.#settleTimer.cancel()
+    this.#flushSettled()
   }
 
   #armSettle(): void {

@@ -24,6 +24,12 @@ export class WakeTimer {
     })
   }
 
+  /** Withdraws the times that were requested so far. */
+  cancel(): void {
+    this.#timer?.cancel()
+    this.#atMs = Number.POSITIVE_INFINITY
+  }
+
   /** The timer never fires again. */
   stop(): void {
     this.#stopped = true

@@ -4,19 +4,20 @@ const [letterA, digitTwo] = ['a'.charCodeAt(0), '2'.charCodeAt(0)]
 
 /** Lower-case base32 (RFC 4648 alphabet, no padding): safe in NATS subjects and in names of prepared transactions. */
 export function toBase32(bytes: Uint8Array): string {
-  const codes: number[] = []
+  const codes = new Array<number>(base32Length(8 * bytes.length))
+  let length = 0
   let buffer = 0
   let bits = 0
-  for (const byte of bytes) {
-    buffer = (buffer << 8) | byte
+  for (let at = 0; at < bytes.length; at += 1) {
+    buffer = (buffer << 8) | (bytes[at] as number)
     bits += 8
     while (bits >= 5) {
       bits -= 5
-      codes.push(alphabet.charCodeAt((buffer >>> bits) & 31))
+      codes[length++] = alphabet.charCodeAt((buffer >>> bits) & 31)
     }
     buffer &= (1 << bits) - 1
   }
-  if (bits > 0) codes.push(alphabet.charCodeAt((buffer << (5 - bits)) & 31))
+  if (bits > 0) codes[length] = alphabet.charCodeAt((buffer << (5 - bits)) & 31)
   return String.fromCharCode(...codes)
 }
 

@@ -21,6 +21,7 @@ export class ReceiveQueue {
   #waiting: Waiting[] = []
   #next = 0
   #waitingBytes = 0
+  /** It is reset only when a message has to wait, so it may include earlier turns. That saves a callback in every turn. */
   #deliveredThisTurn = 0
   #turnPlanned = false
 
@@ -32,12 +33,12 @@ export class ReceiveQueue {
 
   /** Delivers a message now if this turn allows it and none waits, otherwise later in order. If the queue is full, the new message is dropped. */
   accept(bytes: number, deliver: () => void): void {
-    this.#planTurn()
     if (this.#deliveredThisTurn < maxMessagesPerTurn) {
       // No message waits then, because each turn delivers waiting messages first.
       this.#run(deliver)
       return
     }
+    this.#planTurn()
     const isFull =
       this.#waiting.length - this.#next >= maxWaitingMessages || this.#waitingBytes + bytes > maxWaitingBytes
     if (isFull) {
