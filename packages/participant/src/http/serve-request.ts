@@ -97,6 +97,7 @@ export function serveRequest(
       endInThisContext(response)
     }),
   )
+  const onEarlyClose = (): void => reject(new Error(`${what} closed the connection before its response was complete.`))
   waiting.set(socket, () => {
     const response = Buffer.concat(chunks)
     const status = statusOf(response)
@@ -105,10 +106,10 @@ export function serveRequest(
     else if (status >= (isRead && !hasConflict() ? 500 : 400)) reject(new ErrorResponse(what, status, response))
     else if (isOutside) reject(new ErrorResponse(what, 500, response, lostContext(what)))
     else resolve(response)
-    socket.end()
+    socket.off('close', onEarlyClose).end()
   })
   socket.on('error', reject).on('finish', () => socket.destroy())
-  socket.on('close', () => reject(new Error(`${what} closed the connection before its response was complete.`)))
+  socket.on('close', onEarlyClose)
   const isSecure = server instanceof SecureServer
   server.emit(isSecure ? 'secureConnection' : 'connection', Object.assign(socket, isSecure && { encrypted: true }))
   const lines = head.lines.filter((line) => !removedHeaders.test(line) && !expectsContinue.test(line))

@@ -148,7 +148,12 @@ export class PhaseTwo {
     }
   }
 
-  async #perform(id: TransactionId, pending: PendingOutcome, row: Row, action: OutcomeAction): Promise<OutcomeAttempt> {
+  #perform(
+    id: TransactionId,
+    pending: PendingOutcome,
+    row: Row,
+    action: OutcomeAction,
+  ): OutcomeAttempt | Promise<OutcomeAttempt> {
     const { answer } = pending
     switch (action.kind) {
       case 'finish':

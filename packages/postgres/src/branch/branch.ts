@@ -153,9 +153,10 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   }
 
   async prepare(note: BranchNote): Promise<PrepareResult> {
-    const { connection, context } = { connection: this.#connection, context: this.#context }
-    return this.#endOnce(async () => {
-      const gid = makeGid(context.participant, { ...note, history: connection.history })
+    const context = this.#context
+    const { id, digest, token } = note
+    return await this.#endOnce(async () => {
+      const gid = makeGid(context.participant, { id, digest, token, history: this.#connection.history })
       const prepare = (): Promise<string> => this.#endTransaction(`prepare transaction '${gid}'`, operations.prepare)
       const { wrote } = this.#sql
       const hasCalls = note.calls !== undefined
@@ -172,7 +173,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   }
 
   async commit(note: CommitNote): Promise<CommitResult> {
-    return this.#endOnce(async () => {
+    return await this.#endOnce(async () => {
       const commit = (): Promise<string> => this.#endTransaction('commit', operations.commit)
       const found = this.#sql.wrote || note.rowAlways || note.calls ? 'written' : await this.#endUnlessWritten('commit')
       // The row may be the only write here: changes to foreign tables and notifications become final with this COMMIT, too.
@@ -242,7 +243,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   #endOnce<K extends string>(work: () => Promise<Ended<K>>): Promise<Ended<K>> {
     return this.#end.by(async () => {
       const refusal = await this.#findRefusal()
-      return refusal === undefined ? work() : this.#refuse(refusal)
+      return await (refusal === undefined ? work() : this.#refuse(refusal))
     })
   }
 

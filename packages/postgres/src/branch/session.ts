@@ -270,7 +270,7 @@ export class BranchSession implements Sql, ClientSession {
   /** Completes the work of the clients before the branch votes. Returns why the branch must be refused, if the server reveals a reason. */
   async conclude(): Promise<Reason | undefined> {
     if (this.#failure !== undefined) return undefined // the end of the transaction reports it
-    const refusal = await this.#checks.findRefusal(this.#connection)
+    const refusal = this.#checks.hasDoubts ? await this.#checks.findRefusal(this.#connection) : undefined
     if (refusal !== undefined) return refusal
     this.#shared.beforeCommit()
     const commands = this.#state.beforeVote()
@@ -438,7 +438,7 @@ export class BranchSession implements Sql, ClientSession {
         `A statement has the option ${unknown}, which is not supported in a transaction: expected text, values, name, rowMode or types.`,
       )
     }
-    return this.#run(sentOf(statement, values), text, client, turnOf)
+    return await this.#run(sentOf(statement, values), text, client, turnOf)
   }
 
   /**
@@ -496,7 +496,7 @@ export class BranchSession implements Sql, ClientSession {
       this.#inner.applyModes(client, text)
     }
     this.#savepoints.use(client)
-    return this.#state.watch({ text, values, client, transaction }, () =>
+    return await this.#state.watch({ text, values, client, transaction }, () =>
       this.#sendContained(statement, text, client ?? turnOf),
     )
   }
@@ -574,7 +574,7 @@ const unsupportedOptions = ['binary', 'callback', 'portal', 'query_timeout', 'ro
 function unknownOption(statement: Statement): string | undefined {
   if (Object.getPrototypeOf(statement) !== Object.prototype)
     return unsupportedOptions.find((name) => Reflect.get(statement, name))
-  return Object.entries(statement).find(([name, value]) => value !== undefined && !options.has(name))?.[0]
+  return Object.keys(statement).find((name) => !options.has(name) && Reflect.get(statement, name) !== undefined)
 }
 
 /** The statement as it is sent. Options are read one by one, since those of a template's object may be getters, which a copy lacks. */
@@ -595,23 +595,24 @@ function nameOf({ name }: Statement): string | undefined {
   return name !== undefined && internalNames.test(name) ? `operation_${name}` : name
 }
 
-/** An operation that took `db`, and the line of the service's code that did. */
+/** An operation that took `db`, and an error whose stack shows where. The stack is read only for a warning, because formatting it is slow. */
 interface Borrower {
   readonly operation: string
-  readonly line: string | undefined
+  readonly access: Error
 }
 
 /** The operation that is running. Undefined outside of any, and with `NODE_ENV=production`, where there is no warning. */
 function currentBorrower(): Borrower | undefined {
   const run = process.env['NODE_ENV'] === 'production' ? undefined : runningOperation()
-  return run && { operation: `${run.participant}.${run.operation}`, line: callingLine() }
+  return run && { operation: `${run.participant}.${run.operation}`, access: new Error('for its stack') }
 }
 
 /**
  * Warns once for each line that took `db` in an operation that then sent no statement. Most libraries send a query only when it is awaited, so the
  * transaction would be committed without a query whose `await` was forgotten. It is only a warning, since there may have been nothing to do.
  */
-function warnOfUnsentQuery({ operation, line }: Borrower): void {
+function warnOfUnsentQuery({ operation, access }: Borrower): void {
+  const line = callingLine(access)
   const location = line === undefined ? '' : ` It was accessed ${line}.`
   warnOnce(
     `${operation} accessed db but sent no statement. Check for a missing await. Most libraries send a query only when it is awaited.${location}`,
@@ -620,8 +621,8 @@ function warnOfUnsentQuery({ operation, line }: Borrower): void {
 }
 
 /** The first line of a stack that is not in the folder of this package, as `at checkout (shop.ts:7:9)`. */
-function callingLine(): string | undefined {
-  const [firstFrame = '', ...callers] = (new Error('for its stack').stack ?? '').split('\n').slice(1)
+function callingLine({ stack = '' }: Error): string | undefined {
+  const [firstFrame = '', ...callers] = stack.split('\n').slice(1)
   const folder = dirname(firstFrame.replace(/^.*?\(|^\s*at /, '')).replace(/(?<=[\\/])branch$/, '') // unless it is bundled, this file is in a subfolder
   return callers.find((line) => !line.includes(folder))?.trim()
 }

@@ -76,9 +76,14 @@ export class SharingChecks {
       this.#sharedSetters.add(setConfig)
   }
 
-  /** Reads from the server what the functions do that were called while another client held the session. Usually there are none. */
+  /** Whether functions were called while another client held the session, which is rare. */
+  get hasDoubts(): boolean {
+    return this.#sharedSetters.size + this.#calledByGuests.size > 0
+  }
+
+  /** Reads from the server what those functions do. */
   async findRefusal(connection: Connection): Promise<Reason | undefined> {
-    if (this.#sharedSetters.size + this.#calledByGuests.size === 0) return undefined
+    if (!this.hasDoubts) return undefined
     if (this.#sharedSetters.has(setConfig)) return settingsMixed
     const describe = (names: ReadonlySet<string>): Promise<FunctionFacts> => describeFunctions(connection, names)
     const found = await attempt(Promise.all([describe(this.#sharedSetters), describe(this.#calledByGuests)]))

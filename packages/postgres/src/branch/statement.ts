@@ -38,6 +38,10 @@ function beginningOf(text: string): Beginning {
   return last
 }
 
+function firstWord(text: string): string | undefined {
+  return beginningOf(text).words[0]
+}
+
 function firstWords(text: string, count: number): readonly string[] {
   return beginningOf(text).words.slice(0, count)
 }
@@ -110,9 +114,10 @@ const savepointForms: readonly (readonly [RegExp, SavepointCommand['kind']])[] =
 /** Reads a command about a savepoint. Undefined for any other statement. */
 export function savepointCommand(text: string): SavepointCommand | undefined {
   const { words, isAll } = beginningOf(text)
+  if (!isAll) return undefined
   const [name = '', command] = [words.at(-1), words.slice(0, -1).join(' ')]
   const [, kind] = savepointForms.find(([form]) => form.test(command)) ?? []
-  if (kind === undefined || !isAll) return undefined
+  if (kind === undefined) return undefined
   return { kind, name: name.startsWith('"') ? name.slice(1, -1).replaceAll('""', '"') : name }
 }
 
@@ -150,7 +155,7 @@ export function setsTransaction(text: string): boolean {
 
 /** Whether a statement may be the first of an inner transaction. */
 export function beginsTransaction(text: string): boolean {
-  const [first] = firstWords(text, 1)
+  const first = firstWord(text)
   return first === 'begin' || first === 'start'
 }
 
@@ -171,7 +176,7 @@ const readingWords: ReadonlySet<string | undefined> = new Set(['select', 'values
 
 /** Whether a statement only reads, by its first word. Functions that it calls may write. */
 export function isRead(text: string): boolean {
-  return readingWords.has(firstWords(text, 1)[0])
+  return readingWords.has(firstWord(text))
 }
 
 const rowLock = /\bfor\s+(?:update|share|no\s+key\s+update|key\s+share)\b/i
@@ -179,7 +184,7 @@ const writingClause = /\b(?:insert|update|delete|merge|into)\b/i
 
 /** Whether a statement may write or lock rows by itself. The functions that it calls are not considered. */
 export function writesOrLocks(text: string): boolean {
-  const [first = 'select'] = firstWords(text, 1) // only a query begins with a parenthesis
+  const first = firstWord(text) ?? 'select' // only a query begins with a parenthesis
   if (first === 'fetch' || first === 'close') return false
   if (first === 'with' || first === 'explain' || first === 'declare')
     return writingClause.test(text) || rowLock.test(text)
@@ -213,19 +218,19 @@ export const setConfig = 'set_config'
 
 /** The functions that a statement may call, and `set_config` for a command that changes settings. */
 export function settersIn(text: string): readonly string[] {
-  const [first] = firstWords(text, 1)
+  const first = firstWord(text)
   if (settingWords.has(first)) return [setConfig]
   return functionsIn(text)
 }
 
 /** Whether a statement waits for rows from its client, which a session cannot send. */
 export function copiesFromClient(text: string): boolean {
-  return firstWords(text, 1)[0] === 'copy' && /\bfrom\s+stdin\b/i.test(text)
+  return firstWord(text) === 'copy' && /\bfrom\s+stdin\b/i.test(text)
 }
 
 /** Whether a statement returns its rows as a copy. */
 export function copiesToClient(text: string): boolean {
-  return firstWords(text, 1)[0] === 'copy' && /\bto\s+stdout\b/i.test(text)
+  return firstWord(text) === 'copy' && /\bto\s+stdout\b/i.test(text)
 }
 
 /** Whether a statement only reads the catalogue of types, as drivers do for unknown types. */

@@ -413,20 +413,23 @@ export class Connection implements PooledConnection {
   }
 
   /** Sends a statement of Verdict's own. With an `operation` it gets a span. Errors are those of `pg`, and `isStoreError` recognises them. */
-  query<Row extends object>(statement: Statement, operation?: TracedStatement): Promise<QueryResult<Row>> {
-    return this.#execute({ ...statement, types: internalTypes }, (send) => this.#sendInternal(operation, send))
+  async query<Row extends object>(statement: Statement, operation?: TracedStatement): Promise<QueryResult<Row>> {
+    const send = this.#senderOf<Row>(statement, internalTypes)
+    this.#cork()
+    return await this.#counted(this.#sendInternal(operation, send))
   }
 
   /** Sends a statement of the service. Its rows are parsed as by the service's pool. */
   execute<Row extends object>(statement: Statement): Promise<QueryResult<Row>> {
-    return this.#execute(statement, (send) => this.#inTurn(send))
+    const send = this.#senderOf<Row>(statement, statement.types)
+    this.#cork()
+    return this.#counted(this.#inTurn(send))
   }
 
-  async #execute<Row extends object>(
-    statement: Statement,
-    dispatch: (send: () => Promise<unknown>) => Promise<unknown>,
-  ): Promise<QueryResult<Row>> {
-    const { text, name, values, rowMode, types } = statement
+  #senderOf<Row>(
+    { text, name, values, rowMode }: Statement,
+    types: Statement['types'],
+  ): () => Promise<QueryResult<Row>> {
     if (name !== undefined && text !== undefined) this.#texts.set(name, text)
     const config = {
       text,
@@ -435,9 +438,7 @@ export class Connection implements PooledConnection {
       ...(rowMode && { rowMode }),
       ...(types && { types }),
     }
-    this.#cork()
-    const send = (): Promise<unknown> => this.#extended(config)
-    return (await this.#counted(dispatch(send))) as QueryResult<Row>
+    return () => this.#extended(config) as Promise<QueryResult<Row>>
   }
 
   /** Sends a statement by the extended query protocol, in a session that is not pipelined. */
@@ -459,9 +460,9 @@ export class Connection implements PooledConnection {
   }
 
   /** Sends several commands as one message. The first that fails stops the rest. */
-  async script(commands: readonly string[]): Promise<void> {
+  script(commands: readonly string[]): Promise<void> {
     this.#cork()
-    await this.#counted(this.#sendInternal(undefined, () => this.#send({ text: commands.join(';\n') })))
+    return this.#counted(this.#sendInternal(undefined, () => this.#send({ text: commands.join(';\n') })))
   }
 
   /** Returns the values of settings. Unlike a query, this leaves the isolation level open. It fails for a setting that the session does not know. */
@@ -543,24 +544,28 @@ export class Connection implements PooledConnection {
     return answer
   }
 
-  async #counted<T>(answer: Promise<T>): Promise<T> {
+  #counted<T>(answer: Promise<T>): Promise<T> {
     this.#running += 1
-    try {
-      return await answer
-    } catch (error) {
-      if (this.#hasMoved) return throwStoreError(sharesSessions(this.#client))
-      const loss = lossBehind(error)
-      if (loss !== undefined) warnOfLoss(loss)
-      if (isServerError(error) && indicatesStalePlan(error)) this.#isUnusable = true
-      if (this.#lost || isServerError(error)) return throwStoreError(error)
-      // A statement that cannot be serialized, for example for circular values, is the caller's mistake. If it has a name, `pg` has closed
-      // it at the server but still uses the name. Older versions have sent half of it, and wait for the result forever.
-      this.#isUnusable = true
-      if (!('pipeline' in this.#client)) this.destroy()
-      throw error
-    } finally {
-      this.#running -= 1
-    }
+    return answer.then(this.#succeeded, this.#failed)
+  }
+
+  readonly #succeeded = <T>(result: T): T => {
+    this.#running -= 1
+    return result
+  }
+
+  readonly #failed = (error: unknown): never => {
+    this.#running -= 1
+    if (this.#hasMoved) return throwStoreError(sharesSessions(this.#client))
+    const loss = lossBehind(error)
+    if (loss !== undefined) warnOfLoss(loss)
+    if (isServerError(error) && indicatesStalePlan(error)) this.#isUnusable = true
+    if (this.#lost || isServerError(error)) return throwStoreError(error)
+    // A statement that cannot be serialized, for example for circular values, is the caller's mistake. If it has a name, `pg` has closed
+    // it at the server but still uses the name. Older versions have sent half of it, and wait for the result forever.
+    this.#isUnusable = true
+    if (!('pipeline' in this.#client)) this.destroy()
+    throw error
   }
 }
 

@@ -103,19 +103,25 @@ export function rowOf(
 ): Statement {
   const { synchronousCommit, keepsSnapshot, needsFlush } = connection
   const { id, digest, token, results, trace, calls = [] } = note
-  const what = [
+  const isReadOnly = options.overridesReadOnly && calls.length === 0 ? false : connection.readOnlyOfPool
+  const values = [
+    participant,
     id,
     digest,
     token,
-    results?.map((value) => Buffer.from(value)) ?? null,
+    results?.map((value) => Buffer.from(value)) ?? null, // $5
     trace ? JSON.stringify(trace) : null,
+    `${options.rowTimeoutMs}ms`,
+    synchronousCommit,
+    `${options.lockTimeoutMs}ms`,
+    options.kind.mode, // $10
+    options.kind.writes,
+    keepsSnapshot ? 'elsewhere' : '',
+    needsFlush,
+    expectedJournal(connection, id) ?? null,
+    options.wrote || calls.length > 0, // $15
+    isReadOnly,
   ]
-  const { mode, writes } = options.kind
-  const floor = keepsSnapshot ? 'elsewhere' : ''
-  const waits = [`${options.rowTimeoutMs}ms`, synchronousCommit, `${options.lockTimeoutMs}ms`]
-  const how = [...waits, mode, writes, floor, needsFlush, expectedJournal(connection, id) ?? null]
-  const isReadOnly = options.overridesReadOnly && calls.length === 0 ? false : connection.readOnlyOfPool
-  const values = [participant, ...what, ...how, options.wrote || calls.length > 0, isReadOnly]
   if (calls.length === 0) return { name: 'verdict_row', text: insertRow, values }
   const deferred = valuesOfCalls(participant, calls, { group: groupOf(id), trace })
   return { name: 'verdict_row_calls', text: insertRowWithCalls, values: [...values, ...deferred] }

@@ -1,5 +1,5 @@
 import type { Reason } from '@verdict/protocol'
-import { within } from '../connection/deadline.ts'
+import { destroyAfter, within } from '../connection/deadline.ts'
 
 export const endTimeoutMs = 30_000 // if server and standby take longer, recovery finds the result later
 
@@ -48,9 +48,19 @@ export class BranchEnd {
   by<T>(work: () => Promise<T>): Promise<T> {
     if (this.#ending !== undefined) throw new Error('broken invariant: a branch ends once')
     this.#session.close()
-    const ending = within(endTimeoutMs, this.#session, work).finally(() => this.#session.release())
+    const ending = this.#runAndRelease(work)
     this.#ending = ending
     return ending
+  }
+
+  async #runAndRelease<T>(work: () => Promise<T>): Promise<T> {
+    const deadline = destroyAfter(endTimeoutMs, this.#session)
+    try {
+      return await work()
+    } finally {
+      deadline.cancel()
+      this.#session.release()
+    }
   }
 
   /** Ends the branch by `undo`, unless it ends already. Resolves when it has ended. */

@@ -1,5 +1,5 @@
 import { timers } from '@verdict/runtime'
-import { within } from './deadline.ts'
+import { destroyAfter } from './deadline.ts'
 
 // After a restart all instances connect at the same time. Each connection attempt counts as a connection, so that free ones look scarcer
 // than they are.
@@ -91,12 +91,18 @@ export class Pool<Connection extends PooledConnection> {
     return this.#idle.length > 0 || (this.hasRoom && this.#scarcity === undefined)
   }
 
+  /** Whether at least one connection is open. */
+  get isOpen(): boolean {
+    for (const connection of this.#all) if (!connection.lost) return true
+    return false
+  }
+
   /**
    * Ensures that at least one connection is open.
    * @throws the error of connecting
    */
   async ensureOpen(): Promise<void> {
-    for (const connection of this.#all) if (!connection.lost) return
+    if (this.isOpen) return
     this.#ensuring ??= this.acquire()
       .then((connection) => this.release(connection))
       .finally(() => {
@@ -138,9 +144,11 @@ export class Pool<Connection extends PooledConnection> {
   /** Leases a connection for `work`, which fails without a result after `timeoutMs`. */
   async use<T>(timeoutMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
     const connection = await this.acquire()
+    const deadline = destroyAfter(timeoutMs, connection)
     try {
-      return await within(timeoutMs, connection, () => work(connection))
+      return await work(connection)
     } finally {
+      deadline.cancel()
       this.release(connection)
     }
   }

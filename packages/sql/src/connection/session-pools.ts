@@ -71,7 +71,7 @@ export class SessionPools<Connection extends PooledConnection> {
    */
   async lease(): Promise<Connection> {
     try {
-      await this.ensurePhaseTwo()
+      if (!this.#phaseTwo.isOpen || !this.#lookups.isOpen) await this.ensurePhaseTwo()
       if (!this.#branches.hasRoom) throw new ResourceRefusal(this.#full())
       return await this.#branches.acquire()
     } catch (cause) {
@@ -110,12 +110,12 @@ export class SessionPools<Connection extends PooledConnection> {
   }
 
   /** Ends a branch, or cleans up, which uses one session at a time: the others remain for ending branches. */
-  async runPhaseTwo<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+  runPhaseTwo<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
     return this.#phaseTwo.use(controlTimeoutMs, work)
   }
 
   /** Reads or writes a row on behalf of phase two. */
-  async runLookup<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+  runLookup<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
     return this.#lookups.use(controlTimeoutMs, work)
   }
 
@@ -147,15 +147,13 @@ export class SessionPools<Connection extends PooledConnection> {
   }
 
   /** Returns the result, or `busy` after a transient error. `onBusy` receives that error. */
-  async busyIfTransient<T>(answer: Promise<T>, onBusy?: (error: Error) => void): Promise<T | 'busy'> {
-    try {
-      return await answer
-    } catch (error) {
+  busyIfTransient<T>(answer: Promise<T>, onBusy?: (error: Error) => void): Promise<T | 'busy'> {
+    return answer.catch((error: unknown) => {
       // Thrown unchanged: the participant retries in any case.
       if (!isStoreError(error) || !this.#options.errors.isTransient(error)) throw error
       onBusy?.(error)
-      return 'busy'
-    }
+      return 'busy' as const
+    })
   }
 
   /** Ends all sessions. Statements that run fail. */

@@ -2,6 +2,7 @@ import {
   type Attributes,
   context,
   createContextKey,
+  ROOT_CONTEXT,
   type Span,
   SpanKind,
   SpanStatusCode,
@@ -17,6 +18,8 @@ export interface TracedStatement {
 
 /** The key by which OpenTelemetry SDKs suppress spans. */
 const suppressed = createContextKey('OpenTelemetry SDK Context Key SUPPRESS_TRACING')
+
+const suppressedRoot = ROOT_CONTEXT.setValue(suppressed, true)
 
 /** Whose statements are traced. */
 export interface TracedSession {
@@ -69,7 +72,8 @@ export class StatementTracing {
  * contain the arguments of deferred calls and the results of operations, and because each poll would otherwise be exported as a trace.
  */
 export function unseen<T>(send: () => T): T {
-  return context.with(context.active().setValue(suppressed, true), send)
+  const active = context.active()
+  return context.with(active === ROOT_CONTEXT ? suppressedRoot : active.setValue(suppressed, true), send)
 }
 
 /** The code of the database, or Node's for an error of the connection. */

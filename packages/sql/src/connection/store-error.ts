@@ -14,13 +14,13 @@ export function throwStoreError(error: unknown): never {
 }
 
 /** The result of a request, or the error of the database. Any other error is thrown. */
-export async function attempt<T>(answer: Promise<T>): Promise<T | Error> {
-  try {
-    return await answer
-  } catch (error) {
-    if (isStoreError(error)) return error
-    throw error
-  }
+export function attempt<T>(answer: Promise<T>): Promise<T | Error> {
+  return answer.catch(returnStoreError)
+}
+
+function returnStoreError(error: unknown): Error {
+  if (isStoreError(error)) return error
+  throw error
 }
 
 /** What a database's errors mean. */

@@ -33,7 +33,7 @@ export function journalMethods<Connection extends PooledConnection, Scope>(
     async finish(key, ending, onBusy) {
       const { sessions } = started()
       const finished = sessions.runPhaseTwo((connection) => statements.finish(connection, scope(), key, ending))
-      return sessions.busyIfTransient(finished, onBusy)
+      return await sessions.busyIfTransient(finished, onBusy)
     },
     look: async (id) => started().sessions.runLookup((connection) => statements.lookUp(connection, scope(), id)),
     inDoubt: async (minAgeMs, limit) =>
@@ -41,7 +41,7 @@ export function journalMethods<Connection extends PooledConnection, Scope>(
     async tombstone(id, digest, onBusy) {
       const { sessions } = started()
       const written = sessions.runLookup((connection) => statements.tombstone(connection, scope(), id, digest))
-      return sessions.busyIfTransient(written, onBusy)
+      return await sessions.busyIfTransient(written, onBusy)
     },
     raiseFloor: request(statements.raiseFloor),
     floors: request(statements.readFloors),
