@@ -1,6 +1,6 @@
-import { AsyncResource } from 'node:async_hooks'
 import type { ParticipantName, Payload } from '@verdict/protocol'
 import {
+  captureContext,
   headerOf,
   httpOperation,
   MemorySocket,
@@ -35,7 +35,8 @@ export class RequestSocket extends MemorySocket {
     this.#participant = participant
     const send = calls.begin(participant, `a request to ${participant}`)
     // A body may be written from another asynchronous context.
-    this.#send = AsyncResource.bind((args: Payload) => send({ name: httpOperation, args }))
+    const here = captureContext()
+    this.#send = (args) => here(() => send({ name: httpOperation, args }))
   }
 
   /** The stream ends only when the client asks for more than the response. Some versions of undici end the process if it ends while their parser is paused. */
