@@ -45,7 +45,7 @@ const protocolMethods = Object.fromEntries(
 )
 
 /** The driver's promise wrapper calls these on the prototype of its connections, and so would bypass the client's own. */
-const directMethods = ['close', 'createBinlogStream', 'pause', 'resume', 'unprepare']
+const directMethods = ['close', 'createBinlogStream', 'destroy', 'pause', 'resume', 'unprepare']
 
 /**
  * Makes a client of a branch. It inherits from the driver's connection of the session, so it has the service's options and helpers such as `escape` and
