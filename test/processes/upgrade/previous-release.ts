@@ -1,28 +1,22 @@
 /** A replica and the service `old` in one process. `previous-release.test.ts` runs this file on the sources of the last release. */
-import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
+import { makeManifest } from '@verdict/coordinator'
 import type { ReplicaId } from '@verdict/raft'
-import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
+import { systemRandom } from '@verdict/runtime'
 import { version } from '../../../packages/cli/src/version.ts'
-import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
-import { startVisitedService } from './visited-service.ts'
+import { type Half, type MixedGroup, startHalf } from './mixed-group.ts'
 
 const [, , servers = ''] = process.argv
-const replica = 'n1' as ReplicaId
-const manifest = makeManifest('main', [replica], systemRandom)
-await startCoordinator({
-  manifest,
-  replica,
-  store: memoryStore({ group: groupIdOf(manifest), replica, members: [replica] }),
-  world: { clock: systemClock, random: systemRandom, bus: await connectNats({ servers, name: replica }) },
-  version,
-  raft: { heartbeatMs: 20, electionTimeoutMinMs: 50, electionTimeoutMaxMs: 100 },
-})
 
-const commands = {
-  ...(await startVisitedService('old', servers, new AsyncDisposableStack())),
+const setUp = {
   version: async () => version,
+  manifest: async () => makeManifest('main', ['old', 'new', 'down'] as ReplicaId[], systemRandom),
+  async start(group: MixedGroup): Promise<true> {
+    Object.assign(commands, await startHalf('old', group, servers, new AsyncDisposableStack()))
+    return true
+  },
 }
-export type Commands = typeof commands
+export type Commands = typeof setUp & Half
+const commands = setUp as Commands
 
 process.on('message', ([name, ...args]: [keyof Commands, ...unknown[]]) => {
   const answer: Promise<unknown> = Reflect.apply(commands[name], undefined, args)
