@@ -21,7 +21,10 @@ const earlierMark = Buffer.alloc(saltBytes, 2)
 
 const bytes = (maxLength: number): fc.Arbitrary<Buffer> =>
   fc.uint8Array({ maxLength, size: 'max' }).map((array) => Buffer.from(array))
-const somePuts: fc.Arbitrary<readonly Put[]> = fc.array(fc.tuple(bytes(20), bytes(3_000)), { maxLength: 4 })
+const somePuts: fc.Arbitrary<readonly Put[]> = fc.array(
+  fc.record({ key: bytes(20), value: bytes(3_000) }, { noNullPrototype: true }),
+  { maxLength: 4 },
+)
 const someCommits = fc.array(somePuts, { minLength: 1, maxLength: 6 })
 
 /** Shrinking a failed example takes minutes, because fast-check tries to simplify each of its thousands of bytes. */
@@ -84,7 +87,7 @@ test('a missing commit before another one was damaged, because the later one req
 })
 
 test('a missing commit before a torn one was damaged, too', () => {
-  const puts: Put[] = [[Buffer.from('k'), Buffer.alloc(2_000, 7)]]
+  const puts: Put[] = [{ key: Buffer.from('k'), value: Buffer.alloc(2_000, 7) }]
   const { log, ends } = logOf([puts, puts, puts], empty, mark)
   const [lost = 0, torn = 0] = ends
   empty.copy(log, lost, lost, torn)
@@ -108,7 +111,7 @@ test.each(Object.keys(sectorCorruptions))(
       fc.property(someCommits, someCommits, fc.nat(), fc.nat(), (earlier, commits, position, at) => {
         const { log, ends } = logOf(commits, logOf(earlier, empty, earlierMark).log, mark)
         const start = ends.at(-2) ?? 0
-        const length = commits.at(-1)?.reduce((sum, [key, value]) => sum + 6 + key.length + value.length, 20) ?? 0
+        const length = commits.at(-1)?.reduce((sum, { key, value }) => sum + 6 + key.length + value.length, 20) ?? 0
         sectorCorruptions[corruption]?.(log, start + (position % Math.ceil(length / sectorRoom)) * sectorBytes, at)
         const found = decodeRedo(log, mark, true)
         // Nothing is lost where only a sector's checksum is wrong, or bytes after the last one.
@@ -121,7 +124,7 @@ test.each(Object.keys(sectorCorruptions))(
 )
 
 test('a missing commit was damaged if its first sector was, and torn if that has its old contents', () => {
-  const puts: Put[] = [[Buffer.from('k'), Buffer.alloc(2_000, 7)]]
+  const puts: Put[] = [{ key: Buffer.from('k'), value: Buffer.alloc(2_000, 7) }]
   const { log } = logOf([puts], empty, mark)
   const damaged = Buffer.from(log)
   sectorCorruptions['is all zeros']?.(damaged, 0, 0)

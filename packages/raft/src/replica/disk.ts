@@ -13,6 +13,8 @@ import { SnapshotSender } from './snapshot-sender.ts'
 /** Writes of more entries are never synchronous: under such load the thread has more to do than to wait for the disk. */
 const maxSynchronousEntries = 4
 
+const noChanges: StoreBatch['changes'] = new Map()
+
 export type DiskEffect = Extract<
   Effect,
   { readonly kind: 'persist' | 'install' | 'load' | 'readSnapshot' | 'releaseSnapshot' }
@@ -93,16 +95,17 @@ export class ReplicaDisk {
     const bytes = Math.max(lastBytes, this.#settings.retainedBytes)
     const compactTo = nextCompaction(store, this.#settings, { index: needed, bytes })
     const { index: before } = store.base
-    const applied =
-      membership === undefined
-        ? { ...store.state, changes: new Map() }
-        : {
-            appliedIndex: this.appliedIndex,
-            membership,
-            changes: space.take(),
-            peerStarts: this.#listener.peerStarts(),
-          }
-    const batch = { ...applied, hardState, entries, compactTo, chunk }
+    const takesApplied = membership !== undefined
+    const batch: StoreBatch = {
+      hardState,
+      entries,
+      compactTo,
+      chunk,
+      appliedIndex: takesApplied ? this.appliedIndex : store.state.appliedIndex,
+      membership: takesApplied ? membership : store.state.membership,
+      changes: takesApplied ? space.take() : noChanges,
+      peerStarts: takesApplied ? this.#listener.peerStarts() : undefined,
+    }
     const isSynchronous = !this.#listener.isAwaited() && entries.length <= maxSynchronousEntries
     this.#whenWritten(store.write(batch, isSynchronous), write, () => {
       space.landed()

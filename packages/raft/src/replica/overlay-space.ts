@@ -1,4 +1,4 @@
-import { invariant } from '../core/log/invariant.ts'
+import { brokenInvariant, invariant } from '../core/log/invariant.ts'
 import { isSpaceKey, maxKeyLength, maxValueBytes, type StateSpace } from '../core/log/space.ts'
 import type { LogStore } from '../store/store.ts'
 
@@ -43,9 +43,12 @@ export class OverlaySpace implements StateSpace {
   }
 
   list(prefix: string, limit: number, after = ''): readonly (readonly [key: string, value: Uint8Array])[] {
-    const changed = new Map(
-      [...this.#underWay, ...this.#gathered].filter(([key]) => key.startsWith(prefix) && key > after),
-    )
+    const changed: Changes = new Map()
+    for (const changes of [this.#underWay, this.#gathered]) {
+      changes.forEach((value, key) => {
+        if (key.startsWith(prefix) && key > after) changed.set(key, value)
+      })
+    }
     // Each change hides at most one entry of the store.
     const stored = this.#store.list(prefix, limit + changed.size, after)
     if (changed.size === 0) return stored
@@ -80,15 +83,13 @@ export class OverlaySpace implements StateSpace {
 }
 
 function checkKey(key: string): void {
-  invariant(
-    isSpaceKey(key),
+  if (isSpaceKey(key)) return
+  throw brokenInvariant(
     `${JSON.stringify(key)} is a key of the state space: 1 to ${maxKeyLength} printable ASCII characters`,
   )
 }
 
 function checkValue(value: Uint8Array): void {
-  invariant(
-    value.length <= maxValueBytes,
-    `a value of the state space has at most ${maxValueBytes} bytes, not ${value.length}`,
-  )
+  if (value.length <= maxValueBytes) return
+  throw brokenInvariant(`a value of the state space has at most ${maxValueBytes} bytes, not ${value.length}`)
 }

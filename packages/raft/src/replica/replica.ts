@@ -1,4 +1,4 @@
-import { type BusMessage, type Subscription, type Timer, timers, type World } from '@verdict/runtime'
+import type { BusMessage, PublishOptions, Subscription, Timer, World } from '@verdict/runtime'
 import type { Consensus } from '../core/consensus.ts'
 import { checkPayload, decodeEnvelope, encodeMessage, maxHeaderBytes } from '../core/leader/codec.ts'
 import type { Effect, OverloadLimit, WhyRefused } from '../core/leader/effect.ts'
@@ -190,8 +190,15 @@ const ticksPerHeartbeat = 2
 /** Most committed entries that a follower applies later. Applying them all at once takes little time. */
 const maxDeferredEntries = 64
 
-/** Most cached subjects of senders. Any process that may publish can invent ids. */
+/** Most cached subjects of senders, and routes to them. Any process that may publish can invent ids. */
 const maxKnownSenders = 64
+
+/** How messages are published to another replica. */
+interface Route {
+  readonly subject: string
+  /** The options while that replica leads: the bus then reports if its process is gone. */
+  readonly toLeader: PublishOptions
+}
 
 /** The shell of the core: passes it events of the bus, clock and disk, and performs its effects. */
 export class RunningReplica<Result> implements Replica<Result> {
@@ -199,6 +206,7 @@ export class RunningReplica<Result> implements Replica<Result> {
   readonly #options: ReplicaOptions<Result>
   readonly #consensus: Consensus
   readonly #senders = new Map<string, ReplicaId>()
+  readonly #routes = new Map<ReplicaId, Route>()
   readonly #senderToken: number
   readonly #proposals = new Proposals<Result>()
   readonly #reads = new Map<number, { resolve: () => void; reject: (error: Error) => void }>()
@@ -379,8 +387,8 @@ export class RunningReplica<Result> implements Replica<Result> {
   #turnSoon(): void {
     if (this.#turnDue) return
     this.#turnDue = true
-    // A turn serves many callers, and belongs to no trace.
-    this.#telemetry.untraced(() => timers.queueMicrotask(() => this.#turn()))
+    // A turn serves many callers, and belongs to no trace. A promise costs less than `queueMicrotask`, which creates an AsyncResource.
+    this.#telemetry.untraced(() => void Promise.resolve().then(() => this.#turn()))
   }
 
   #turn(): void {
@@ -474,18 +482,23 @@ export class RunningReplica<Result> implements Replica<Result> {
   }
 
   #send(to: ReplicaId, message: Message): void {
-    const { world, subject } = this.#options
-    const { id } = this.state
+    const { subject, toLeader } = this.#routes.get(to) ?? this.#addRoute(to)
     this.#hasSent = true
     const payload = encodeMessage(message, this.#storeAges.forPeer(to))
-    if (to !== leaderOf(this.state)) {
-      world.bus.publish(subject(id, to), payload)
-      return
-    }
-    world.bus.publish(subject(id, to), payload, {
+    this.#options.world.bus.publish(subject, payload, to === leaderOf(this.state) ? toLeader : undefined)
+  }
+
+  #addRoute(to: ReplicaId): Route {
+    const { world, subject } = this.#options
+    const { id } = this.state
+    const toLeader: PublishOptions = {
       replyTo: subject(to, id),
       onNoResponders: () => this.#enqueue({ kind: 'leaderUnreachable', leader: to, chance: world.random.fraction() }),
-    })
+    }
+    const route = { subject: subject(id, to), toLeader }
+    if (this.#routes.size >= maxKnownSenders) this.#routes.clear()
+    this.#routes.set(to, route)
+    return route
   }
 
   #sendToSelf(message: Message): void {

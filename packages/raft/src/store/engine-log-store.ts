@@ -171,10 +171,10 @@ export class EngineLogStore implements LogStore {
     const write = (writer: EngineWriter): void => {
       if (!isSame) writer.putRecord('state', encodeStoredState(state))
       this.#putEntries(writer, entries)
-      for (const [key, value] of changes) {
+      changes.forEach((value, key) => {
         if (value === undefined) writer.removeValue(base.generation, key)
         else writer.putValue(base.generation, key, value)
-      }
+      })
       if (nextBase !== base) this.#putBase(writer, nextBase, base)
       if (staged !== this.staged) putStaged(writer, staged, chunk)
     }
@@ -246,7 +246,8 @@ export class EngineLogStore implements LogStore {
   async #commit(write: (writer: EngineWriter) => void, { ages, peerStarts, isSynchronous }: Commit): Promise<void> {
     if (this.#snapshots.overdue !== undefined) await this.#snapshots.overdue
     if (this.#failure !== undefined) throw this.#failure
-    const [hasWritten, runs] = [this.#hasWritten, this.#runs]
+    const hasWritten = this.#hasWritten
+    const runs = this.#runs
     const starts = ages || !hasWritten ? runs.starts + agePerWrite : runs.starts
     const nextRuns: StoredRuns = { starts, peerStarts: peerStarts ?? runs.peerStarts }
     try {
@@ -265,7 +266,8 @@ export class EngineLogStore implements LogStore {
   }
 
   #putEntries(writer: EngineWriter, entries: readonly Entry[]): void {
-    const [first, last] = [entries[0], entries.at(-1)]
+    const first = entries[0]
+    const last = entries.at(-1)
     const replaces = first !== undefined && last !== undefined && first.index <= this.lastIndex
     const tail = replaces && this.#keepsLaterEntries ? tailOf(this.#engine, last.index) : []
     if (replaces) {

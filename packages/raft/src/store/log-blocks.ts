@@ -23,19 +23,19 @@ export const maxBlockEntries = 64
 export const maxBlockBytes: number = 16 * 1024
 
 /** Divides consecutive entries into blocks. */
-export function* blocksOf(entries: readonly Entry[]): Iterable<readonly Entry[]> {
-  let begin = 0
+export function blocksOf(entries: readonly Entry[]): readonly (readonly Entry[])[] {
+  const blocks: Entry[][] = []
   let bytes = 0
-  for (const [position, entry] of entries.entries()) {
+  for (const entry of entries) {
     const size = entryBytes(entry)
-    if (position > begin && (position - begin === maxBlockEntries || bytes + size > maxBlockBytes)) {
-      yield entries.slice(begin, position)
-      begin = position
+    const block = blocks.at(-1)
+    if (block === undefined || block.length === maxBlockEntries || bytes + size > maxBlockBytes) {
+      blocks.push([entry])
       bytes = 0
-    }
+    } else block.push(entry)
     bytes += size
   }
-  if (begin < entries.length) yield entries.slice(begin)
+  return blocks
 }
 
 /** Encodes a block. The index of its last entry is not included; it is the key. */

@@ -36,7 +36,7 @@ export class ObsoleteData {
 
   /** Deletes up to `limit` keys of each kind. Keys may be deleted twice, because reads can still show those whose deletion is in progress. */
   remove(writer: EngineWriter, limit: number): void {
-    const [generation] = this.#generations
+    const generation = this.#generations[0]
     if (generation !== undefined) {
       const keys = [...this.#engine.values(generation, '', '', limit)].map(([key]) => key)
       for (const key of keys) writer.removeValue(generation, key)

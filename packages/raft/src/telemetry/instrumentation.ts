@@ -27,7 +27,8 @@ export class Instrumentation {
 
   /** Runs a function outside of any trace, because it serves many callers. */
   untraced(run: () => void): void {
-    context.with(ROOT_CONTEXT, run)
+    if (context.active() === ROOT_CONTEXT) run()
+    else context.with(ROOT_CONTEXT, run)
   }
 
   /** Records a proposal within the active span. */

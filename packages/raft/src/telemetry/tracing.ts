@@ -62,7 +62,7 @@ export class LogTracing {
 
   /** Records the start of a write of all entries that were not written before. */
   writing(term: Term, entries: readonly Entry[]): void {
-    const [first] = entries
+    const first = entries[0]
     const last = entries.at(-1)
     if (this.#gathering.length === 0 || first === undefined || last === undefined) return
     const attributes = {

@@ -191,7 +191,7 @@ export function commandCodec<C extends { readonly kind: string }>(
       return bytes
     },
     decode(bytes) {
-      const [format = 0] = bytes
+      const format = bytes[0] ?? 0
       if (format < firstFormat || format > newest) throw new UnreadableCommandError(`format ${format}`, newest)
       // The log is checksummed and written by replicas alone, so its content is valid if format and kind are.
       const command = packr.unpack(bytes.subarray(1)) as C

@@ -49,6 +49,9 @@ export type Applied =
   /** Claims have ended: these keys may have new holders. */
   | { readonly kind: 'changed'; readonly keys: readonly Key[] }
 
+/** Commands that `checkCommand` has decoded, until they are applied. A leader would otherwise decode each of its commands twice. */
+const checked = new WeakMap<Uint8Array, Command>()
+
 /**
  * The group's state machine (rules R1, R10, R11, R16). For each id it has the first `decide` that was applied, and what followed, until the record is
  * deleted. Every reply is based on the result of `apply`, or on this state.
@@ -60,9 +63,12 @@ export const decisions: StateMachine<Applied> = {
   checkCommand(command): void {
     const decoded = decodeCommand(command)
     if (decoded.kind === 'upgrade') checkUpgrade(decoded.to, newestFormat)
+    checked.set(command, decoded)
   },
   apply(space: StateSpace, index: LogIndex, command: Uint8Array): Applied {
-    return applyCommand(space, index, decodeCommand(command))
+    const decoded = checked.get(command) ?? decodeCommand(command)
+    checked.delete(command)
+    return applyCommand(space, index, decoded)
   },
 }
 

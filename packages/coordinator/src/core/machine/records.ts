@@ -138,7 +138,8 @@ export function isEndAwaited({ outcome, hazards, ended = [] }: StoredRecord, par
 
 /** Stores a record, and returns it in the form of the group's format. `before` is the record that it replaces. */
 export function putRecord(space: StateSpace, input: StoredRecord, before?: StoredRecord): StoredRecord {
-  const record = formatOf(space) < holderRetentionForm ? input : { ...input, form: holderRetentionForm }
+  const isInForm = input.form === holderRetentionForm || formatOf(space) < holderRetentionForm
+  const record = isInForm ? input : { ...input, form: holderRetentionForm }
   const keys = indexKeysOf(record)
   const earlier = before === undefined ? [] : indexKeysOf(before)
   stored.put(space, record, record.id)

@@ -75,6 +75,7 @@ export function slice(log: LogTail, from: LogIndex, maxEntries: number, maxBytes
 
 /** Returns as many of the first entries as fit, but at least one if there is one. */
 export function within(entries: readonly Entry[], maxBytes: number): readonly Entry[] {
+  if (bytesOf(entries) <= maxBytes) return entries
   let bytes = 0
   for (const [position, entry] of entries.entries()) {
     bytes += entryBytes(entry)

@@ -191,7 +191,7 @@ export function sendHeartbeat(
  */
 export function advanceCommitIndex(state: RaftState): void {
   const { role, log } = state
-  if (role.kind !== 'leader') return
+  if (role.kind !== 'leader' || state.commitIndex === lastIndexOf(log)) return
   const reached = reachedByVoters(state, role, log.durableIndex, ({ matchIndex }) => matchIndex) as LogIndex
   if (reached <= state.commitIndex || termAt(log, reached) !== role.term) return
   for (const entry of log.entries.slice(state.commitIndex - log.baseIndex, reached - log.baseIndex)) {

@@ -5,5 +5,10 @@ export class InvariantError extends Error {
 
 /** @throws InvariantError when the condition does not hold. */
 export function invariant(condition: boolean, what: string): asserts condition {
-  if (!condition) throw new InvariantError(`Broken invariant of Raft: ${what}`)
+  if (!condition) throw brokenInvariant(what)
+}
+
+/** Returns the error of `invariant`, for frequent checks whose text is expensive to build. */
+export function brokenInvariant(what: string): InvariantError {
+  return new InvariantError(`Broken invariant of Raft: ${what}`)
 }

@@ -132,7 +132,7 @@ export function dropRemovedMembers(state: RaftState, elapsedMs: number, effects:
  * section 4.2.2).
  */
 export function advanceMemberships(state: RaftState, effects: Effect[]): void {
-  for (;;) {
+  while (state.memberships.length > 1) {
     const [before, applied] = state.memberships
     if (before === undefined || applied === undefined || applied.index > state.appliedIndex) return
     state.memberships = state.memberships.slice(1)

@@ -101,19 +101,15 @@ export async function closeOwned({ ownership, database }: OwnedDatabase): Promis
   ownership.release() // last, because the database is closed only now
 }
 
-/** Waits for a batch. @throws StoreError with lmdb's own reason, which it provides in a separate promise. */
-export async function onDisk(batch: Promise<void>, path: string): Promise<void> {
-  try {
-    await batch
-  } catch (error) {
-    const cause: unknown = await reasonOfCommit(error)
-    throw new StoreError(
-      'failed',
-      `A write to ${path} failed: ${describeDiskError(cause, path)}. The write was not acknowledged. Free disk space or replace the disk, then start ` +
-        'the replica again.',
-      { cause },
-    )
-  }
+/** Returns the error for a failed write, with lmdb's own reason, which it provides in a separate promise. */
+export async function writeFailed(path: string, error: unknown): Promise<StoreError> {
+  const cause: unknown = await reasonOfCommit(error)
+  return new StoreError(
+    'failed',
+    `A write to ${path} failed: ${describeDiskError(cause, path)}. The write was not acknowledged. Free disk space or replace the disk, then start ` +
+      'the replica again.',
+    { cause },
+  )
 }
 
 function own(path: string): Ownership {

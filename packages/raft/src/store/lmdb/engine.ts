@@ -15,8 +15,8 @@ import {
   type Database,
   dataFile,
   type OwnedDatabase,
-  onDisk,
   openOwned,
+  writeFailed,
 } from './database.ts'
 import {
   endOf,
@@ -47,7 +47,10 @@ export const snapshotPrefix = 'snapshot-'
 const runsPerMs = 4096
 
 /** A key and its new value; undefined removes it. */
-type Change = readonly [key: Buffer, value: Buffer | undefined]
+interface Change {
+  readonly key: Buffer
+  readonly value: Buffer | undefined
+}
 
 /** Reads an LMDB database, either its present state or that of a transaction. */
 class LmdbView implements EngineView {
@@ -180,8 +183,8 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
     const reference = verifyChecksum(sealed, redoKey)
     const found = reference && RedoLog.commitsIn(log, reference)
     if (found === undefined || found.isDamaged) throw damaged(this.path, 'the last commits, in the file "redo",')
-    const changes: Change[] = [[redoKey, undefined]]
-    write(writerOf(changes))
+    const changes: Change[] = [{ key: redoKey, value: undefined }]
+    write(new ChangeWriter(changes))
     await this.#put(found.puts, changes, false).catch(async (error: unknown) => {
       throw cannotOpen(this.path, await reasonOfCommit(error)) // the message for failed writes would not fit
     })
@@ -201,8 +204,8 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
     this.#checkRoom()
     // All changes are collected before any is written, because lmdb would commit the first half of a batch that throws in its middle.
     const changes: Change[] = []
-    write(writerOf(changes))
-    for (const [, value] of changes) this.#bytesUntilCheck -= value?.length ?? 0
+    write(new ChangeWriter(changes))
+    for (const { value } of changes) this.#bytesUntilCheck -= value?.length ?? 0
     const before = this.#committing
     const committing =
       before === undefined ? this.#commit(changes, isSynchronous) : before.then(() => this.#commit(changes, false))
@@ -215,26 +218,36 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
     const beganMs = timers.nowMs()
     const mayBlock = isSynchronous && this.#latency.mayWait(beganMs)
     const isSmall = changes.every(isForRedoLog) && this.#redoLog?.hasRoomFor(changes)
-    await onDisk(isSmall ? this.#appendToRedoLog(changes, mayBlock) : this.#checkpoint(changes, mayBlock), this.path)
+    try {
+      if (isSmall) {
+        await this.#redoLog?.append(changes, mayBlock)
+        this.#addRedone(changes)
+      } else await this.#checkpoint(changes, mayBlock)
+    } catch (error) {
+      throw await writeFailed(this.path, error)
+    }
     this.#latency.committed(beganMs, timers.nowMs(), mayBlock)
   }
 
-  async #appendToRedoLog(puts: readonly Put[], mayBlock: boolean): Promise<void> {
-    await this.#redoLog?.append(puts, mayBlock)
+  #addRedone(puts: readonly Put[]): void {
     this.#redone.push(...puts)
-    for (const [key, value] of puts) if (isLogKey(key)) this.#redoneBlocks.set(indexOf(key), value)
+    for (const { key, value } of puts) if (isLogKey(key)) this.#redoneBlocks.set(indexOf(key), value)
   }
 
   /** Writes the contents of the redo log to the database, and after them the changes. */
   async #checkpoint(changes: readonly Change[], mayBlock: boolean): Promise<void> {
-    const removes = ([key, value]: Change): boolean =>
+    const removes = ({ key, value }: Change): boolean =>
       value === undefined && isLogKey(key) && this.#redoneBlocks.has(indexOf(key))
     // Otherwise a read could find a block in the redo log that these changes remove from the database.
     if (changes.some(removes)) await this.#checkpoint([], mayBlock)
     const redoLog = this.#redoLog
     const salt = redoLog === undefined || redoLog.isReady ? undefined : Buffer.from(systemRandom.bytes(saltBytes))
     const reference = redoLog && salt && addChecksum(redoLog.referenceTo(salt), redoKey)
-    await this.#put(this.#redone, reference === undefined ? changes : [...changes, [redoKey, reference]], mayBlock)
+    await this.#put(
+      this.#redone,
+      reference === undefined ? changes : [...changes, { key: redoKey, value: reference }],
+      mayBlock,
+    )
     if (salt !== undefined) redoLog?.begin(salt)
     this.#redone = []
     this.#redoneBlocks.clear()
@@ -242,8 +255,8 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
 
   /** Writes the contents of the redo log before the changes. Its blocks have consecutive keys, and need as little space as a single one. */
   async #put(inRedoLog: readonly Put[], changes: readonly Change[], mayBlock: boolean): Promise<void> {
-    const length = inRedoLog.reduce((sum, [, value]) => sum + value.length, 0)
-    checkRoomForWrite(this.path, [{ length }, ...changes.map(([, value]) => value)])
+    const length = inRedoLog.reduce((sum, { value }) => sum + value.length, 0)
+    checkRoomForWrite(this.path, [{ length }, ...changes.map(({ value }) => value)])
     // `transactionSync` returns after both flushes, and throws the reason of a failure. The promise of `batch` resolves after both; those
     // of single writes in it mean nothing.
     if (mayBlock) this.database.transactionSync(() => this.#make([...inRedoLog, ...changes]))
@@ -251,7 +264,7 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   }
 
   #make(changes: readonly Change[]): void {
-    for (const [key, value] of changes) {
+    for (const { key, value } of changes) {
       if (value === undefined) void this.database.remove(key)
       else void this.database.put(key, value)
     }
@@ -319,9 +332,11 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   async #lastCheckpoint(last: ((writer: EngineWriter) => void) | undefined): Promise<boolean> {
     if (this.database.get(redoKey) === undefined) return true
     if (last === undefined) return false
-    const changes: Change[] = [[redoKey, undefined]]
-    last(writerOf(changes))
-    await onDisk(this.#checkpoint(changes, false), this.path)
+    const changes: Change[] = [{ key: redoKey, value: undefined }]
+    last(new ChangeWriter(changes))
+    await this.#checkpoint(changes, false).catch(async (error: unknown) => {
+      throw await writeFailed(this.path, error)
+    })
     return true
   }
 
@@ -385,7 +400,7 @@ async function redo(copy: string, redoLog: Buffer | undefined): Promise<void> {
 }
 
 function isForRedoLog(change: Change): change is Put {
-  return change[1] !== undefined && mayBeInRedoLog(change[0])
+  return change.value !== undefined && mayBeInRedoLog(change.key)
 }
 
 function unsealBlock(path: string, key: Buffer, sealed: Buffer): Buffer {
@@ -394,21 +409,42 @@ function unsealBlock(path: string, key: Buffer, sealed: Buffer): Buffer {
   return bytes
 }
 
-/** Returns a writer that collects changes. */
-function writerOf(changes: Change[]): EngineWriter {
-  const put = (key: Buffer, value: Buffer): void => void changes.push([key, value])
-  const remove = (key: Buffer): void => void changes.push([key, undefined])
-  return {
-    putRecord: (name, bytes) => put(recordKeys[name], addChecksum(bytes)),
-    removeRecord: (name) => remove(recordKeys[name]),
-    putBlock: (last, bytes) => {
-      const key = logKey(last)
-      put(key, addChecksum(bytes, key))
-    },
-    removeBlock: (last) => remove(logKey(last)),
-    putValue: (generation, key, { buffer, byteOffset, byteLength }) =>
-      put(spaceKey(spacePrefix(generation), key), Buffer.from(buffer, byteOffset, byteLength)),
-    removeValue: (generation, key) => remove(spaceKey(spacePrefix(generation), key)),
+/** A writer that collects changes in a list. */
+class ChangeWriter implements EngineWriter {
+  readonly #changes: Change[]
+
+  constructor(changes: Change[]) {
+    this.#changes = changes
+  }
+
+  putRecord(name: RecordName, bytes: Uint8Array): void {
+    this.#add(recordKeys[name], addChecksum(bytes))
+  }
+
+  removeRecord(name: RecordName): void {
+    this.#add(recordKeys[name], undefined)
+  }
+
+  putBlock(last: LogIndex, bytes: Uint8Array): void {
+    const key = logKey(last)
+    this.#add(key, addChecksum(bytes, key))
+  }
+
+  removeBlock(last: LogIndex): void {
+    this.#add(logKey(last), undefined)
+  }
+
+  putValue(generation: number, key: string, bytes: Uint8Array): void {
+    const value = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    this.#add(spaceKey(spacePrefix(generation), key), value)
+  }
+
+  removeValue(generation: number, key: string): void {
+    this.#add(spaceKey(spacePrefix(generation), key), undefined)
+  }
+
+  #add(key: Buffer, value: Buffer | undefined): void {
+    this.#changes.push({ key, value })
   }
 }
 

@@ -32,7 +32,7 @@ export function isLogKey(key: Buffer): boolean {
 
 export function logKey(index: number): Buffer {
   const key = Buffer.allocUnsafe(9)
-  key.write(logPrefix, 'latin1')
+  key[0] = logPrefix.charCodeAt(0)
   key.writeUInt32BE(Math.floor(index / 2 ** 32), 1)
   key.writeUInt32BE(index % 2 ** 32, 5)
   return key

@@ -1,4 +1,14 @@
-import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  fdatasync,
+  fdatasyncSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -48,7 +58,10 @@ export class RedoLog {
     const id = Buffer.from(systemRandom.bytes(saltBytes))
     await using file = await open(path, 'w')
     const empty = toSectors(Buffer.alloc(0), 0, logBytes / sectorBytes)
-    await file.writeFile(Buffer.concat([id, Buffer.alloc(pageBytes - saltBytes), empty]))
+    const contents = Buffer.concat([id, Buffer.alloc(pageBytes - saltBytes), empty])
+    // Linux may cache the pages of one write as a unit (a folio). Each commit and its flush would then go through all of them.
+    for (let at = 0; at < contents.length; at += pageBytes)
+      writeFileSync(file.fd, contents.subarray(at, at + pageBytes))
     await file.sync()
     await using directory = await open(folder, 'r')
     await directory.sync()

@@ -2,7 +2,10 @@ import { crc32 } from 'node:zlib'
 import { fromSectors, sectorBytes, sectorRoom, toSectors } from './sector.ts'
 
 /** A key and its new value. */
-export type Put = readonly [key: Buffer, value: Buffer]
+export interface Put {
+  readonly key: Buffer
+  readonly value: Buffer
+}
 
 /** Each record begins on a new page, because a power cut can tear everything that shares a page with the record being written. */
 export const pageBytes = 4096
@@ -32,7 +35,7 @@ export function encodeRedo(salt: Buffer, sequence: number, puts: readonly Put[],
   record.writeUInt32BE(sequence, sequenceAt)
   record.writeUInt32BE(length, lengthAt)
   let at = putsAt
-  for (const [key, value] of puts) {
+  for (const { key, value } of puts) {
     at = record.writeUInt16BE(key.length, at)
     at = record.writeUInt32BE(value.length, at)
     at += key.copy(record, at)
@@ -89,7 +92,7 @@ function isDamagedAt(pages: Pages, start: number, salt: Buffer, sequence: number
 }
 
 function lengthOf(puts: readonly Put[]): number {
-  return puts.reduce((sum, [key, value]) => sum + lengthsBytes + key.length + value.length, 0)
+  return puts.reduce((sum, { key, value }) => sum + lengthsBytes + key.length + value.length, 0)
 }
 
 interface Header {
@@ -130,7 +133,7 @@ function putsIn(bytes: Buffer): readonly Put[] {
     const keyAt = at + lengthsBytes
     const valueAt = keyAt + bytes.readUInt16BE(at)
     const end = valueAt + bytes.readUInt32BE(at + 2)
-    puts.push([bytes.subarray(keyAt, valueAt), bytes.subarray(valueAt, end)])
+    puts.push({ key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) })
     at = end
   }
   return puts

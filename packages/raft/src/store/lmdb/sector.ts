@@ -17,7 +17,8 @@ const checksumOfZeros = crc32(Buffer.alloc(sectorRoom))
 export function toSectors(bytes: Buffer, firstNumber: number, count: number): Buffer {
   const sectors = Buffer.alloc(count * sectorBytes)
   for (let index = 0; index < count; index++) {
-    const [start, from] = [index * sectorBytes, index * sectorRoom]
+    const start = index * sectorBytes
+    const from = index * sectorRoom
     let checksum = checksumOfZeros
     if (from < bytes.length) {
       bytes.copy(sectors, start + checksumBytes, from, from + sectorRoom)
