@@ -30,6 +30,27 @@ test('terms in a log never decrease', () => {
   expect(() => core.receive('n2', { kind: 'append', term: 3 as Term, ...before, entries })).toThrow(InvariantError)
 })
 
+describe('an append counts as a heartbeat', () => {
+  const leader = (): DrivenCore => new DrivenCore({ voters: three }).campaign('n2').acknowledge('n2', 'n3')
+  const heartbeats = ['heartbeat n2', 'heartbeat n3']
+
+  test('for one interval, if all followers had the whole log', () => {
+    const core = leader().tick(25).propose('a')
+    expect(kinds(core.tick(25))).toEqual([])
+    expect(kinds(core.tick(25))).toEqual(heartbeats)
+  })
+
+  test('unless a follower may have lost an earlier append', () => {
+    const core = leader().propose('a').acknowledge('n2').tick(25).propose('b')
+    expect(kinds(core.tick(25))).toEqual(heartbeats)
+  })
+
+  test('unless a read waits for the reply to a heartbeat', () => {
+    const core = leader().dispatch({ kind: 'readRequested', read: 1 }).tick(25).propose('a')
+    expect(kinds(core.tick(25))).toEqual(heartbeats)
+  })
+})
+
 describe('a replica with a live leader does not help to depose it', () => {
   test('a follower ignores the term of a vote request, and sends no reply', () => {
     const core = new DrivenCore({ voters: three }).follow('n2', 1).receiveVoteRequest('n3', 9, false)

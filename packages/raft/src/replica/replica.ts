@@ -402,8 +402,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     try {
       const effects = this.#consensus.step(this.state, this.#events.take())
       const isDeferred = mayApplyLater(effects, this.state)
-      // Messages and entries may be sent and written before deferred entries are applied. Every other effect may depend on these.
-      if (!isDeferred && effects.some(({ kind }) => kind !== 'send')) this.#applyDeferred()
+      if (!isDeferred && effects.some(endsDeferral)) this.#applyDeferred()
       for (const effect of effects) {
         if (effect.kind === 'apply' && isDeferred) this.#defer(effect)
         else this.#perform(effect)
@@ -414,18 +413,13 @@ export class RunningReplica<Result> implements Replica<Result> {
     }
   }
 
-  /** Defers committed entries. No reply depends on what a follower applies, and many entries at once cost less than one by one. */
+  /**
+   * Defers committed entries, at most until the next heartbeat or write of the applied state. No reply depends on what a follower applies, and many
+   * entries at once cost less than one by one.
+   */
   #defer(effect: Effect & { readonly kind: 'apply' }): void {
     this.#deferred.push(effect)
     if (this.#deferred.reduce((sum, { entries }) => sum + entries.length, 0) > maxDeferredEntries) this.#applyDeferred()
-    if (this.#deferred.length !== 1) return
-    this.#options.world.clock.after(this.state.settings.heartbeatMs, () => {
-      try {
-        if (!this.#failed) this.#applyDeferred()
-      } catch (error) {
-        this.#fail(error)
-      }
-    })
   }
 
   /** Applies deferred entries. If one throws, none after it may be applied, or written as applied. */
@@ -685,6 +679,14 @@ export class RunningReplica<Result> implements Replica<Result> {
 function mayApplyLater(effects: readonly Effect[], { role }: RaftState): boolean {
   const written = effects.find((effect) => effect.kind === 'persist')
   return role.kind === 'follower' && written !== undefined && written.membership === undefined
+}
+
+/**
+ * Whether deferred entries are applied before this effect. Every effect but a message may depend on them. A heartbeat limits their wait
+ * when no more entries come.
+ */
+function endsDeferral(effect: Effect): boolean {
+  return effect.kind !== 'send' || effect.message.kind === 'heartbeatReply'
 }
 
 /** @throws StoreError `foreign` when the store is another replica's, whose promises this one would break. */

@@ -25,6 +25,20 @@ export const coreMutants: readonly Mutant[] = [
     caughtBy: [test('raft/core', 'after a restart the memberships of the log are in force again, applied or not')],
   },
   {
+    fault: 'appends replace the heartbeats that would find a lost append',
+    package: 'raft',
+    code: ' || matchIndex < lastIndex) return false',
+    replacement: ') return false',
+    caughtBy: [test('raft/core', 'unless a follower may have lost an earlier append')],
+  },
+  {
+    fault: 'appends replace the heartbeats that would confirm a read',
+    package: 'raft',
+    code: 'return reads.length === 0',
+    replacement: 'return true',
+    caughtBy: [test('raft/core', 'unless a read waits for the reply to a heartbeat')],
+  },
+  {
     fault: 'no check of the quorum',
     package: 'raft',
     code: 'const silentMs = -reachedByVoters(state, state.role, 0, (progress) => -progress.silentMs)',

@@ -34,8 +34,19 @@ export function propose(state: RaftState, event: Event & { readonly kind: 'propo
     resign(state, 'its disk does not keep up', effects)
     return
   }
+  if (replacesHeartbeat(role, lastIndexOf(log))) role.sinceHeartbeatMs = 0
   const { term, index } = appendOwn(state, role, 'command', command)
   effects.push({ kind: 'proposalTaken', proposal, term, index })
+}
+
+/**
+ * Whether the append of the next entry can count as a heartbeat. If all followers have acknowledged the whole log, each gets it in this turn,
+ * and no lost append remains to be found. A waiting read needs real heartbeats, because only their replies confirm it.
+ */
+function replacesHeartbeat({ followers, reads }: Leader, lastIndex: LogIndex): boolean {
+  for (const { mode, matchIndex } of followers.values())
+    if (mode !== 'replicate' || matchIndex < lastIndex) return false
+  return reads.length === 0
 }
 
 /** Appends an entry of the leader's own term. A leader never changes its log otherwise (Raft paper, section 5.3). */
