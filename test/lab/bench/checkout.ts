@@ -11,6 +11,7 @@ export function programIn(checkout: string, path: string): string {
 /** What ratios are called in JSON, by what they refer to. */
 const fields = {
   before: 'ofBefore',
+  floor: 'ofFloor',
   logged: 'ofLogged',
   'one-phase': 'ofOnePhase',
   saga: 'ofSaga',

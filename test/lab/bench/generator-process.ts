@@ -29,6 +29,8 @@ export interface Round {
   readonly measureMs: number
   /** It ends after so many, if that is earlier. */
   readonly transfers?: number
+  /** The least time from the start of one transfer to that of the next. The default is 0. */
+  readonly paceMs?: number
   /** What the client of Verdict waits for. The default is `decided`. */
   readonly wait?: 'decided' | 'visible'
   /** Baseline and saga know transfers only, which are the default. */

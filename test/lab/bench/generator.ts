@@ -20,8 +20,8 @@ type Transfer = (
 ) => Promise<boolean | number>
 
 const dayMs = 86_400_000
-const { NATS_URL = 'nats://127.0.0.1:4222', SYSTEM } = process.env
-const { transfer, snapshot, close } = await (SYSTEM === 'floor' ? baseline() : SYSTEM === 'saga' ? saga() : verdict())
+const { NATS_URL = 'nats://127.0.0.1:4222', ORDERS_URL, SYSTEM } = process.env
+const { transfer, snapshot, close } = await start()
 console.log(JSON.stringify({ msg: 'serving' }))
 process.once('SIGTERM', () => {
   close().then(
@@ -38,6 +38,25 @@ interface Running {
   /** Adds up both banks in a snapshot. @throws Error if the sum is wrong */
   readonly snapshot?: () => Promise<SnapshotCost>
   readonly close: () => Promise<void>
+}
+
+function start(): Promise<Running> {
+  if (ORDERS_URL !== undefined) return customers(ORDERS_URL)
+  return SYSTEM === 'floor' ? baseline() : SYSTEM === 'saga' ? saga() : verdict()
+}
+
+/** Places orders over HTTP. It avoids `fetch`, which would take more CPU from the services. */
+async function customers(ordersUrl: string): Promise<Running> {
+  const { Pool } = await import('undici')
+  const connections = new Pool(ordersUrl)
+  return {
+    transfer: async (sku) => {
+      const { statusCode, body } = await connections.request({ method: 'POST', path: `/orders/${sku}` })
+      await body.dump()
+      return statusCode === 201
+    },
+    close: () => connections.close(),
+  }
 }
 
 async function saga(): Promise<Running> {
@@ -176,6 +195,7 @@ async function measure({
   warmUpMs,
   measureMs,
   transfers = Number.POSITIVE_INFINITY,
+  paceMs = 0,
   wait = 'decided',
   work = 'transfer',
   accounts = allAccounts,
@@ -193,6 +213,7 @@ async function measure({
       begun += 1
       const result = await transfer(account(), account(), 1, wait, work)
       const nowMs = performance.now()
+      if (paceMs > 0) await sleep(Math.max(0, startedMs + paceMs - nowMs))
       if (result === false) counted.refused += 1
       if (result === false || nowMs < beginMs) continue
       // A transfer that ends late counts for the latency, because the slowest ones would otherwise be missed.

@@ -45,16 +45,7 @@ export async function startSaga(
     },
     { name: 'transfer' },
   )
-  const state = new URL(databaseUrl)
-  state.pathname = '/saga'
-  DBOS.setConfig({
-    name: 'saga',
-    systemDatabaseUrl: state.href,
-    systemDatabasePoolSize: sessions,
-    runAdminServer: false,
-    logLevel: 'error',
-  })
-  await DBOS.launch()
+  await launchDbos(databaseUrl)
   return {
     transfer: (from, to, cents) =>
       run(from, to, cents).then(
@@ -66,4 +57,18 @@ export async function startSaga(
       await nats.close()
     },
   }
+}
+
+/** Starts DBOS with its state in a separate database on this server. The workflows must be registered first. */
+export async function launchDbos(databaseUrl: string): Promise<void> {
+  const state = new URL(databaseUrl)
+  state.pathname = '/saga'
+  DBOS.setConfig({
+    name: 'saga',
+    systemDatabaseUrl: state.href,
+    systemDatabasePoolSize: sessions,
+    runAdminServer: false,
+    logLevel: 'error',
+  })
+  await DBOS.launch()
 }

@@ -125,7 +125,7 @@ export class System {
   }
 
   /** Lets at least so many transfers through, so that what is measured next runs warm. */
-  async warmUp(transfers: number, load: Pick<Round, 'work' | 'snapshotEveryMs'> = {}): Promise<void> {
+  async warmUp(transfers: number, load: Pick<Round, 'wait' | 'work' | 'snapshotEveryMs'> = {}): Promise<void> {
     for (let done = 0; done < transfers; ) done += (await this.measure(warmUpInFlight, warmUpTurnMs, load)).transfers
   }
 
@@ -134,12 +134,37 @@ export class System {
     await this.#generator.measure({ inFlight: warmUpInFlight, warmUpMs: 0, measureMs: longestRunMs, transfers })
   }
 
+  /** Commits this many transfers with the default `wait`, however long they take. By default, one is in flight. */
+  async runExactly(transfers: number, load: Partial<Pick<Round, 'inFlight' | 'paceMs'>> = {}): Promise<void> {
+    const round = { inFlight: 1, warmUpMs: 0, measureMs: Number.MAX_SAFE_INTEGER, wait: 'visible', ...load } as const
+    for (let left = transfers; left > 0; ) {
+      const { committed } = await this.#generator.measure({ ...round, transfers: left })
+      if (committed === 0) throw new Error(`None of ${left} transfers committed.`)
+      left -= committed
+    }
+  }
+
   /** Begins so many transfers at once, and returns their rate until the last has ended. */
   async burst(transfers: number, load: Partial<Round>): Promise<Pick<Measured, 'perSecond' | 'refused'>> {
     const startedMs = performance.now()
     const round = { ...load, inFlight: transfers, warmUpMs: 0, measureMs: longestRunMs, transfers }
     const { committed, refused } = await this.#generator.measure(round)
     return { perSecond: (1_000 * committed) / (performance.now() - startedMs), refused }
+  }
+
+  /** The ids of all processes, by name. */
+  get pids(): ReadonlyMap<string, number> {
+    return new Map(this.#processes())
+  }
+
+  /** The process that reports itself as the leader, if there is one. */
+  async leader(): Promise<{ readonly name: string; readonly term: number } | undefined> {
+    for (const { name, port } of this.#services.filter((service) => parts.replicasMs.includes(service.name))) {
+      const response = await fetch(`http://127.0.0.1:${port}/status`)
+      const { role, term } = (await response.json()) as { role: string; term: number }
+      if (role === 'leader') return { name, term }
+    }
+    return undefined
   }
 
   /** The replicas and their NATS server, by name. */

@@ -1,0 +1,57 @@
+/** One service of the README's example as a process: with Verdict, with a saga, or without a transaction (`floor`). */
+import { once } from 'node:events'
+import express from 'express'
+import { Pool } from 'pg'
+
+const { BANK, DATABASE_URL = '', ORDERS_URL = '', STOCK_URL = '', SYSTEM } = process.env
+const isOrders = BANK === 'bank-a'
+// With the default of 10 connections, the other systems would wait for the pool. Connections stay open between turns.
+const pool = new Pool({ connectionString: DATABASE_URL, max: 64, idleTimeoutMillis: 0 })
+const app = express()
+
+await (isOrders ? serveOrders() : serveStock())
+await once(app.listen(Number(new URL(isOrders ? ORDERS_URL : STOCK_URL).port), '127.0.0.1'), 'listening')
+console.log(JSON.stringify({ msg: 'serving' }))
+process.once('SIGTERM', () => process.exit())
+
+async function serveOrders(): Promise<void> {
+  const order = await startOrders()
+  app.post('/orders/:sku', async (request, response) => {
+    await order(request.params.sku)
+    response.sendStatus(201)
+  })
+}
+
+/** Each system loads only its own library. */
+async function startOrders(): Promise<(sku: string) => Promise<unknown>> {
+  if (SYSTEM === 'floor') return placeOrder
+  if (SYSTEM === 'saga') return (await import('./order-saga.ts')).startOrderSaga(pool, DATABASE_URL, STOCK_URL)
+  const { startService } = await import('verdict')
+  const verdict = await startService({ name: 'orders', database: pool, calls: { stock: STOCK_URL } })
+  return (sku) => verdict.transaction(() => placeOrder(sku))
+}
+
+async function placeOrder(sku: string): Promise<void> {
+  await pool.query('insert into orders (sku) values ($1)', [sku])
+  const { status } = await fetch(`${STOCK_URL}/items/${sku}/reservations`, { method: 'POST' })
+  if (status !== 201) throw new Error(`stock responded with status ${status}.`)
+}
+
+async function serveStock(): Promise<void> {
+  const take = 'update items set free = free - 1 where sku = $1 and free > 0'
+  // A saga may repeat a step, so the reservation stores the step's key. One statement needs only one round trip and one flush.
+  const takeOnce = `
+    with repeated as (select from reservations where key = $2),
+      taken as (${take} and not exists (select from repeated) returning sku),
+      stored as (insert into reservations select $2 from taken)
+    select from taken union all select from repeated`
+  app.post('/items/:sku/reservations', async (request, response) => {
+    const [{ sku }, key] = [request.params, request.get('idempotency-key')]
+    const { rowCount } = await (key === undefined ? pool.query(take, [sku]) : pool.query(takeOnce, [sku, key]))
+    response.sendStatus(rowCount === 1 ? 201 : 409)
+  })
+  if (SYSTEM !== 'verdict') return
+  const { startService } = await import('verdict')
+  const routes = ['POST /items/:sku/reservations']
+  await startService({ name: 'stock', database: pool, http: app, routes, callers: ['orders'] })
+}

@@ -1,0 +1,30 @@
+import { startPostgres } from '../../../../infra/servers/postgres.ts'
+import { query } from '../../../../infra/servers/query.ts'
+import { accounts, openingCents } from '../bank.ts'
+import type { BankStore } from '../bank-store.ts'
+
+const schema = `
+  create table orders (id uuid primary key default gen_random_uuid(), sku text not null);
+  create table reservations (key uuid primary key);
+  create table items (sku text primary key, free integer not null);
+  insert into items select n, ${openingCents} from generate_series(1, ${accounts}) n`
+
+const books = `
+  select ((select sum(free) from items) + (select count(*) from orders))::float8 as cents,
+    (select count(*) from pg_prepared_xacts)::integer as prepared`
+
+/** The databases of orders and stock, in place of the two banks. An order moves one item out of the stock, so the sum of both stays constant, like the banks' money. */
+export const shopStore: BankStore = {
+  kind: 'PostgreSQL',
+  program: 'test/lab/bench/http/service.ts',
+  async start() {
+    const server = await startPostgres()
+    await query(server, schema)
+    return server
+  },
+  async readBooks(url) {
+    const [row] = await query<{ cents: number; prepared: number }>({ url }, books)
+    if (row === undefined) throw new Error('unreachable: the query returns one row')
+    return row
+  },
+}

@@ -1,0 +1,59 @@
+import { median, mediansOf } from './median.ts'
+import type { Figures } from './system.ts'
+
+/** The figures that the table of results shows. */
+export const printed = [
+  'perSecond',
+  'p50Ms',
+  'p99Ms',
+  'cpuSecondsPer1000',
+  'clientMs',
+  'banksMs',
+  'replicasMs',
+  'postgresMs',
+  'natsMs',
+  'switches',
+  'flushProbeUs',
+  'foreignCpu',
+] as const
+const headings =
+  'in flight  system       per second  of floor   p50 ms   p99 ms  CPU ms  client  banks  replicas  PostgreSQL  NATS  switches  flush µs  foreign CPU'
+
+/** Prints a line that explains the rows, and the headings of the columns. */
+export function printHeadings(legend: string, database: string): void {
+  console.log(legend)
+  console.log(headings.replace('PostgreSQL', database.padStart('PostgreSQL'.length)))
+}
+
+/** Prints the medians of each system's rounds. */
+export function printRows(inFlight: number, measured: ReadonlyMap<string, readonly Figures[]>, json: boolean): void {
+  const baselineRate = median((measured.get('floor') ?? []).map(({ perSecond }) => perSecond))
+  for (const [name, figures] of measured) print(name, inFlight, mediansOf(printed, figures), baselineRate, json)
+}
+
+function print(system: string, inFlight: number, figures: Figures, baselineRate: number, json: boolean): void {
+  const ratioToFloor = figures.perSecond / baselineRate
+  if (json) {
+    console.log(JSON.stringify({ system, inFlight, ...figures, ratioToFloor }))
+    return
+  }
+  const ms = (value: number, width: number): string => value.toFixed(2).padStart(width)
+  const columns = [
+    String(inFlight).padStart(9),
+    system.padEnd(11),
+    figures.perSecond.toFixed(0).padStart(10),
+    ms(ratioToFloor, 8),
+    ms(figures.p50Ms, 7),
+    ms(figures.p99Ms, 7),
+    ms(figures.cpuSecondsPer1000, 6),
+    ms(figures.clientMs, 6),
+    ms(figures.banksMs, 5),
+    ms(figures.replicasMs, 8),
+    ms(figures.postgresMs, 10),
+    ms(figures.natsMs, 4),
+    figures.switches.toFixed(0).padStart(8),
+    String(figures.flushProbeUs).padStart(8),
+    ms(figures.foreignCpu, 11),
+  ]
+  console.log(columns.join('  '))
+}

@@ -1,0 +1,37 @@
+import { warmUpTransfers } from './system.ts'
+
+/** The text of `npm run bench -- --help`. */
+export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http | --counts [--by-file] [--transfers 1000]] [--flush-ms 1] [--round-trip-ms 0.5]
+
+The row visible has the default options: the client waits until plain reads see the transfer. The row verdict waits only for the decision (wait: 'decided').
+Prints for each number of transfers in flight: rate, its ratio to the floor's, median and 99th percentile, milliseconds of CPU for a transfer
+(all processes, and the client's, the two services', the replicas', PostgreSQL's and NATS' by themselves), and context switches of the machine for
+each, as medians over the rounds. Beside it a flush probe and the CPU that other processes took meanwhile.
+Then how Verdict stands to its floor in a few lines, with what its group takes at rest, and what a branch writes into PostgreSQL's log while the
+journal is large. --load-only leaves these two out.
+Each system lets so many transfers through before anything is measured (--warm-up): cold code costs up to twice as much.
+--before also measures a checkout of an older state of this repository, with its packages installed, and prints the ratios of rates and of
+CPU to it: medians over the rounds, with the least and the greatest, each of two turns that follow each other. Its rows are before (wait: 'decided')
+and old visible (the default options).
+--mysql and --mariadb measure the transfer and its floor on these servers instead of PostgreSQL.
+--saga also measures what is used without an atomic commit: a saga that requests a step of each service, on a library that keeps its state in PostgreSQL.
+It prints the ratios of rates and of CPU to the saga's.
+--tls also measures Verdict on a NATS server with TLS, and prints the ratios of rates and of CPU to Verdict without it.
+--reads also measures transactions that read at one service and write at the other: read-write, which the writer decides alone, and logged, where
+the log decides the same ones; and prints the ratios of rates and of CPU between the two. With --before it also compares read-write with the older checkout.
+--calls also measures transactions that write at one service: one-phase, and deferring, which also defer a call of that service. It prints the ratios of
+rates and of CPU between the two, what it costs to keep a call until the next day, and the median time from a commit to the end of a call,
+there and at the other service.
+--contended measures only transfers in both directions between so few accounts per bank, with 16 in flight by default. They deadlock and are retried. It
+prints their rate as a share of the same transfers in an order that cannot deadlock, their 99th percentile and the number that failed.
+--opposite measures only transfers that share no account, from more customers than the banks have slots. It prints the rate in both directions as a share of
+the rate in one direction.
+--snapshots measures only transfers without snapshots and with one snapshot per second, with 32 in flight by default. It prints the ratio of their rates,
+their latencies, how long commits were held, and the attempts per snapshot. It exits with 1 if a sum is wrong, a snapshot fails or the ratio is below 0.9.
+--http measures only the README's example, with Express, pg and fetch: without a transaction (floor), as a saga, and with Verdict's default options.
+--counts counts the work of a transfer with the default options and one in flight: NATS messages, and each process's allocated kB, promises and timers.
+--by-file adds the files that allocate most. The counts include heartbeats, so they are higher on a busy machine.
+--flush-ms adds this time to every flush of PostgreSQL and the replicas, and --round-trip-ms to every query, HTTP request and NATS message, in all systems.
+Both need Linux and a C compiler. The column "flush µs" still shows the disk without the delay.
+--json prints one JSON object a line instead.
+`
