@@ -7,6 +7,7 @@ import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { entryBytes } from '../src/core/log/entry.ts'
 import { InvariantError } from '../src/core/log/invariant.ts'
 import { encodeMembership } from '../src/core/log/membership.ts'
+import { checksumAfter } from '../src/core/log/snapshot.ts'
 import { raft } from '../src/core/raft/step.ts'
 import { DrivenCore } from './driven-core.ts'
 
@@ -242,6 +243,14 @@ describe('applied changes', () => {
     expect(writes(core.acknowledge('n2'))).toEqual([]) // three are applied, but no write is due
     expect(writes(core.propose('c'))).toEqual([true])
     expect(writes(core.acknowledge('n2').propose('d'))).toEqual([false])
+  })
+
+  test('go with the last chunk of a snapshot, so that none is left for the new space', () => {
+    const core = leader().follow('n2', 2)
+    const { term } = core
+    const header = { index: 9 as LogIndex, term, membership: membershipOf(core.state) }
+    const contents = { after: '', values: [], checksum: checksumAfter(0, []), done: true }
+    expect(writes(core.receive('n2', { kind: 'snapshotChunk', term, header, ...contents }))).toEqual([true])
   })
 
   test('are written alone after a while', () => {

@@ -507,7 +507,7 @@ export const storeMutants: readonly Mutant[] = [
     package: 'raft',
     code: ' || chunk !== undefined\n  if (takesApplied)',
     replacement: '\n  if (takesApplied)',
-    caughtBy: [histories],
+    caughtBy: [test('raft/core', 'go with the last chunk of a snapshot, so that none is left for the new space')],
   },
   {
     fault: 'what was applied counts as written with a write that has nothing of it',
