@@ -74,6 +74,7 @@ function take(state: RaftState, event: Event, effects: Effect[]): void {
       writeEnded(state, event.write, effects)
       return
     case 'changeProposed': {
+      // The safety argument in slots.ts needs fixed members.
       const { proposal } = event
       effects.push({ kind: 'changeRefused', proposal, why: isLeader ? 'fixedMembers' : 'notLeader' })
       return

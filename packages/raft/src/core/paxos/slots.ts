@@ -21,6 +21,14 @@ import { invariant } from '../log/invariant.ts'
 // 4. A leader serves once its opening entry is chosen. All later logs then begin with its log up to there, and origins never fall in a log.
 // 5. So an entry of a lower origin that is not in that part cannot be in any later log.
 //
+// A committed entry keeps its number, because `putEntry` does not accept it again. The invariant is that this number is never below the one under
+// which the entry was first chosen: a replica commits an entry only after it has accepted it from the leader that reports the commit, or has copied it,
+// with its number, from a replica that had committed it. `firstUnknownIndex` relies on that. What an acceptor has committed under a number below the
+// proposer's was chosen by that number, so an entry that the proposer has accepted under the number directly before its own cannot differ from it.
+//
+// `firstUnknownIndex` and `acceptOwnEntries` also need any two majorities to overlap, whatever their numbers. Paxos must therefore refuse every change of
+// the membership.
+//
 // An append contains only origins, because a leader proposes all entries under its own number. So it has the format of Raft's.
 
 /**
