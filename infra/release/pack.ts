@@ -61,8 +61,8 @@ function verdict(manifest: Manifest, folder: string): string {
   for (const part of ['dist', 'docs', ...deploy]) {
     cpSync(join(root, part), join(folder, part), { recursive: true, filter })
   }
-  for (const file of ['README.md', 'LICENSE']) cpSync(join(root, file), join(folder, file))
-  for (const page of globSync('{README,docs/**/*}.md', { cwd: folder })) {
+  for (const file of ['README.md', 'CHANGELOG.md', 'LICENSE']) cpSync(join(root, file), join(folder, file))
+  for (const page of globSync('{README,CHANGELOG,docs/**/*}.md', { cwd: folder })) {
     const text = readFileSync(join(folder, page), 'utf8')
     writeFileSync(
       join(folder, page),

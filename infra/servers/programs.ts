@@ -102,10 +102,19 @@ export function condaForgeCommands(packageName: string, version?: string): strin
  * @throws Error when it cannot be fetched.
  */
 export function helmProgram(): string | undefined {
-  const installed = installedProgram('helm')
+  return installedOrFetched('helm', 'kubernetes-helm')
+}
+
+/** The path of actionlint, which is found in the same way as Helm. */
+export function actionlintProgram(): string | undefined {
+  return installedOrFetched('actionlint', 'actionlint')
+}
+
+function installedOrFetched(program: string, condaPackage: string): string | undefined {
+  const installed = installedProgram(program)
   if (installed !== undefined) return installed
-  const commands = condaForgeCommands('kubernetes-helm')
-  return commands && join(commands, 'helm')
+  const commands = condaForgeCommands(condaPackage)
+  return commands && join(commands, program)
 }
 
 /**
