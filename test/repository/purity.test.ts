@@ -2,8 +2,7 @@ import { expect, test } from 'vitest'
 import { importsOf, type Source, sources, withoutComments } from './sources.ts'
 
 // Event in, effects out: these files know no disk, network, clock, chance or log.
-const cores =
-  '{packages/protocol/src/{model,messages,wire,outbox},packages/*/src/**/core}/**/*.ts'
+const cores = '{packages/protocol/src/{model,messages,wire,outbox},packages/*/src/**/core}/**/*.ts'
 
 // The same bytes give the same digest and checksum, anywhere and at any time; and a value is of the same kind.
 const hash = "import { hash } from 'node:crypto'"
