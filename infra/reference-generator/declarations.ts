@@ -95,7 +95,8 @@ export class Declarations implements Disposable {
     const messages = this.#membersOf(this.#checker.getDeclaredTypeOfSymbol(this.#symbolOf(path, name)))
     return new Map(
       messages.flatMap((type) => {
-        const [symbol, word] = [type.getSymbol(), this.#wordOf(type, 'type')]
+        const symbol = type.getSymbol()
+        const word = this.#wordOf(type, 'type')
         return symbol === undefined || word === undefined ? [] : [[word, this.#field(symbol, type, undefined)]]
       }),
     )

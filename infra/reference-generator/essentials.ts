@@ -4,8 +4,16 @@
 export const essentialNames: Readonly<Record<string, readonly string[]>> = {
   service: ['startService', 'RunningService'],
   client: [
-    ...['connect', 'Verdict', 'Transaction', 'Contract', 'afterCommit', 'outside'],
-    ...['TransactionAborted', 'InDoubt', 'isTransactionAborted', 'isInDoubt'],
+    'connect',
+    'Verdict',
+    'Transaction',
+    'Contract',
+    'afterCommit',
+    'outside',
+    'TransactionAborted',
+    'InDoubt',
+    'isTransactionAborted',
+    'isInDoubt',
   ],
   participant: ['defineParticipant', 'operation', 'refuse', 'OperationContext'],
   postgres: ['postgres'],

@@ -75,7 +75,8 @@ export function writeMessages(chosen: readonly string[], { page, declarations }:
   const schemas = new Map(optionsOf(message).map((one) => [wordsIn(one, 'type')[0] ?? '', one]))
   const fields = declarations.messagesOf(messages, 'Message')
   const sections = chosen.map((name) => {
-    const [schema, field] = [schemas.get(name), fields.get(name)]
+    const schema = schemas.get(name)
+    const field = fields.get(name)
     if (schema === undefined || field === undefined) throw new Error(`there is no message ${name}`)
     const rows = read(schema).inner.map((row) => ({ ...row, field: row.field.slice(1) }))
     const body = rows.length === 0 ? 'Its only field is `type`.' : fieldTable(rows, field, page)

@@ -20,7 +20,8 @@ export function heldLock(name: string, waiters: number, process = 'host-a:17'): 
 
 /** A group with traffic, locks, a service with errors and a retired service. `text` is used wherever users choose the text. */
 export function busySituation(text = 'gateway-down') {
-  const [payments, coupons] = [participantName('payments'), participantName('coupons')]
+  const payments = participantName('payments')
+  const coupons = participantName('coupons')
   const cause = { code: text, message: text, retryable: false }
   const period: ActivityPeriod = {
     logged: 1_200,

@@ -70,7 +70,8 @@ async function failed(count: number, given: Partial<NewCall> = {}, group?: strin
 }
 
 async function run(...args: readonly string[]) {
-  const [out, err]: [string[], string[]] = [[], []]
+  const out: string[] = []
+  const err: string[] = []
   const code = await runProgram(['call', ...args], '1.2.3', {
     terminal: { out: (text) => void out.push(text), err: (text) => void err.push(text), paint: (_, text) => text },
     wallMs: () => Date.now(),

@@ -48,7 +48,8 @@ beforeAll(async () => {
 afterAll(() => verdict.stop())
 
 async function run(...args: readonly string[]) {
-  let [out, err] = ['', '']
+  let out = ''
+  let err = ''
   const terminal = {
     out: (text: string) => {
       out += text
@@ -110,7 +111,8 @@ test('an operator shows a call, starts its compensation, and discards another ca
     tx.after('orders', { otherwise, delayMs: 3_600_000 }).publish('placed 8')
     tx.after('orders', { delayMs: 3_600_000 }).call()
   })
-  const [key, other] = [`${receipt.id}.1`, `${receipt.id}.2`]
+  const key = `${receipt.id}.1`
+  const other = `${receipt.id}.2`
   const shown = await run('call', 'show', 'orders', key)
   expect(shown).toMatchObject({ code: 0, err: '' })
   expect(shown.out).toMatch(new RegExp(`^${key}: publish, waiting at orders\ntries: 0\ndue: .+\nundo: retract\n`))

@@ -88,7 +88,8 @@ test('verdict dev is enough for a transaction between two services, and Ctrl-C s
   }
   const operations = { deposit: operation({ input: z.object({ cents: z.number() }), run }), close }
   const define = (name: string) => defineParticipant({ name, resource: memoryResource(), operations })
-  const [alice, bob] = [define('alice'), define('bob')]
+  const alice = define('alice')
+  const bob = define('bob')
   end.use(await alice.serve({ servers: url, settings: { callLookMs: 100 } }))
   end.use(await bob.serve({ servers: url }))
   const client = end.use(await connect({ servers: url, owner: 'test' }))

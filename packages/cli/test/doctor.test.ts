@@ -37,7 +37,9 @@ function group(
     ...seen,
     nats: wellNats,
     replicas: replicas.map(({ replica, report, ...each }) => ({
-      ...{ ...each, replica, clock: { aheadMs: 2, uncertainMs: 1 } },
+      ...each,
+      replica,
+      clock: { aheadMs: 2, uncertainMs: 1 },
       ...(report && { report: { ...report, ...facts, ...reports[replica] } }),
       ...others[replica],
     })),
@@ -46,13 +48,11 @@ function group(
 }
 
 const instance = (name: string, version = '0.3.0', more: Partial<RunningInstance> = {}): RunningInstance => ({
-  ...{
-    participant: participantName(name),
-    instance: makeToken<InstanceId>(new Uint8Array(12)),
-    version,
-    prepared: 0,
-    ageMs: 0,
-  },
+  participant: participantName(name),
+  instance: makeToken<InstanceId>(new Uint8Array(12)),
+  version,
+  prepared: 0,
+  ageMs: 0,
   ...more,
 })
 
@@ -61,9 +61,14 @@ const strangers = groupId(groupName('main'), makeIncarnation(new Uint8Array(8).f
 
 /** A lock with these claims, of which the first holds it. */
 const lock = (...ages: readonly number[]): Viewed => ({
-  ...{ type: 'viewed', place: makeKey('lock', 'stock/recount'), version: 7 as Revision },
+  type: 'viewed',
+  place: makeKey('lock', 'stock/recount'),
+  version: 7 as Revision,
   occupants: ages.map((ageMs, index) => ({
-    ...{ mark: (index + 1) as Revision, ageMs, owner: ownerName('billing'), process: 'host 4711' },
+    mark: (index + 1) as Revision,
+    ageMs,
+    owner: ownerName('billing'),
+    process: 'host 4711',
     ...(index > 0 && { waits: true as const }),
   })),
 })
@@ -98,16 +103,16 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
   [
     'a certificate that ends',
     group({}, {}, { nats: { ...wellNats, certificateEndsMs: nowMs + 3.5 * day } }),
-    ...(['act', /expires in 3 days/, /Replace the certificate file/] as const),
+    'act',
+    /expires in 3 days/,
+    /Replace the certificate file/,
   ],
   [
     'a learner left over',
     group({}, { n3: { isLearner: true, replica: 'n4' } }),
-    ...([
-      'wait',
-      /^(The group has 2 voting replicas|n4 is running but is not a voter yet)/,
-      /group (add|promote n4)/,
-    ] as const),
+    'wait',
+    /^(The group has 2 voting replicas|n4 is running but is not a voter yet)/,
+    /group (add|promote n4)/,
   ],
   [
     'a removed replica',
@@ -126,17 +131,23 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
   [
     'services of other releases',
     group({}, {}, { instances: [instance('orders', '0.10.0'), instance('orders', '0.10.0')] }),
-    ...(['wait', /^n1, n2 and n3 run release 0\.3\.0, while other processes run 0\.10\.0/, /to 0\.10\.0/] as const),
+    'wait',
+    /^n1, n2 and n3 run release 0\.3\.0, while other processes run 0\.10\.0/,
+    /to 0\.10\.0/,
   ],
   [
     'a format that could be raised',
     group({ n1: { format: 2 }, n2: { format: 2 }, n3: { format: 2 } }),
-    ...(['wait', /uses format 2, but its replicas support format 3/, /`verdict group upgrade`/] as const),
+    'wait',
+    /uses format 2, but its replicas support format 3/,
+    /`verdict group upgrade`/,
   ],
   [
     'a clock',
     group({}, { n2: { clock: { aheadMs: 4_200, uncertainMs: 5 } } }),
-    ...(['wait', /^The clock of n2 is 4\.2 s ahead of the others\.$/, /NTP/] as const),
+    'wait',
+    /^The clock of n2 is 4\.2 s ahead of the others\.$/,
+    /NTP/,
   ],
   [
     'a full disk',
@@ -155,12 +166,16 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
   [
     'a setting of a database, once for all instances',
     group({}, {}, { instances: [1, 2].map((left) => instance('payments', '0.3.0', { condition: broken(left) })) }),
-    ...(['act', /^payments: fsync is off, 2 left$/, /^ALTER$/] as const),
+    'act',
+    /^payments: fsync is off, 2 left$/,
+    /^ALTER$/,
   ],
   [
     'a given database',
     group({}, {}, { databases: [{ variable: 'ORDERS_URL', condition: broken(1) }] }),
-    ...(['act', /^ORDERS_URL: fsync is off/, /^ALTER$/] as const),
+    'act',
+    /^ORDERS_URL: fsync is off/,
+    /^ALTER$/,
   ],
   [
     'a prepared transaction of a group that was made anew',
@@ -175,22 +190,30 @@ test.each<[string, Examination, 'act' | 'wait', RegExp, RegExp]>([
         ],
       },
     ),
-    ...(['act', /^payments: 2 transactions of the group main_\w+ have been prepared for 3 d/, /verdict_p/] as const),
+    'act',
+    /^payments: 2 transactions of the group main_\w+ have been prepared for 3 d/,
+    /verdict_p/,
   ],
   [
     'a lock that is held for long while others wait',
     group({}, {}, { locks: [lock(3 * hour, 5), lock(3 * hour), lock(1_000, 5)] }),
-    ...(['wait', /^billing has held the lock stock\/recount for 3 h, and another process waits/, /host 4711/] as const),
+    'wait',
+    /^billing has held the lock stock\/recount for 3 h, and another process waits/,
+    /host 4711/,
   ],
   [
     'a call that has failed',
     group({}, {}, { instances: [instance('orders', '0.3.0', { calls: { failed: 2, dueForMs: 0 } })] }),
-    ...(['act', /^orders: 2 deferred calls have failed permanently/, /`verdict call list orders`/] as const),
+    'act',
+    /^orders: 2 deferred calls have failed permanently/,
+    /`verdict call list orders`/,
   ],
   [
     'a call that is late',
     group({}, {}, { instances: [instance('orders', '0.3.0', { calls: { failed: 0, dueForMs: hour } })] }),
-    ...(['act', /has been overdue for 1 h/, /`verdict call list orders`/] as const),
+    'act',
+    /has been overdue for 1 h/,
+    /`verdict call list orders`/,
   ],
   ['a slow disk', group({ n3: { flushMs: 140.4 } }), 'wait', /disk of n3 takes 140 ms/, /a faster disk/],
 ])('%s is reported with its fix', (_, seen, level, finding, cure) => {
@@ -246,7 +269,9 @@ test('checks are skipped for data that replicas of earlier releases do not repor
 describe('verdict doctor', () => {
   const sound = { ...facts, version: '0.3.0', voters: ['n1', 'n2', 'n3'] }
   const all = (reports: Readonly<Record<string, Partial<StatusReport>>> = {}) => ({
-    ...{ n1: { ...sound, ...reports['n1'] }, n2: { ...sound, ...reports['n2'] }, n3: { ...sound, ...reports['n3'] } },
+    n1: { ...sound, ...reports['n1'] },
+    n2: { ...sound, ...reports['n2'] },
+    n3: { ...sound, ...reports['n3'] },
   })
 
   test('exits with 0 if nothing needs an operator, and lists the checks that passed', async () => {

@@ -114,7 +114,8 @@ export class FakeGroup {
 
   /** Runs one command line until it ends. */
   async run(...args: string[]): Promise<{ readonly code: ExitCode; readonly out: string; readonly err: string }> {
-    let [out, err] = ['', '']
+    let out = ''
+    let err = ''
     let code: ExitCode | undefined
     const terminal = {
       out: (text: string) => {

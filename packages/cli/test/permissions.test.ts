@@ -59,7 +59,8 @@ test('a service that also begins transactions is one user', async () => {
 })
 
 test('a service with a long name gets the client role under the prefix with which it relays calls', async () => {
-  const [eu, us] = ['payment-gateway-service-eu', 'payment-gateway-service-us']
+  const eu = 'payment-gateway-service-eu'
+  const us = 'payment-gateway-service-us'
   const { out } = await printed('--manifest', manifest, '--participants', eu, '--clients', eu, '--json')
   const publish = expect.arrayContaining([expect.stringMatching(/\.payment-gateway-service-$/)])
   expect((JSON.parse(out) as GroupUsers).users.at(-1)).toMatchObject({ user: eu, publish })
@@ -101,7 +102,8 @@ test('reads the needed passwords from an edited file, and adds missing passwords
 })
 
 test('prints the current replicas, including learners, with or without the manifest', async () => {
-  const [second, fourth] = ['n2-3bcdfgh', 'n4-3bcdfgh']
+  const second = 'n2-3bcdfgh'
+  const fourth = 'n4-3bcdfgh'
   const reports = { n1: { voters: ['n1', 'n3', second], learners: [fourth] } }
   const file = join(folder.path, 'fake.json')
   writeFileSync(file, JSON.stringify(fakeManifest))
@@ -164,7 +166,8 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
     const run = ({ cents }: { cents: number }, { table }: SimulatedSession) => table.add('cents', cents)
     const operations = { add: operation({ input: z.object({ cents: z.number() }), run }) }
     const define = (name: string) => defineParticipant({ name, resource: memoryResource({}), operations })
-    const [payments, stock] = [define('payments'), define('stock')]
+    const payments = define('payments')
+    const stock = define('stock')
     for (const service of [payments, stock]) {
       end.use(await service.serve({ servers: login(service.name), onEvent: (event) => void events.push(event) }))
     }

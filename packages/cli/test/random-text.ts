@@ -8,7 +8,15 @@ const directions = Array.from('\u061c\u200e\u200f\u202a\u202b\u202c\u202d\u202e\
 const pieces = [
   ...directions,
   ...Array.from('\0\b\t\n\r\u007f\u0085\u009b\u2028\ufeff\uffff"\\<&` é😀'),
-  ...['\u001b[2K', '\u001b[31m', '\u001b]0;title\u0007', '\\x0a', '\\u202e', '-5', '1e3', 'null', '{"a":1}'],
+  '\u001b[2K',
+  '\u001b[31m',
+  '\u001b]0;title\u0007',
+  '\\x0a',
+  '\\u202e',
+  '-5',
+  '1e3',
+  'null',
+  '{"a":1}',
 ]
 
 /** Returns one generator for each example of a property. SEED selects other examples. */

@@ -17,7 +17,8 @@ function calledByOrders(users: readonly NatsUser[]): Set<string> {
 }
 
 test('--calls restricts a client to the listed participants and its own, and changes no other user', async () => {
-  const [open, restricted] = [await usersWith(), await usersWith('--calls', 'orders=stock', '--calls', 'orders=ledger')]
+  const open = await usersWith()
+  const restricted = await usersWith('--calls', 'orders=stock', '--calls', 'orders=ledger')
   expect(calledByOrders(open)).toEqual(new Set(['*']))
   expect(calledByOrders(restricted)).toEqual(new Set(['stock', 'ledger', 'orders', '_']))
   const others = (users: readonly NatsUser[]) => users.filter(({ user }) => user !== 'orders')

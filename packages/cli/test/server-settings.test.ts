@@ -89,7 +89,9 @@ describe('the secret', () => {
   test('keeps its key when it is renewed, and cannot found a group when it is rotated', async () => {
     const made = async (flag: string) =>
       readSecrets((await verdictUnder({ VERDICT_SECRET: secret }, 'secret', flag)).out)
-    const [[old], renewed, rotated] = [readSecrets(secret), await made('--renew'), await made('--rotate')]
+    const [old] = readSecrets(secret)
+    const renewed = await made('--renew')
+    const rotated = await made('--rotate')
     expect(renewed[0]).toMatchObject({ generation: 1, key: old.key })
     expect(rotated[0].generation).toBe(2)
     expect(rotated[0].key).not.toEqual(old.key)

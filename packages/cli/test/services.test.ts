@@ -25,8 +25,14 @@ import { runningServices, situations } from './situations.ts'
 const participant = participantName('payments')
 
 const instance = (more: Partial<RunningInstance> = {}): RunningInstance => ({
-  ...{ participant, instance: makeToken<InstanceId>(new Uint8Array(12)), version: '0.1.0', ageMs: 0 },
-  ...{ prepared: 1, open: 2, condition: { findings: [] }, branches: { total: 100, failed: 0 } },
+  participant,
+  instance: makeToken<InstanceId>(new Uint8Array(12)),
+  version: '0.1.0',
+  ageMs: 0,
+  prepared: 1,
+  open: 2,
+  condition: { findings: [] },
+  branches: { total: 100, failed: 0 },
   ...more,
 })
 
@@ -71,32 +77,38 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
   'a service that may be restarting': [service([], { heardMs: 2_000 }), 'degraded', 'wait stopped payments'],
   'a restart that fails transactions': [
     { ...service([], { heardMs: 2_000 }), ...unreachable },
-    ...(['unhealthy', 'act stopped payments'] as const),
+    'unhealthy',
+    'act stopped payments',
   ],
   'a last instance that is stopping': [
     service([instance({ isStopping: true })], { heardMs: 0 }),
-    ...(['degraded', 'wait stopped payments'] as const),
+    'degraded',
+    'wait stopped payments',
   ],
   'a service that only clients know': [{ ...noServices, ...unreachable }, 'unhealthy', 'act stopped payments'],
   'a service that has stopped as planned': [service([], { hasStopped: true, heardMs: 60_000 }), 'stopped'],
   'a service that has stopped as planned, but is called': [
     { ...service([], { hasStopped: true }), ...unreachable },
-    ...(['unhealthy', 'act stopped payments'] as const),
+    'unhealthy',
+    'act stopped payments',
   ],
   'a retired service': [service([], { isRetired: true }), 'retired'],
   'a retired service that is called': [
     { ...service([], { isRetired: true }), ...unreachable },
-    ...(['unhealthy', 'act stopped payments'] as const),
+    'unhealthy',
+    'act stopped payments',
   ],
   'a retired service that runs': [service([instance()], { isRetired: true }), 'degraded', 'wait retired payments'],
   'a frozen instance': [service([instance()], { silent: 1 }), 'unknown', 'wait unresponsive payments'],
   'a frozen service that fails transactions': [
     { ...service([], { silent: 1, isConnected: true }), ...clientsSee(failures(50, 'budget-spent')) },
-    ...(['unhealthy', 'act unresponsive payments'] as const),
+    'unhealthy',
+    'act unresponsive payments',
   ],
   'an instance whose address has moved': [
     service([instance(), instance({ pause: { code: 'address-moved', message: 'It reaches db7.' } })]),
-    ...(['unhealthy', 'act paused payments address-moved'] as const),
+    'unhealthy',
+    'act paused payments address-moved',
   ],
   'a preview release beside a working instance': [
     service([instance(), instance({ pause: { code: 'paused', message: 'It was paused.' } })]),
@@ -104,11 +116,13 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
   ],
   'only paused instances': [
     running({ pause: { code: 'paused', message: 'It was paused.' } }),
-    ...(['unhealthy', 'act paused payments paused'] as const),
+    'unhealthy',
+    'act paused payments paused',
   ],
   'a pause of a later release': [
     running({ pause: { code: 'later', message: 'Do this.' } }),
-    ...(['unhealthy', 'act paused payments later'] as const),
+    'unhealthy',
+    'act paused payments later',
   ],
   'a missing permission': [
     running({ lacking: 'It may not subscribe.' }),
@@ -117,13 +131,15 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
   ],
   'a database error in two instances, and the failures that it causes': [
     service([1, 2].map(() => instance({ condition: condition('error'), branches: failures(100) }))),
-    ...(['unhealthy', 'act database payments Fix it.'] as const),
+    'unhealthy',
+    'act database payments Fix it.',
   ],
   'advice about a database': [running({ condition: condition('warning') }), 'healthy'],
   'a silent database': [running(unexamined), 'unknown', 'wait unexamined payments'],
   'a silent database that fails branches': [
     running({ ...unexamined, branches: failures(50) }),
-    ...(['unhealthy', 'act unexamined payments'] as const),
+    'unhealthy',
+    'act unexamined payments',
   ],
   'a few failures': [running({ branches: failures(4) }), 'healthy'],
   'some failures': [running({ branches: failures(5) }), 'degraded', 'wait errors payments'],
@@ -131,7 +147,8 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
   'a temporary failure that is over': [running({ branches: failures(50, 'overloaded', 60_000) }), 'healthy'],
   'contention that clients retry': [
     { ...running({ branches: failures(50, 'deadlock') }), ...clientsSee({ total: 50, failed: 0 }) },
-    ...(['degraded', 'wait errors payments'] as const),
+    'degraded',
+    'wait errors payments',
   ],
   'transactions in doubt': [
     { ...running(), ...activity({ recent: failures(50, 'in-doubt') }) },

@@ -20,7 +20,9 @@ test('verdict setting shows the operator and reason of a change, if they were re
     '',
   ])
   expect(JSON.parse((await group.run('setting', 'get', 'rate', '--json')).out)).toEqual({
-    ...{ name: 'rate', value: 5, revision: 8 },
+    name: 'rate',
+    value: 5,
+    revision: 8,
   })
 })
 
@@ -32,8 +34,16 @@ test('verdict setting set requires both --by and --because, or neither', async (
 const jsonValues = [null, true, 0, -5, -1.5e-7, -1e21, 2 ** 60, Number.MAX_VALUE, '5', 'line 1\nline 2']
 
 const otherValues = [
-  ...[undefined, Number.NaN, Number.NEGATIVE_INFINITY, -0, 5n, new Date(nowMs)],
-  ...[new Map([['a', 1]]), new Set([1]), Buffer.of(1), Uint8Array.of(1)],
+  undefined,
+  Number.NaN,
+  Number.NEGATIVE_INFINITY,
+  -0,
+  5n,
+  new Date(nowMs),
+  new Map([['a', 1]]),
+  new Set([1]),
+  Buffer.of(1),
+  Uint8Array.of(1),
 ]
 
 function randomJson(random: SeededRandom, depth = 2): unknown {

@@ -41,7 +41,11 @@ const observed = (...reports: readonly (Partial<StatusReport> | number | undefin
   atMs: nowMs,
   ...noServices,
   activity: {
-    ...{ periodMs: 15_000, periods: [], participants: [], locks: [], recent: { total: 1, failed: 0 } },
+    periodMs: 15_000,
+    periods: [],
+    participants: [],
+    locks: [],
+    recent: { total: 1, failed: 0 },
     total: { logged: 1, onePhase: 0, readOnly: 0, inDoubt: 0, aborts: [] },
   },
   replicas: reports.map((overrides, index) => {

@@ -42,7 +42,8 @@ test('a staging folder is removed when its command fails, with its error', async
 })
 
 test('a folder that was moved to its target survives a power failure', async () => {
-  const [draft, target] = [made(), `${made()}-target`]
+  const draft = made()
+  const target = `${made()}-target`
   mkdirSync(join(draft, 'store'))
   await moveIntoPlace(target, draft)
   expect(existsSync(join(target, 'data'))).toBe(true)

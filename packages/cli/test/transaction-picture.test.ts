@@ -29,7 +29,8 @@ beforeAll(async () => {
 afterAll(() => verdict.stop())
 
 async function run(...args: readonly string[]) {
-  let [out, err] = ['', '']
+  let out = ''
+  let err = ''
   const terminal = {
     out: (text: string) => {
       out += text
@@ -77,7 +78,8 @@ test('verdict txn show --picture draws a real transaction by the notes of its le
 })
 
 test('a picture shows where another leader resumed, missing replies, and replies of earlier versions', () => {
-  const [orders, old] = [participantName('orders'), participantName('old')]
+  const orders = participantName('orders')
+  const old = participantName('old')
   const notes = [
     { atMs: 1, what: 'resume', participant: orders },
     { atMs: 2, what: 'prepare', participant: orders },
@@ -114,7 +116,8 @@ function noted(random: SeededRandom): {
   const truth = new Map<string, number>()
   const notes: TransactionNote[] = []
   for (const name of ['stock', 'payments']) {
-    const [participant, instance] = [participantName(name), `${name}-instance` as InstanceId]
+    const participant = participantName(name)
+    const instance = `${name}-instance` as InstanceId
     const aheadMs = random.between(0, 1_000_000)
     let nowMs = 500_000
     for (const [request, reply] of [

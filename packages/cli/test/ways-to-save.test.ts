@@ -70,7 +70,8 @@ const files: Readonly<Record<string, { readonly text: string; readonly read: (fi
 
 describe.each(Object.entries(files))('the %s', (_, { text, read }) => {
   test.each(Object.entries(waysToSave))('is the same when it was saved %s', async (_way, save) => {
-    const [clean, saved] = [join(folder.path, 'clean'), join(folder.path, 'saved')]
+    const clean = join(folder.path, 'clean')
+    const saved = join(folder.path, 'saved')
     writeFileSync(clean, text)
     writeFileSync(saved, save(text))
     expect(await read(saved)).toEqual(await read(clean))

@@ -75,7 +75,8 @@ async function changePages(
   { how }: BatchAction,
   change: (page: CallPage) => Promise<number>,
 ): Promise<{ readonly changed: number; readonly skipped: number }> {
-  let [changed, found] = [0, 0]
+  let changed = 0
+  let found = 0
   let after: CallKey | undefined
   try {
     for (let batch = 1; batch === 1 || after !== undefined; batch += 1) {

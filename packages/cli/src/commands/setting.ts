@@ -86,7 +86,9 @@ async function list(context: CommandContext, options: GroupOptions): Promise<voi
     const { group, settings } = shown // values are escaped after they are written as JSON, which keeps their meaning
     if (settings.length === 0) return `group ${group}: there are no settings\n`
     const rows = settings.map(({ name, value, revision, changed }) => [
-      ...[name, String(revision), JSON.stringify(value)],
+      name,
+      String(revision),
+      JSON.stringify(value),
       changed === undefined ? '' : `by ${changed.by} (as ${changed.as}) at ${changed.at}: ${changed.because}`,
     ])
     const isExplained = settings.some(({ changed }) => changed !== undefined)

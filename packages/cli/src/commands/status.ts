@@ -289,7 +289,8 @@ function adviseOnSilent({ leader, replicas }: GroupStatus): string {
       .filter((each) => each.standing === standing && missed.includes(each.replica))
       .map(({ replica }) => replica)
       .join(', ')
-  const [voters, learners] = [of('voter'), of('learner')]
+  const voters = of('voter')
+  const learners = of('learner')
   const lost =
     voters &&
     `Check that ${voters} is running on its own store and can reach NATS. If a store is lost, replace the replica: \`${program()} group add --help\`.\n`

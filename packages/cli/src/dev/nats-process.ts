@@ -55,7 +55,8 @@ export async function startNatsProcess(
   const printed = isWindows ? [child.pid] : once(createInterface({ input: child.stdout }), 'line')
   const log = createInterface({ input: child.stderr })
   const { promise: ready, resolve } = Promise.withResolvers<void>()
-  let [lastLine, hasEnded] = ['', false]
+  let lastLine = ''
+  let hasEnded = false
   log.on('line', (line) => {
     lastLine = line
     onLine?.(line)

@@ -15,7 +15,8 @@ const minInRow = 20
 const minWithoutCommit = 3
 
 /** A client is silent after this many of its usual pauses, but not before `minSilenceMs`. A busy client reports every 5 s. */
-const [missedReports, minSilenceMs] = [6, 30_000]
+const missedReports = 6
+const minSilenceMs = 30_000
 
 const manual = 'docs/operate/runbooks/nothing-commits.md'
 

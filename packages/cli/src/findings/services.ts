@@ -12,14 +12,20 @@ const restartMs = 10_000
 /** Fewer failures than this may be chance. */
 const minFailures = 3
 
-/** From the first share of failures on there is a finding, and from the second on it needs an operator. */
-const [noticedShare, urgentShare] = [0.05, 0.25]
+/** This share of failures causes a finding. */
+const noticedShare = 0.05
+
+/** This share of failures needs an operator. */
+const urgentShare = 0.25
 
 /** A temporary cause, such as a lost connection, counts as over after this time without a failure. Clients report every 5 s. */
 const overMs = 20_000
 
-/** A deferred call that has failed this often is reported. From the second number on it needs an operator. */
-const [noticedTries, urgentTries] = [3, 8]
+/** A deferred call that has failed this often is reported. */
+const noticedTries = 3
+
+/** A deferred call that has failed this often needs an operator. */
+const urgentTries = 8
 
 /** Codes that clients usually retry, so that the transaction commits after all. */
 const contention: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.deadlock, reasonCodes.notSerializable]
@@ -121,7 +127,8 @@ export function branchesOf({ instances }: ObservedService): RecentFailures | und
 function failuresOf(
   service: ObservedService,
 ): (RecentFailures & { readonly of: 'transactions' | 'branches' }) | undefined {
-  const [{ transactions }, branches] = [service, branchesOf(service)]
+  const { transactions } = service
+  const branches = branchesOf(service)
   if (transactions && isFailing(transactions)) return { ...transactions, of: 'transactions' }
   return branches && isFailing(branches) ? { ...branches, of: 'branches' } : undefined
 }

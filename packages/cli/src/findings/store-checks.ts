@@ -92,7 +92,9 @@ export function lateCalls(instances: readonly RunningInstance[]): readonly Check
     const cure = `Run \`verdict call list ${participant}\` to see why.`
     if (failed > 0)
       found.set(`failed ${participant}`, {
-        ...{ key: `failed calls ${participant}`, level: 'act', cure },
+        key: `failed calls ${participant}`,
+        level: 'act',
+        cure,
         finding: `${participant}: ${count(failed, 'deferred call')} ${failed === 1 ? 'has' : 'have'} failed permanently.`,
       })
     const isUrgent = dueForMs > urgentCallMs

@@ -67,7 +67,8 @@ class Timeline {
 
   eventsOf(note: TransactionNote): readonly PictureEvent[] {
     const { atMs: at, what, detail = '', participant, called } = note
-    const [client, leader] = [this.#client, this.#leader]
+    const client = this.#client
+    const leader = this.#leader
     const moment = (text: string): readonly PictureEvent[] => [{ kind: 'moment', at, lane: leader, what: 'note', text }]
     switch (what) {
       case 'commit':

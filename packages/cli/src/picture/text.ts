@@ -113,7 +113,8 @@ function arrowEnds(row: Row, column: (lane: string) => number): readonly number[
 /** Draws one message to several receivers. If there is none, a short arrow ends beside the sender. */
 function drawArrows(cells: string[], from: number, message: MessageEvent, receivers: readonly number[]): void {
   const ends = receivers.length > 0 ? receivers : [from + 3 < cells.length ? from + 3 : from - 3]
-  const [low, high] = [Math.min(from, ...ends), Math.max(from, ...ends)]
+  const low = Math.min(from, ...ends)
+  const high = Math.max(from, ...ends)
   for (let at = low; at <= high; at += 1) cells[at] = '─'
   for (const end of ends) cells[end] = isLost(message) ? '✕' : end > from ? '▶' : '◀'
   cells[from] = from === low ? '├' : from === high ? '┤' : '┼'

@@ -96,7 +96,8 @@ export class RunningReplica {
   }
 
   async #start(access: NatsAccess, opened: ReplicaStore | undefined): Promise<void> {
-    const [settings, { version, log }] = [this.#settings, this.#context]
+    const settings = this.#settings
+    const { version, log } = this.#context
     const { manifest, identity, store } = opened ?? (await openReplicaStore(settings))
     const { replica } = identity
     this.#release = () => store.close()
@@ -205,7 +206,9 @@ export function processFacts(
   dataFolder: string,
   bus: Pick<NatsBus, 'lacking'>,
 ): Pick<StatusReport, 'disk' | 'lacking' | 'startedBy'> {
-  const [disk, lacking, startedBy] = [diskSpace(dataFolder), bus.lacking(), supervisorOf(process)]
+  const disk = diskSpace(dataFolder)
+  const lacking = bus.lacking()
+  const startedBy = supervisorOf(process)
   return {
     ...(disk !== undefined && { disk }),
     ...(lacking !== undefined && { lacking: cutText(lacking) }),

@@ -25,8 +25,10 @@ export async function databaseClient(
     throw new CommandError('failure', `The option --database needs the package pg: npm install pg (${why})`, { cause })
   })
   const client = new pg.Client({
-    ...{ ...address, application_name: application },
-    ...{ connectionTimeoutMillis: timeoutMs, query_timeout: timeoutMs },
+    ...address,
+    application_name: application,
+    connectionTimeoutMillis: timeoutMs,
+    query_timeout: timeoutMs,
   })
   client.on('error', () => {}) // the statement that runs has the error, too
   return { client, address }

@@ -11,7 +11,8 @@ import { addressOf, readPeers } from './peers.ts'
  * @throws CommandError if one of them cannot be read
  */
 export function tokenOfMachine(environment: NodeJS.ProcessEnv, name: string): string | undefined {
-  const [peers, secret] = [environment[serverVariables.peers], environment[secretVariable]]
+  const peers = environment[serverVariables.peers]
+  const secret = environment[secretVariable]
   if (!peers || !secret || environment[serverVariables.nats]) return undefined
   const addresses = readPeers(peers).map((peer) => addressOf(peer))
   return makeToken(readSecrets(secret), addresses, { name, role: 'operator' }, Date.now())

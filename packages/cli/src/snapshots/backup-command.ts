@@ -126,7 +126,8 @@ function databaseVariables(text: string, others: ReadonlyMap<string, string> = n
 /** Writes the backup. Its folder appears complete or not at all. */
 async function backUp(context: CommandContext, options: BackupOptions): Promise<SystemBackup> {
   const { exclude: excluded = [], ignoreGroups: ignoredGroups = [] } = options
-  const [replica, target] = [replicaToSave(options), resolve(options.to)]
+  const replica = replicaToSave(options)
+  const target = resolve(options.to)
   const savedGroup = groupIdOf(readManifest(replica.groupFile))
   await using sessions = new AsyncDisposableStack()
   const sources: DumpSource[] = []
@@ -235,7 +236,10 @@ async function keepSnapshot(
   await using verdict = await connectClient(client, group)
   let position: LogPosition | undefined
   const options: BackupSnapshotOptions = {
-    ...{ budgetMs, ignoreGroups, maxPauseMs, signal },
+    budgetMs,
+    ignoreGroups,
+    maxPauseMs,
+    signal,
     [onLogPosition]: (reported) => {
       position = reported
     },

@@ -50,7 +50,15 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 test('the command that `group init` prints for a replica starts it', async () => {
   const made = await verdict(
-    ...['group', 'init', '--name', 'b', '--replicas', 'n1', '--folder', join(folder, 'a b'), '--json'],
+    'group',
+    'init',
+    '--name',
+    'b',
+    '--replicas',
+    'n1',
+    '--folder',
+    join(folder, 'a b'),
+    '--json',
   )
   const [replica] = (JSON.parse(made.out) as MadeGroup).replicas
   await using silent = createServer().listen(0, '127.0.0.1') // stands for NATS
@@ -112,8 +120,10 @@ test('a lone replica exits if a participant holds a newer branch than its store,
   await using nats = await startNats()
   const environment = {
     ...environmentOf('n1'),
-    ...{ VERDICT_GROUP_FILE: join(home, 'manifest.json'), VERDICT_DATA_FOLDER: join(home, 'n1') },
-    ...{ VERDICT_NATS_URL: nats.url, VERDICT_HTTP_PORT: '0' },
+    VERDICT_GROUP_FILE: join(home, 'manifest.json'),
+    VERDICT_DATA_FOLDER: join(home, 'n1'),
+    VERDICT_NATS_URL: nats.url,
+    VERDICT_HTTP_PORT: '0',
   }
   const replica = new ReplicaProcess(environment)
   try {

@@ -46,7 +46,8 @@ class History {
   }
 
   #fault(machine: Machine): void {
-    const [model, random] = [this.model, this.#random]
+    const model = this.model
+    const random = this.#random
     const copy = random.pick([{ volume: emptyVolume }, ...this.#copies.filter(({ name }) => name === machine.name)])
     const mayLose = this.#losses === 'any' || (model.isComplete && model.peers.length > 1)
     const crash = (): void => {
@@ -71,7 +72,8 @@ class History {
   }
 
   #disaster(machine: Machine, copy: Volume): void {
-    const [model, random] = [this.model, this.#random]
+    const model = this.model
+    const random = this.#random
     const group = model.logs.findLast(({ hasRun }) => hasRun)?.group
     const loseAll = (): void => {
       for (const each of model.machines) Object.assign(each, { process: undefined, volume: emptyVolume })

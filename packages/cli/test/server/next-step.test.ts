@@ -3,10 +3,15 @@ import { type Card, mergeCounts } from '../../src/server/core/card.ts'
 import { type Facts, type Leadership, nextStep, type Problem, type Step } from '../../src/server/core/next-step.ts'
 import { describeProblem, describeVoting } from '../../src/server/step-messages.ts'
 
-const [group, peers] = ['main_one', ['a', 'b', 'c']]
+const group = 'main_one'
+const peers = ['a', 'b', 'c']
 
 /** The ids of replicas that were added. The founder's id is its name. */
-const [a2, b1, b2, b3, c1] = ['a-2bbbbbb', 'b-2bbbbbb', 'b-3bbbbbb', 'b-4bbbbbb', 'c-2bbbbbb']
+const a2 = 'a-2bbbbbb'
+const b1 = 'b-2bbbbbb'
+const b2 = 'b-3bbbbbb'
+const b3 = 'b-4bbbbbb'
+const c1 = 'c-2bbbbbb'
 
 const voters = ['a', b1, c1]
 
@@ -30,10 +35,8 @@ function facts(me: Card, others: readonly Card[], more: Partial<Facts> = {}): Fa
   return { me, others, ...usual, isOutdated: false, isLeaderless: false, isUnlisted: false, ...more }
 }
 
-const [emptyPeers, runningPeers] = [
-  [empty('b'), empty('c')],
-  [running(b1), running(c1)],
-]
+const emptyPeers = [empty('b'), empty('c')]
+const runningPeers = [running(b1), running(c1)]
 const restored = stopped(a2, { voters: [a2] })
 const learner = running(b2, { learners: [b2] })
 

@@ -22,10 +22,8 @@ export function readRevocations(file: string): Revocations {
       .replace(/UTC$/i, 'Z')
     if (content === '') continue
     const [, typedName = '', time = ''] = line.exec(content) ?? []
-    const [name, atMs] = [
-      typedName.toLowerCase(),
-      Date.parse(time.toUpperCase().replace(' ', 'T').replaceAll(/\s/g, '')),
-    ]
+    const name = typedName.toLowerCase()
+    const atMs = Date.parse(time.toUpperCase().replace(' ', 'T').replaceAll(/\s/g, ''))
     if (Number.isNaN(atMs) || !isDay(time.slice(0, 10)))
       throw new CommandError(
         'usage',

@@ -99,7 +99,8 @@ function disagreeingPeer({ me, others }: Facts): string | undefined {
 function founding(facts: Facts): Step {
   const { me, others, mayFound, hasListened } = facts
   const wanted = [me, ...others].find((card) => card.wanted !== undefined)?.wanted
-  const [missing, peer] = [missingPeers(facts), disagreeingPeer(facts)]
+  const missing = missingPeers(facts)
+  const peer = disagreeingPeer(facts)
   if (peer !== undefined) return ask({ code: 'different-peers', peer })
   if (missing.length > 0) return wait({ code: 'all-peers', peers: missing })
   if (wanted !== undefined) return ask({ code: 'earlier-group', group: wanted })
