@@ -1,3 +1,4 @@
+import { advanceResending, newResending, type ResendTiming } from '@verdict/client/internal'
 import {
   type Answer,
   type Answerer,
@@ -20,8 +21,11 @@ import type { BusMessage, Subscription, World } from '@verdict/runtime'
 import { concernsToken } from '@verdict/runtime/internal'
 import { CommandError } from '../terminal/exit-codes.ts'
 
-/** Pause before a request is sent again. Messages may be lost, and a new leader gets none from before its election. */
-const resendMs = 300
+/** A request is sent again at a constant interval. Messages may be lost, and a new leader gets none from before its election. */
+const timing: ResendTiming = { resendMs: 300, maxResendMs: 300, unreachableMs: 300, unreachableTimeoutMs: Infinity }
+
+/** Few commands run at the same time, so their pauses need no random part. */
+const noSpread = 0
 
 /** Longest wait for a reply by default. An election that is running ends within it. */
 export const defaultTimeoutMs = 3_000
@@ -51,7 +55,10 @@ interface PendingRequest {
   readonly onReply: (by: AnsweringReplica, message: Message) => void
 }
 
-/** Sends the requests of a command, and repeats them until there is a reply. All of them are idempotent. One inbox receives all replies. */
+/**
+ * Sends the requests of a command, and repeats them until there is a reply. All of them are idempotent. It has its own inbox, because that of
+ * `@verdict/client` rejects the replies to operator commands, and prints warnings.
+ */
 export class GroupClient {
   readonly subjects: Subjects
   readonly owner: OwnerName
@@ -99,20 +106,26 @@ export class GroupClient {
     const request = this.#lastRequest
     const packet = encodePacket({ request, message })
     const { promise, resolve, reject } = Promise.withResolvers<GroupReply<T> | undefined>()
-    const send = (): void => {
-      bus.publish(subject, packet, { replyTo: this.#inbox })
-      resending = clock.after(resendMs, send)
-    }
-    let resending = clock.after(0, () => {
-      send()
-      // A refused permission proves that the first attempt was not delivered. Later ones may fail after a permission was taken away.
-      void bus.refusalOf?.([subject]).then((refusal) => refusal && reject(permissionError(refusal, this.owner)))
-    })
     const sinceMs = clock.nowMs()
-    const timeout = clock.after(timeoutMs, () => {
+    const resending = newResending(sinceMs + timeoutMs)
+    const giveUp = (): void => {
       const decodeError = this.#decodeErrors.since(sinceMs, from)
       if (decodeError === undefined) resolve(undefined)
       else reject(unreadable(decodeError.message, message))
+    }
+    const advance = (kind: 'begun' | 'timer'): void => {
+      for (const effect of advanceResending(resending, { kind }, clock.nowMs(), noSpread, timing)) {
+        if (effect.kind === 'giveUp') giveUp()
+        else bus.publish(subject, packet, { replyTo: this.#inbox })
+      }
+      if (resending.over) return
+      const wakeAtMs = Math.min(resending.resendAtMs, resending.deadlineMs)
+      timer = clock.after(Math.max(0, wakeAtMs - clock.nowMs()), () => advance('timer'))
+    }
+    let timer = clock.after(0, () => {
+      advance('begun')
+      // A refused permission proves that the first attempt was not delivered. Later ones may fail after a permission was taken away.
+      void bus.refusalOf?.([subject]).then((refusal) => refusal && reject(permissionError(refusal, this.owner)))
     })
     this.#waiting.set(request, {
       onReply: (by, reply) => {
@@ -122,8 +135,7 @@ export class GroupClient {
       },
     })
     return promise.finally(() => {
-      resending.cancel()
-      timeout.cancel()
+      timer.cancel()
       this.#waiting.delete(request)
     })
   }
