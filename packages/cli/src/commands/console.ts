@@ -8,6 +8,7 @@ import type { ConnectedConsole, RunProgram } from '../console/start-console.ts'
 import { readManifest } from '../requests/manifest.ts'
 import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import { onStopSignal } from '../terminal/stop-signal.ts'
+import { waitAtMost } from '../waiting.ts'
 import { type GroupOptions, list, port, withGroupOptions } from './options.ts'
 
 interface ConsoleOptions extends GroupOptions {
@@ -80,8 +81,7 @@ async function stayConnected(
     } catch (error) {
       if (!(error instanceof CommandError && error.exitCode === exitCodes.unavailable)) throw error
       served.disconnected(error.message)
-      const pause = new Promise((resolve) => setTimeout(resolve, reconnectMs))
-      if ((await Promise.race([stopped, pause])) === 'stopped') return
+      if (await waitAtMost(reconnectMs, stopped)) return
     }
   }
 }

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import type { Server } from 'node:http'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { loggableError } from '@verdict/protocol/internal'
 import { onStopSignal } from '../terminal/stop-signal.ts'
+import { waitAtMost } from '../waiting.ts'
 import type { Configuration } from './configuration.ts'
 import { serveHealth } from './health.ts'
 import { accessOf, openReplicaStore, type ReplicaContext, RunningReplica } from './running-replica.ts'
@@ -66,7 +66,7 @@ async function end({ log, telemetry }: ReplicaContext, code: number): Promise<vo
   const written = new Promise((resolve) => {
     log.flush(resolve)
   })
-  await Promise.race([written, sleep(maxFlushMs)])
+  await waitAtMost(maxFlushMs, written)
   process.exit(code)
 }
 

@@ -1,5 +1,6 @@
 import type { GroupId, MemberChange, Reconfigured } from '@verdict/protocol'
 import { CommandError } from '../terminal/exit-codes.ts'
+import { pause } from '../waiting.ts'
 import { type KnownGroup, requestStatus } from './group.ts'
 import type { GroupClient } from './group-client.ts'
 
@@ -82,7 +83,7 @@ async function retryUntilDone<T>(
       if (error.message !== lastReported) waits?.(error.message)
       lastReported = error.message
     }
-    await new Promise<void>((resolve) => clock.after(retryPauseMs, resolve))
+    await pause(clock, retryPauseMs)
   }
 }
 

@@ -3,12 +3,12 @@ import { lstatSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Namespace } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import type { Log } from '@verdict/telemetry'
 import { findNatsServer, type NatsProcess, startNatsProcess } from '../dev/nats-process.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
+import { waitAtMost } from '../waiting.ts'
 import { authorityCertificate, serverCertificate, toPem } from './access/certificates.ts'
 import { readRevocations } from './access/revocations.ts'
 import type { Secrets } from './access/secret.ts'
@@ -93,7 +93,8 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
       clearInterval(watching)
       if (peers.length > 1) {
         nats.signal('SIGUSR2')
-        await Promise.race([nats.lost.catch(() => undefined), sleep(lameDuckMs, undefined, { ref: false })])
+        const exited = nats.lost.catch(() => undefined)
+        await waitAtMost(lameDuckMs, exited)
       }
       await nats.kill()
     },

@@ -11,6 +11,7 @@ import { findGroup, requestStatus } from '../requests/group.ts'
 import type { GroupClient } from '../requests/group-client.ts'
 import { reconfigure, requestMembers, waitForLog } from '../requests/members.ts'
 import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
+import { waitAtMost } from '../waiting.ts'
 import { type Card, mergeCounts } from './core/card.ts'
 import { type Facts, type Leadership, nextStep, type Step } from './core/next-step.ts'
 import { PeerWatch } from './peer-watch.ts'
@@ -101,7 +102,7 @@ export class Server {
   async stop(): Promise<void> {
     this.#stopping.abort()
     await this.#inTurn(() => this.#stopReplica())
-    await Promise.race([this.#ports.client.world.bus.flush(), sleep(tickMs)])
+    await waitAtMost(tickMs, this.#ports.client.world.bus.flush())
   }
 
   get #nowMs(): number {

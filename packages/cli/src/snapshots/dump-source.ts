@@ -2,13 +2,13 @@ import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { type FileHandle, open } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
-import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { changeOfDumpedSchemas, changeOfDumpedTables, serverMark, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
+import { waitAtMost } from '../waiting.ts'
 
 /** Reads the server's facts, and turns off the timeouts that would end a session while it keeps a snapshot. */
 const selectServer = `
@@ -112,9 +112,7 @@ export async function openDumpSource(
 
 /** Resolves once the file has content, or its writer has ended. */
 async function waitForOutput(file: FileHandle, ended: Promise<unknown>): Promise<void> {
-  const hasEnded = ended.then(() => true)
-  for (let isDone = false; !isDone; )
-    isDone = (await Promise.race([hasEnded, setTimeout(outputPollMs, false)])) || (await file.stat()).size > 0
+  for (let isDone = false; !isDone; ) isDone = (await waitAtMost(outputPollMs, ended)) || (await file.stat()).size > 0
 }
 
 /**
