@@ -127,13 +127,13 @@ export function examine(examination: Examination, diagnosed: readonly Finding[] 
   const results = checks.map(({ name, run }) => ({ name, found: run(examination) }))
   const checked = results
     .flatMap(({ found = [] }) => found)
-    .map((found): CheckFinding => {
+    .map((found): Finding => {
       const same = diagnosed.filter(({ checkKey }) => checkKey === found.key)
       if (same.some(({ level }) => level === 'act')) return { ...found, level: 'act' }
-      return same.some(({ isUnknown }) => isUnknown) ? { ...found, unknown: true } : found
+      return same.some(({ isUnknown }) => isUnknown) ? { ...found, isUnknown: true } : found
     })
   const others = diagnosed.filter(({ checkKey }) => checked.every(({ key }) => key !== checkKey))
-  const findings = [...others.flatMap(toCheckFindings), ...checked]
+  const findings = [...others, ...checked].flatMap(toCheckFindings)
   const advice = (examination.instances ?? []).flatMap(({ participant, condition }) =>
     condition?.advice === undefined ? [] : [`${participant}: ${condition.advice}`],
   )

@@ -48,7 +48,7 @@ export function serviceStatus(service: ObservedService, diagnosis: readonly Find
 }
 
 function healthOf(service: ObservedService, diagnosis: readonly Finding[]): ServiceStatus['health'] {
-  const findings: readonly Pick<Finding, 'level' | 'isUnknown'>[] = [
+  const findings: readonly Finding[] = [
     ...findingsOfService(service),
     ...lateCalls(service.instances),
     ...diagnosis.filter(({ services, level }) => level !== 'notice' && services?.includes(service.participant)),

@@ -2,7 +2,7 @@ import type { StoreCondition } from '@verdict/protocol'
 import type { Finding, Level } from './finding.ts'
 import type { Observation } from './observation.ts'
 
-/** Something that an operator should change, though it may block nothing yet. */
+/** A finding as `--json` prints it. Scripts rely on these fields. Only `toCheckFindings` creates it. */
 export interface CheckFinding {
   /** Identifies the finding for as long as it lasts. */
   readonly key: string
@@ -29,10 +29,10 @@ export interface ExaminedDatabase {
 export interface Check {
   readonly name: string
   /** Returns undefined if the data that it needs is not available. */
-  readonly run: (examination: Examination) => readonly CheckFinding[] | undefined
+  readonly run: (examination: Examination) => readonly Finding[] | undefined
 }
 
-/** Converts a finding of the diagnosis to the format that `--json` prints. */
+/** Converts a finding to the format that `--json` prints. The result is empty unless the finding is a problem. */
 export function toCheckFindings({
   key,
   level,

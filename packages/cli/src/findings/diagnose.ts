@@ -65,7 +65,7 @@ function checkFindings(observed: Observation): readonly Finding[] {
   return checks.flatMap(({ name, run }) =>
     (run(observed) ?? [])
       .filter(({ level }) => level === 'act' || name === waitingCheck.name)
-      .map(({ key, level, finding, cure }) => ({ key, checkKey: key, level, summary: finding, action: cure })),
+      .map((finding) => ({ ...finding, checkKey: finding.key })),
   )
 }
 

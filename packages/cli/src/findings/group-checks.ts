@@ -1,6 +1,6 @@
 import type { StatusReport } from '@verdict/protocol'
-import type { Check, CheckFinding, Examination } from './check.ts'
-import { count, list } from './finding.ts'
+import type { Check, Examination } from './check.ts'
+import { count, type Finding, list } from './finding.ts'
 import { leaderReport, type Observation } from './observation.ts'
 
 /** NATS' own default is 1 MiB, of which the headers of a message take some bytes. */
@@ -26,14 +26,15 @@ export const natsCheck: Check = {
       ...finding(maxPayloadBytes < minPayloadBytes, {
         key: 'nats payload',
         level: 'act',
-        finding: `NATS limits messages to ${Math.floor(maxPayloadBytes / 1024)} KiB, but Verdict expects 1 MiB. Larger requests and results fail.`,
-        cure: 'Set `max_payload: 1MB` in the configuration of all NATS servers, and reload them.',
+        summary: `NATS limits messages to ${Math.floor(maxPayloadBytes / 1024)} KiB, but Verdict expects 1 MiB. Larger requests and results fail.`,
+        action: 'Set `max_payload: 1MB` in the configuration of all NATS servers, and reload them.',
       }),
       ...finding(certificateEndsMs - atMs < certificateMs, {
         key: 'nats certificate',
         level: 'act',
-        finding: `A TLS certificate of the NATS connection expires in ${count(days, 'day')}. After that, no process can connect.`,
-        cure: 'Replace the certificate file. NATS servers load it after `nats-server --signal reload`, and Verdict processes load it when they next connect.',
+        summary: `A TLS certificate of the NATS connection expires in ${count(days, 'day')}. After that, no process can connect.`,
+        action:
+          'Replace the certificate file. NATS servers load it after `nats-server --signal reload`, and Verdict processes load it when they next connect.',
       }),
     ]
   },
@@ -51,20 +52,20 @@ export const memberCheck: Check = {
       ...finding(voters.length % 2 === 0, {
         key: 'even',
         level: 'wait',
-        finding: `The group has ${voters.length} voting replicas, which tolerate no more failures than ${voters.length - 1} would.`,
-        cure: 'Add a replica (`verdict group add --help`), or remove one (`verdict group remove ID`).',
+        summary: `The group has ${voters.length} voting replicas, which tolerate no more failures than ${voters.length - 1} would.`,
+        action: 'Add a replica (`verdict group add --help`), or remove one (`verdict group remove ID`).',
       }),
       ...learners.map(({ replica }) => ({
         key: `learner ${replica}`,
         level: 'wait' as const,
-        finding: `${replica} is running but is not a voter yet.`,
-        cure: `Promote it with \`verdict group promote ${replica}\`, or remove it with \`verdict group remove ${replica}\`.`,
+        summary: `${replica} is running but is not a voter yet.`,
+        action: `Promote it with \`verdict group promote ${replica}\`, or remove it with \`verdict group remove ${replica}\`.`,
       })),
       ...removed.map((replica) => ({
         key: `removed ${replica}`,
         level: 'wait' as const,
-        finding: `${replica} is running but is no longer a member of the group.`,
-        cure: 'Stop it permanently and remove its unit or pod. Its store is no longer needed.',
+        summary: `${replica} is running but is no longer a member of the group.`,
+        action: 'Stop it permanently and remove its unit or pod. Its store is no longer needed.',
       })),
     ]
   },
@@ -93,24 +94,24 @@ function behind(
   version: string,
   newest: string,
   runs: readonly { readonly name: string; readonly version: string }[],
-): CheckFinding {
+): Finding {
   const names = [...new Set(runs.filter((each) => each.version === version).map(({ name }) => name))]
   return {
     key: `version ${version}`,
     level: 'wait',
-    finding: `${list(names, 'and')} ${names.length === 1 ? 'runs' : 'run'} release ${version}, while other processes run ${newest}.`,
-    cure: `Upgrade ${names.length === 1 ? 'it' : 'them'} to ${newest}. Upgrade replicas first, one at a time.`,
+    summary: `${list(names, 'and')} ${names.length === 1 ? 'runs' : 'run'} release ${version}, while other processes run ${newest}.`,
+    action: `Upgrade ${names.length === 1 ? 'it' : 'them'} to ${newest}. Upgrade replicas first, one at a time.`,
   }
 }
 
-function formatFinding(reports: readonly StatusReport[]): readonly CheckFinding[] {
+function formatFinding(reports: readonly StatusReport[]): readonly Finding[] {
   const format = Math.max(...reports.map((report) => report.format ?? 1))
   const readable = Math.min(...reports.map(({ newestFormat = 1 }) => newestFormat))
   return finding(readable > format, {
     key: 'format',
     level: 'wait',
-    finding: `The group uses format ${format}, but its replicas support format ${readable}. Some features are disabled until you raise the format.`,
-    cure: 'When you no longer need to roll back to the previous release, run `verdict group upgrade`.',
+    summary: `The group uses format ${format}, but its replicas support format ${readable}. Some features are disabled until you raise the format.`,
+    action: 'When you no longer need to roll back to the previous release, run `verdict group upgrade`.',
   })
 }
 
@@ -126,8 +127,9 @@ export const clockCheck: Check = {
       return finding(Math.abs(ms) - uncertainMs - (middle?.uncertainMs ?? 0) > maxClockDifferenceMs, {
         key: `clock ${replica}`,
         level: 'wait',
-        finding: `The clock of ${replica} is ${(Math.abs(ms) / 1000).toFixed(1)} s ${ms > 0 ? 'ahead of' : 'behind'} ${clocks.length > 2 ? 'the others' : middle?.replica}.`,
-        cure: 'Check that its machine runs NTP. Outcomes do not depend on clocks, but the transaction ids of a restored group do.',
+        summary: `The clock of ${replica} is ${(Math.abs(ms) / 1000).toFixed(1)} s ${ms > 0 ? 'ahead of' : 'behind'} ${clocks.length > 2 ? 'the others' : middle?.replica}.`,
+        action:
+          'Check that its machine runs NTP. Outcomes do not depend on clocks, but the transaction ids of a restored group do.',
       })
     })
   },
@@ -145,21 +147,21 @@ export const diskCheck: Check = {
         ...finding(freeBytes < minFreeBytes || freeBytes / totalBytes < minFreeShare, {
           key: `disk ${replica}`,
           level: freeBytes < minFreeBytes ? 'act' : 'wait',
-          finding: `The disk of ${replica} has ${(freeBytes / 1e9).toFixed(1)} GB free of ${(totalBytes / 1e9).toFixed(1)} GB. When the disk is full, ${replica} stops.`,
-          cure: 'Free up space, or enlarge the disk.',
+          summary: `The disk of ${replica} has ${(freeBytes / 1e9).toFixed(1)} GB free of ${(totalBytes / 1e9).toFixed(1)} GB. When the disk is full, ${replica} stops.`,
+          action: 'Free up space, or enlarge the disk.',
         }),
         ...finding(flushMs > maxFlushMs, {
           key: `flush ${replica}`,
           level: 'wait',
-          finding: `A flush to the disk of ${replica} takes ${Math.round(flushMs)} ms. Commits wait until a majority of the replicas have flushed.`,
-          cure: 'Check what else writes to this disk, or use a faster disk.',
+          summary: `A flush to the disk of ${replica} takes ${Math.round(flushMs)} ms. Commits wait until a majority of the replicas have flushed.`,
+          action: 'Check what else writes to this disk, or use a faster disk.',
         }),
       ]
     })
   },
 }
 
-function finding(isFound: boolean, found: CheckFinding): readonly CheckFinding[] {
+function finding(isFound: boolean, found: Finding): readonly Finding[] {
   return isFound ? [found] : []
 }
 
@@ -169,8 +171,8 @@ function reportsOf({ replicas }: Observation): readonly StatusReport[] {
 
 function checkReports(
   examination: Examination,
-  run: (reports: readonly StatusReport[]) => readonly CheckFinding[],
-): readonly CheckFinding[] | undefined {
+  run: (reports: readonly StatusReport[]) => readonly Finding[],
+): readonly Finding[] | undefined {
   const reports = reportsOf(examination)
   return reports.length === 0 ? undefined : run(reports)
 }

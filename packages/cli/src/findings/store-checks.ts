@@ -2,8 +2,8 @@ import type { RunningInstance, StoreCondition } from '@verdict/protocol'
 import { nameOf, showClaims } from '../requests/keys.ts'
 import { describeAge } from '../terminal/age.ts'
 import { describeAffectedByDatabase } from './affected-instances.ts'
-import type { Check, CheckFinding, Examination } from './check.ts'
-import { count, urgentBranchMs, urgentCallMs, urgentLockMs } from './finding.ts'
+import type { Check, Examination } from './check.ts'
+import { count, type Finding, urgentBranchMs, urgentCallMs, urgentLockMs } from './finding.ts'
 import { leaderReport } from './observation.ts'
 
 /** A lock is rarely meant to be held for longer while others wait. */
@@ -18,14 +18,14 @@ export const databaseCheck: Check = {
   run(examination) {
     const conditions = conditionsOf(examination)
     if (conditions.length === 0) return undefined
-    const found = new Map<string, CheckFinding>()
+    const found = new Map<string, Finding>()
     for (const { name, condition } of conditions)
       for (const { severity, what, cure } of condition.findings) {
         // Instances of one service find the same, with other numbers.
         const key = `database ${name} ${cure}`
         const instances = examination.instances?.filter(({ participant }) => participant === name) ?? []
-        const finding = `${name}: ${what}${describeAffectedByDatabase(instances, cure)}`
-        found.set(key, { key, level: severity === 'error' ? 'act' : 'wait', finding, cure })
+        const summary = `${name}: ${what}${describeAffectedByDatabase(instances, cure)}`
+        found.set(key, { key, level: severity === 'error' ? 'act' : 'wait', summary, action: cure })
       }
     return [...found.values()]
   },
@@ -38,7 +38,7 @@ export const orphanCheck: Check = {
     const group = leaderReport(examination)?.group
     const conditions = conditionsOf(examination)
     if (group === undefined || conditions.length === 0) return undefined
-    const found = new Map<string, CheckFinding>()
+    const found = new Map<string, Finding>()
     for (const { name, condition } of conditions)
       for (const old of condition.old ?? []) {
         if (old.group === group) continue
@@ -46,8 +46,8 @@ export const orphanCheck: Check = {
         found.set(key, {
           key,
           level: old.oldestMs > urgentBranchMs ? 'act' : 'wait',
-          finding: `${name}: ${count(old.count, 'transaction')} of the group ${old.group} ${old.count === 1 ? 'has' : 'have'} been prepared for ${describeAge(old.oldestMs)}, and ${old.count === 1 ? 'locks' : 'lock'} rows. This group is ${group}.`,
-          cure:
+          summary: `${name}: ${count(old.count, 'transaction')} of the group ${old.group} ${old.count === 1 ? 'has' : 'have'} been prepared for ${describeAge(old.oldestMs)}, and ${old.count === 1 ? 'locks' : 'lock'} rows. This group is ${group}.`,
+          action:
             `Start that group, so that it can finish ${old.count === 1 ? 'it' : 'them'}. If the group is permanently lost, ` +
             `check whether the other databases have committed their part, then commit or roll back ${old.name} to match.`,
         })
@@ -65,7 +65,7 @@ export const waitingCheck: Check = {
   },
 }
 
-function longLock(lock: Parameters<typeof showClaims>[0]): readonly CheckFinding[] {
+function longLock(lock: Parameters<typeof showClaims>[0]): readonly Finding[] {
   const { holders, waiting } = showClaims(lock)
   const [holder] = holders
   if (holder === undefined || waiting === 0 || holder.ageMs < longLockMs) return []
@@ -75,37 +75,37 @@ function longLock(lock: Parameters<typeof showClaims>[0]): readonly CheckFinding
     {
       key: `lock ${name}`,
       level: isUrgent ? 'act' : 'wait',
-      finding: `${holder.owner} has held the lock ${name} for ${describeAge(holder.ageMs)}, and ${waiting === 1 ? 'another process waits' : `${waiting} processes wait`} for it.`,
-      cure: `Check what ${holder.process ?? 'it'} is doing. If it hangs, release the lock with \`verdict lock end ${name} --by NAME --because TEXT\`.${isUrgent ? ' If it is meant to hold the lock for as long as it runs, use leader election instead of a lock.' : ''}`,
+      summary: `${holder.owner} has held the lock ${name} for ${describeAge(holder.ageMs)}, and ${waiting === 1 ? 'another process waits' : `${waiting} processes wait`} for it.`,
+      action: `Check what ${holder.process ?? 'it'} is doing. If it hangs, release the lock with \`verdict lock end ${name} --by NAME --because TEXT\`.${isUrgent ? ' If it is meant to hold the lock for as long as it runs, use leader election instead of a lock.' : ''}`,
     },
   ]
 }
 
 /** Deferred calls that have failed permanently or are overdue. */
-export function lateCalls(instances: readonly RunningInstance[]): readonly CheckFinding[] {
-  const found = new Map<string, CheckFinding>()
+export function lateCalls(instances: readonly RunningInstance[]): readonly Finding[] {
+  const found = new Map<string, Finding>()
   // Instances poll at different times. The finding of a service comes from the one that reports the longest wait, which is last.
   const byWait = instances.toSorted((one, other) => (one.calls?.dueForMs ?? 0) - (other.calls?.dueForMs ?? 0))
   for (const { participant, calls } of byWait) {
     if (calls === undefined) continue
     const { failed, dueForMs } = calls
-    const cure = `Run \`verdict call list ${participant}\` to see why.`
+    const action = `Run \`verdict call list ${participant}\` to see why.`
     if (failed > 0)
       found.set(`failed ${participant}`, {
         key: `failed calls ${participant}`,
         level: 'act',
-        cure,
-        finding: `${participant}: ${count(failed, 'deferred call')} ${failed === 1 ? 'has' : 'have'} failed permanently.`,
+        summary: `${participant}: ${count(failed, 'deferred call')} ${failed === 1 ? 'has' : 'have'} failed permanently.`,
+        action,
       })
     const isUrgent = dueForMs > urgentCallMs
     if (dueForMs > lateCallMs)
       found.set(`late ${participant}`, {
         key: `late calls ${participant}`,
         level: isUrgent ? 'act' : 'wait',
-        finding: `${participant}: a deferred call has been overdue for ${describeAge(dueForMs)}.`,
-        cure: isUrgent
-          ? `${cure} Then deploy the missing operation, start the called service, or run more instances, as docs/operate/runbooks/calls-waiting.md explains.`
-          : cure,
+        summary: `${participant}: a deferred call has been overdue for ${describeAge(dueForMs)}.`,
+        action: isUrgent
+          ? `${action} Then deploy the missing operation, start the called service, or run more instances, as docs/operate/runbooks/calls-waiting.md explains.`
+          : action,
       })
   }
   return [...found.values()]
