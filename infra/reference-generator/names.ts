@@ -37,6 +37,10 @@ const ofErrors = new Set(['name', 'code', 'message', 'stack', 'cause'])
 /** A longer type says less than the doc comment. */
 const maxTypeLength = 60
 
+/** A description that only says to which function or class a type belongs, such as "The options of `serve`." */
+const obviousDescription =
+  /^(?:(?:The )?(?:options|result|argument|codes) (?:of|for) (?:\S+ ){0,4}\S+|What `\S+` (?:returns|resolves to))\.$/i
+
 /** The names that a typical service imports, with their entry points. */
 export function writeEssentials(_: readonly string[], context: Context): string {
   const rows = Object.entries(essentialNames).flatMap(([home, names]) => {
@@ -51,15 +55,18 @@ export function writeEssentials(_: readonly string[], context: Context): string 
   return table(['name', 'import from', 'description'], rows)
 }
 
-/** The other names that a package exports: functions and classes first. */
+/** The other names that a package exports: functions and classes first. Names with an obvious description are listed below the table. */
 export function writeNames([home = '']: readonly string[], context: Context): string {
   const essential = Object.values(essentialNames).flat()
   const exported = context.declarations.exportsOf(indexOf(home)).filter(({ name }) => !essential.includes(name))
   const sorted = exported.toSorted((a, b) => Number(a.isType) - Number(b.isType) || a.name.localeCompare(b.name, 'en'))
-  return table(
-    ['name', 'description'],
-    sorted.map((one) => rowOf(one, home, context)),
-  )
+  const rows = sorted.map((one) => rowOf(one, home, context))
+  const described = rows.filter(([, description = '']) => !obviousDescription.test(description))
+  const others = rows.filter((row) => !described.includes(row)).map(([name]) => name)
+  const parts: string[] = []
+  if (described.length > 0) parts.push(table(['name', 'description'], described))
+  if (others.length > 0) parts.push(`Types of options, results and error codes: ${others.join(', ')}.`)
+  return parts.join('\n\n')
 }
 
 function rowOf(declared: Declared, home: string, { page, sections }: Context): readonly string[] {
