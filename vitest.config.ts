@@ -118,12 +118,7 @@ const config: ViteUserConfig = {
   test: {
     globalSetup: './infra/test-runner/setup.ts',
     setupFiles: ['./infra/test-runner/seeded-properties.ts', './infra/test-runner/wait-timeout.ts'],
-    reporters: [
-      'default',
-      './infra/test-runner/file-times.ts',
-      './test/mutants/renamed-tests.ts',
-      './infra/test-runner/closing-line.ts',
-    ],
+    reporters: ['default', './infra/test-runner/file-times.ts', './infra/test-runner/closing-line.ts'],
     sequence: { sequencer: OrderOfFiles },
     allowOnly: false,
     testTimeout,

@@ -1,42 +1,25 @@
 import { spawn } from 'node:child_process'
-import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { cp, mkdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { fastStart } from '../../infra/servers/fast-start.ts'
 import { compiledSources } from '../../infra/servers/process.ts'
 import { needsTransform } from '../../infra/test-runner/quick-tests.ts'
-import { type Catcher, type Mutant, takeOut } from './mutant.ts'
+import { type Mutant, takeOut } from './mutant.ts'
+import { type TestRequest, type TestRun, VitestProcess } from './vitest-process.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
-const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs')
 
-/** A mutant that loops forever counts as caught after this time. It is well above the slowest catcher on a busy machine. */
-const mutantTimeoutMs = 180_000
-
-const common = {
-  testTimeout: 60_000,
-  hookTimeout: 60_000,
-  setupFiles: './infra/test-runner/seeded-properties.ts',
-  env: { NO_SHRINKING: '1' }, // a mutant only has to fail, and the search for the smallest failing example can take minutes
-}
-
-/** As in `npm test`, Node runs the sources itself unless a test needs Vite's transformations. */
-const configs = {
-  native: {
-    test: {
-      ...common,
-      experimental: { viteModuleRunner: false, nodeLoader: false },
-      execArgv: [...fastStart, '--conditions=@verdict/source', '--import=./infra/test-runner/quiet-imports.ts'],
-    },
-  },
-  transformed: {
-    ssr: { resolve: { conditions: ['@verdict/source'] } },
-    test: { ...common, experimental: { fsModuleCache: true } },
-  },
-}
+/** Ends a run in which a mutant loops forever. It is well above the slowest catcher on a busy machine. */
+const timeoutMs = 180_000
+/** The same limit for a run of several tests. */
+const fileTimeoutMs = 600_000
 
 const copied = [
+  'README.md',
+  'docs',
+  'examples',
   'infra',
   'packages',
   'services',
@@ -48,24 +31,18 @@ const copied = [
 ]
 const skipped = ['.pnpm', 'dist'] // dependencies are linked instead, because no mutant changes them
 
-export type TestCatcher = Extract<Catcher, { kind: 'test' }>
-
-export interface Run {
-  readonly failed: boolean
-  readonly hasTimedOut: boolean
-  readonly output: string
-}
-
 /** A temporary copy of the workspace, in which one mutant at a time is applied. */
 export class MutantRunner implements AsyncDisposable {
   readonly #folder: string
+  readonly #vitest: VitestProcess
 
   private constructor(folder: string) {
     this.#folder = folder
+    this.#vitest = new VitestProcess(folder, 'native')
   }
 
   static async open(): Promise<MutantRunner> {
-    const folder = await mkdtemp(join(tmpdir(), 'verdict-mutants-'))
+    const folder = await claimFolder()
     const filter = (path: string): boolean => !skipped.includes(basename(path))
     // Links between packages are relative, so they stay inside the copy.
     const options = { recursive: true, verbatimSymlinks: true, filter }
@@ -73,12 +50,11 @@ export class MutantRunner implements AsyncDisposable {
     await mkdir(join(folder, 'node_modules'), { recursive: true })
     await symlink(join(root, 'node_modules', '.pnpm'), join(folder, 'node_modules', '.pnpm'))
     await symlink(join(root, '.tools'), join(folder, '.tools')) // with the servers that tests have downloaded
-    for (const [name, config] of Object.entries(configs))
-      await writeFile(join(folder, `${name}.config.mjs`), `export default ${JSON.stringify(config)}`)
     return new MutantRunner(folder)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#vitest[Symbol.asyncDispose]()
     await rm(this.#folder, { recursive: true })
   }
 
@@ -96,68 +72,41 @@ export class MutantRunner implements AsyncDisposable {
     }
   }
 
-  async run(catcher: Catcher): Promise<Run> {
-    switch (catcher.kind) {
-      case 'test':
-        return this.#vitest(catcher.file, [catcher], ['--reporter', 'dot'], mutantTimeoutMs)
-      case 'histories': {
-        const { simulator, from, count, given = [] } = catcher
-        const mix = given.flatMap(([name, value]) => ['--with', `${name}=${value}`])
-        return this.#program(simulator, '--from', `${from}`, '--seeds', `${count}`, '--first', ...mix)
-      }
-      case 'search': {
-        const run = await this.#program('test/protocol/model.ts', catcher.scenario)
-        // A search that crashes has not found anything.
-        return { ...run, failed: run.failed && run.output.includes('COUNTEREXAMPLE') }
-      }
-    }
+  /** Runs tests of one file, until the first one fails. */
+  async runTests(request: TestRequest): Promise<TestRun> {
+    const limitMs = request.titles?.length === 1 ? timeoutMs : fileTimeoutMs
+    if (!needsTransform(request.file)) return this.#vitest.run(request, limitMs)
+    // Vite keeps transformed sources in the main process, where a mutant would outlast its run.
+    await using vitest = new VitestProcess(this.#folder, 'transformed')
+    return await vitest.run(request, limitMs)
   }
 
-  /** Runs some tests of one file without a mutant. Returns a description of each problem: a test that fails, or that does not exist. */
-  async checkTests(file: string, tests: readonly TestCatcher[]): Promise<readonly string[]> {
-    const report = join(this.#folder, 'report.json')
-    const { failed, output } = await this.#vitest(file, tests, [
-      '--reporter=dot',
-      '--reporter=json',
-      '--outputFile',
-      report,
-    ])
-    if (failed) return [`${file} fails without any mutant:\n${output}`]
-    const { testResults } = JSON.parse(await readFile(report, 'utf8')) as {
-      testResults: { assertionResults: { ancestorTitles: string[]; title: string }[] }[]
-    }
-    const titles = testResults.flatMap(({ assertionResults }) =>
-      assertionResults.map(({ ancestorTitles, title }) => [...ancestorTitles, title].join(' > ')),
-    )
-    const missing = tests.filter(({ name }) => !titles.some((title) => title.endsWith(name)))
-    return [...new Set(missing.map(({ name }) => `${file} has no test "${name}"`))]
-  }
-
-  #vitest(file: string, tests: readonly TestCatcher[], options: readonly string[], timeout?: number): Promise<Run> {
-    const names = tests.map(({ name }) => `${escaped(name)}$`).join('|')
-    const config = `${needsTransform(file) ? 'transformed' : 'native'}.config.mjs`
-    const args = ['--root', this.#folder, '--config', config, '--configLoader', 'native', ...options]
-    return this.#node([vitest, 'run', ...args, file, '--testNamePattern', names], timeout)
-  }
-
-  #program(file: string, ...args: readonly string[]): Promise<Run> {
-    return this.#node(['--conditions=@verdict/source', join(this.#folder, file), ...args], mutantTimeoutMs)
-  }
-
-  #node(args: readonly string[], timeout: number | undefined): Promise<Run> {
+  /** Runs a simulator or a search. The exit code is not returned, because it does not distinguish a finding from a crash. */
+  runProgram(file: string, args: readonly string[]): Promise<{ readonly output: string }> {
     return new Promise((resolve, reject) => {
       const env = { NODE_COMPILE_CACHE: compiledSources, ...process.env }
-      const child = spawn(process.execPath, [...fastStart, ...args], { cwd: this.#folder, env, timeout })
+      const command = [...fastStart, '--no-warnings', '--conditions=@verdict/source', file, ...args]
+      const child = spawn(process.execPath, command, { cwd: this.#folder, env, timeout: timeoutMs })
       const chunks: Buffer[] = []
       for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => chunks.push(chunk))
       child.once('error', reject)
-      child.once('close', (code) =>
-        resolve({ failed: code !== 0, hasTimedOut: child.killed, output: Buffer.concat(chunks).toString() }),
-      )
+      child.once('close', () => {
+        const timedOut = `The program did not end within ${timeoutMs / 1_000} s.`
+        resolve({ output: child.killed ? timedOut : Buffer.concat(chunks).toString() })
+      })
     })
   }
 }
 
-function escaped(name: string): string {
-  return name.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
+/** Creates the first numbered folder that does not exist. The names repeat from run to run, because Node's compile cache finds a source by its path. */
+async function claimFolder(): Promise<string> {
+  for (let number = 1; ; number += 1) {
+    const folder = join(tmpdir(), `verdict-mutants-${number}`)
+    try {
+      await mkdir(folder, { mode: 0o700 })
+      return folder
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+    }
+  }
 }

@@ -6,7 +6,12 @@ import type { Overrides } from '../simulation/history-config.ts'
 
 /** What notices a mutant: a test, the histories of a simulator, or the search of every state of a small world. */
 export type Catcher =
-  | { readonly kind: 'test'; readonly file: string; readonly name: string }
+  | {
+      readonly kind: 'test'
+      readonly file: string
+      /** The end of a test's title. It only saves time: if no such test fails, the whole file runs. */
+      readonly name: string
+    }
   | {
       readonly kind: 'histories'
       readonly simulator: string
@@ -87,8 +92,11 @@ export function describe(catcher: Catcher): string {
   switch (catcher.kind) {
     case 'test':
       return `${catcher.file}, ${catcher.name}`
-    case 'histories':
-      return `the histories of ${catcher.simulator}`
+    case 'histories': {
+      const { simulator, from, count, given = [] } = catcher
+      const mix = given.map(([name, value]) => ` --with ${name}=${value}`).join('')
+      return `the histories of ${simulator} --from ${from} --seeds ${count}${mix}`
+    }
     case 'search':
       return `the search of "${catcher.scenario}"`
   }

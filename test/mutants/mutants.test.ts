@@ -1,7 +1,10 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { takeOut } from './mutant.ts'
 import { lists, sampleOf } from './mutant-lists.ts'
+import { divide, groupByFile, selectCatchers } from './mutant-selection.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { rules } from './protocol/rule.ts'
 
@@ -31,3 +34,22 @@ test.each(Object.entries(lists))(
     expect(new Set(samples.flat()).size).toBe(list.length)
   },
 )
+
+test('each mutant has a catcher, and its test files exist', () => {
+  expect(mutants.filter(({ caughtBy }) => caughtBy.length === 0)).toEqual([])
+  const tests = mutants.flatMap(({ caughtBy }) => caughtBy).filter((catcher) => catcher.kind === 'test')
+  expect(tests.filter(({ file }) => !existsSync(join(root, file)))).toEqual([])
+})
+
+test('the shares contain each mutant once, and keep the mutants of a test file together', () => {
+  const shares = divide(mutants, 4)
+  expect(shares.flat()).toHaveLength(mutants.length)
+  expect(new Set(shares.flat()).size).toBe(mutants.length)
+  expect(shares.flatMap(groupByFile)).toHaveLength(groupByFile(mutants).length)
+})
+
+test('the runs with and without histories together have every catcher', () => {
+  const count = (mode: string): number => selectCatchers(mutants, mode).flatMap(({ caughtBy }) => caughtBy).length
+  expect(count('only') + count('none')).toBe(count('all'))
+  expect(selectCatchers(mutants, 'needed')).toHaveLength(mutants.length)
+})

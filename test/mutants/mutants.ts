@@ -1,82 +1,81 @@
 /**
  * Removes rules from the sources, one at a time, and checks that a test notices each. `npm run mutants` runs all lists, `npm run mutants -- protocol` one
- * list, and `npm run mutants -- raft snapshot` the mutants with these words. `--share 2/4` runs every fourth one, and `--sample SEED` a few of each list.
+ * list, and `npm run mutants -- raft snapshot` the mutants with these words.
+ *
+ * - `--share 2/4` runs the second of four parts, and `--sample SEED` a few mutants of each list.
+ * - `--histories only` runs only the simulators, `none` everything else, and `needed` a simulator only for mutants that have no other catcher.
+ * - `--seeds N` gives each simulator N seeds, to find one that catches a mutant again.
+ * - `--alone` checks each test separately without a mutant, which finds a test that passes only after other tests.
+ * - `--jobs N` runs N mutants at a time.
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { describe, type Mutant } from './mutant.ts'
+import type { Catcher, Mutant } from './mutant.ts'
+import { type Judgement, MutantJudge } from './mutant-judge.ts'
 import { lists, sampleOf } from './mutant-lists.ts'
 import { MutantRunner } from './mutant-runner.ts'
+import { divide, groupByFile, selectCatchers } from './mutant-selection.ts'
 
 const { positionals, values } = parseArgs({
-  options: { share: { type: 'string', default: '1/1' }, sample: { type: 'string' } },
+  options: {
+    share: { type: 'string', default: '1/1' },
+    sample: { type: 'string' },
+    histories: { type: 'string' },
+    seeds: { type: 'string' },
+    alone: { type: 'boolean', default: false },
+    // More than there are processors, because tests with servers spend much of their time waiting.
+    jobs: { type: 'string', default: `${availableParallelism() + 1}` },
+  },
   allowPositionals: true,
 })
+const jobs = Number(values.jobs)
+if (!(jobs >= 1)) throw new Error(`--jobs must be at least 1, but is "${values.jobs}".`)
 const [first = '', ...others] = positionals
 const [share = 1, shares = 1] = values.share.split('/').map(Number)
 const chosen = lists[first]
 const words = chosen === undefined && first !== '' ? [first, ...others] : others
-const mutants = (chosen === undefined ? Object.values(lists) : [chosen])
-  .flatMap((list) =>
-    values.sample === undefined ? list : sampleOf(list, Number(values.sample)).map(withQuickCatchers),
-  )
+const matching = (chosen === undefined ? Object.values(lists) : [chosen])
+  .flatMap((list) => (values.sample === undefined ? list : sampleOf(list, Number(values.sample))))
   .filter(({ fault, package: home }) => words.every((word) => `${home} ${fault}`.includes(word)))
-  .filter((_, index) => index % shares === share - 1)
+// A simulator may need minutes to find a mutant, so a sample leaves it out if a test catches the mutant too.
+const histories = values.histories ?? (values.sample === undefined ? 'all' : 'needed')
+const mutants = divide(selectCatchers(matching, histories), shares)[share - 1] ?? []
+
 const startedMs = performance.now()
-const problems = await run()
+const judge = new MutantJudge(values.alone ? [] : mutants)
+const groups = groupByFile(mutants)
+const problems: string[] = []
+let finished = 0
+await Promise.all(Array.from({ length: Math.min(jobs, groups.length) }, runGroups))
 for (const problem of problems) console.log(`\n${problem}`)
 const seconds = Math.round((performance.now() - startedMs) / 1_000)
 console.log(`\n${mutants.length} mutants, ${problems.length} problems, ${seconds} s`)
 process.exitCode = problems.length === 0 && mutants.length > 0 ? 0 : 1
 
-/** A simulator may need minutes to find a mutant, so a sample leaves it out if a test catches the mutant too. */
-function withQuickCatchers(mutant: Mutant): Mutant {
-  const quick = mutant.caughtBy.filter(({ kind }) => kind !== 'histories')
-  return quick.length === 0 ? mutant : { ...mutant, caughtBy: quick }
+async function runGroups(): Promise<void> {
+  await using runner = await MutantRunner.open()
+  for (let group = groups.shift(); group !== undefined; group = groups.shift())
+    for (const mutant of group) await runMutant(runner, mutant)
 }
 
-async function run(): Promise<readonly string[]> {
-  // A test that fails without a mutant would catch every mutant. The histories and the searches are not checked, because `npm test` runs them.
-  const tests = mutants.flatMap(({ caughtBy }) => caughtBy).filter((catcher) => catcher.kind === 'test')
-  const checks = [...Map.groupBy(tests, ({ file }) => file)]
-  const tasks = [
-    ...checks.map(
-      ([file, named]) =>
-        (runner: MutantRunner) =>
-          runner.checkTests(file, named),
-    ),
-    ...mutants.map((mutant) => (runner: MutantRunner) => catchOne(runner, mutant)),
-  ]
-  const found: string[] = []
-  const work = async (): Promise<void> => {
-    await using runner = await MutantRunner.open()
-    for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) found.push(...(await task(runner)))
-  }
-  await Promise.all(Array.from({ length: Math.min(availableParallelism(), mutants.length) }, work))
-  return found
-}
-
-async function catchOne(runner: MutantRunner, mutant: Mutant): Promise<readonly string[]> {
-  const { fault, package: home, caughtBy } = mutant
+async function runMutant(runner: MutantRunner, mutant: Mutant): Promise<void> {
   const begunMs = performance.now()
+  const judgements: Judgement[] = []
   try {
-    const missed: string[] = []
-    let note = ''
-    await runner.without(mutant, async () => {
-      for (const catcher of caughtBy) {
-        const { failed, hasTimedOut, output } = await runner.run(catcher)
-        if (hasTimedOut) note = ' (by a timeout)'
-        // A replacement that uses an unknown name fails every test, and so proves nothing.
-        const unknownName = /ReferenceError: .*|SyntaxError: Private field .*/.exec(output)?.[0]
-        if (unknownName !== undefined) missed.push(`is outdated: ${unknownName}`)
-        else if (!failed) missed.push(`is not noticed by ${describe(catcher)}`)
-      }
-    })
-    const seconds = ((performance.now() - begunMs) / 1_000).toFixed(1)
-    console.log(`${missed.length === 0 ? 'caught' : 'MISSED'} ${seconds.padStart(6)} s  ${home}: ${fault}${note}`)
-    return missed.map((problem) => `${home}: ${fault}\n  ${problem}`)
+    for (const catcher of mutant.caughtBy) judgements.push(await judge.judge(runner, mutant, withSeeds(catcher)))
   } catch (error) {
-    console.log(`ERROR            ${home}: ${fault}`)
-    return [`${fault}: ${error instanceof Error ? error.message : String(error)}`]
+    judgements.push({ isCaught: false, note: error instanceof Error ? error.message : String(error) })
   }
+  const name = `${mutant.package}: ${mutant.fault}`
+  const misses = judgements.filter(({ isCaught }) => !isCaught)
+  problems.push(...misses.map(({ note }) => `${name}\n  ${note}`))
+  finished += 1
+  const time = ((performance.now() - begunMs) / 1_000).toFixed(1).padStart(6)
+  console.log(`${misses.length === 0 ? 'caught' : 'MISSED'} ${time} s  ${finished}/${mutants.length}  ${name}`)
+  for (const { note } of judgements) if (note !== undefined) console.log(note.replaceAll(/^/gm, '    '))
+}
+
+function withSeeds(catcher: Catcher): Catcher {
+  const { seeds } = values
+  return catcher.kind === 'histories' && seeds !== undefined ? { ...catcher, count: Number(seeds) } : catcher
 }
