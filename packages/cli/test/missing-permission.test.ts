@@ -2,7 +2,7 @@ import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from '@verdict/client'
-import { groupIdOf, type Manifest, makeManifest, parseManifest, startCoordinator } from '@verdict/coordinator'
+import { groupIdOf, type Manifest, makeManifest, parseManifest } from '@verdict/coordinator'
 import { defineParticipant, operation, type ParticipantEvent } from '@verdict/participant'
 import { type Epoch, makeId, namespace, ownerName, parseGroupId, permissionsOf, type Role } from '@verdict/protocol'
 import type { ReplicaId } from '@verdict/raft'
@@ -11,7 +11,7 @@ import { memoryResource } from '@verdict/testing'
 import { afterAll, beforeEach, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
-import { memoryStore } from '../../testing/src/memory-store.ts'
+import { startMemoryReplica } from '../../testing/test/memory-replica.ts'
 import { type NatsUser, usersOf } from '../src/commands/permissions.ts'
 import { runProgram } from '../src/program.ts'
 import { answer } from '../src/replica/health.ts'
@@ -119,8 +119,7 @@ const start = async (): Promise<void> => {
   nats = end.use(await startConfiguredNats(granting([...all, ...lacking])))
   const bus = end.use(await connectNats({ servers: loginOf(names.replica), name: replica }))
   const world = { clock: systemClock, random: systemRandom, bus }
-  const store = memoryStore({ group, replica, members: [replica] })
-  const coordinator = await startCoordinator({ manifest, replica, store, world, version: 'test' })
+  const coordinator = await startMemoryReplica(world, { manifest, replica })
   end.defer(() => coordinator.stop())
 }
 beforeEach(() => {
@@ -244,9 +243,8 @@ test('a replica names a missing permission in its log and in /readyz until it ha
   const all = usersFor(made)
   const control = `verdict.v1.ctl.${groupIdOf(made)}.*`
   await using strict = await startConfiguredNats(granting([without(all, 'main-n1', 'publish', control)]))
-  const settings = { VERDICT_REPLICA: 'n1', VERDICT_GROUP_FILE: file, VERDICT_DATA_FOLDER: join(home, 'n1') }
   const servers = `nats://main-n1:secret@127.0.0.1:${strict.port}`
-  const running = new ReplicaProcess({ ...settings, VERDICT_NATS_URL: servers })
+  const running = ReplicaProcess.inGroup(home, 'n1', { VERDICT_NATS_URL: servers })
   try {
     await running.start()
     const expectedMessage = `NATS does not let the user main-n1 publish on ${control}, which a replica needs to do.`

@@ -150,16 +150,9 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
 
   test('allows everything that a group, its services, clients, tools and operators need', async () => {
     await using end = new AsyncDisposableStack()
-    const processes = replicas.map((replica) => {
-      const settings = {
-        VERDICT_REPLICA: replica,
-        VERDICT_GROUP_FILE: manifest,
-        VERDICT_DATA_FOLDER: join(home, replica),
-      }
-      const running = new ReplicaProcess({ ...settings, VERDICT_NATS_URL: login(`main-${replica}`) })
-      end.defer(() => running.discard())
-      return running
-    })
+    const processes = replicas.map((replica) =>
+      end.use(ReplicaProcess.inGroup(home, replica, { VERDICT_NATS_URL: login(`main-${replica}`) })),
+    )
     await Promise.all(processes.map((each) => each.start()))
 
     const events: ParticipantEvent[] = []

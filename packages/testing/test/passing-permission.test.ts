@@ -1,5 +1,4 @@
 import { connect } from '@verdict/client'
-import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
 import { defineParticipant, type Observer, type ParticipantEvent, refuse } from '@verdict/participant'
 import {
   type CallEnd,
@@ -15,12 +14,11 @@ import {
   type Role,
   receiveOperation,
 } from '@verdict/protocol'
-import type { ReplicaId } from '@verdict/raft'
 import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
 import { expect, test, vi } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { memoryResource } from '../src/index.ts'
-import { memoryStore } from '../src/memory-store.ts'
+import { startMemoryReplica } from './memory-replica.ts'
 import { endCall } from './operator.ts'
 
 /** The configuration of a server where the user `orders` has these roles, and `admin` may do all. */
@@ -44,14 +42,9 @@ interface Mailer {
 test('a service that may not begin transactions reports that when it would store a call for another service', async () => {
   await using nats = await startConfiguredNats(allowing(participant))
   const servers = (user: string) => `nats://${user}:secret@127.0.0.1:${nats.port}`
-  const replica = 'only' as ReplicaId
-  const manifest = makeManifest('main', [replica], systemRandom)
   await using bus = await connectNats({ servers: servers('admin'), name: 'replica' })
   const world = { clock: systemClock, random: systemRandom, bus }
-  const coordinator = await startCoordinator({
-    ...{ manifest, replica, store: memoryStore({ group: groupIdOf(manifest), replica, members: [replica] }) },
-    ...{ world, version: 'test' },
-  })
+  const coordinator = await startMemoryReplica(world)
   const orders = defineParticipant({
     name: 'orders',
     resource: memoryResource({}),

@@ -2,11 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ConnectOptions, connect, type TransactionAborted, type Verdict } from '@verdict/client'
-import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
 import { type LmdbResource, lmdb } from '@verdict/lmdb'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { decodePayload, type TransactionId } from '@verdict/protocol'
-import type { ReplicaId } from '@verdict/raft'
 import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
 import { startInProcess } from '@verdict/testing'
 import fc from 'fast-check'
@@ -14,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vites
 import { z } from 'zod'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { anyValue, promised, Stuck, scramble } from '../../protocol/test/any-value.ts'
-import { memoryStore } from '../src/memory-store.ts'
+import { startMemoryReplica } from './memory-replica.ts'
 
 /** Input of the last operation. */
 let given: unknown
@@ -68,11 +66,7 @@ const buses: Record<string, (end: AsyncDisposableStack) => Promise<Pick<ConnectO
   async NATS(end) {
     const { url: servers } = end.use(await startNats())
     const bus = end.use(await connectNats({ servers, name: 'coordinator' }))
-    const replica = 'only' as ReplicaId
-    const manifest = makeManifest('main', [replica], systemRandom)
-    const store = memoryStore({ group: groupIdOf(manifest), replica, members: [replica] })
-    const world = { clock: systemClock, random: systemRandom, bus }
-    const coordinator = await startCoordinator({ manifest, replica, store, world, version: 'test' })
+    const coordinator = await startMemoryReplica({ clock: systemClock, random: systemRandom, bus })
     end.defer(() => coordinator.stop())
     return { servers }
   },

@@ -109,8 +109,7 @@ export class System implements AsyncDisposable {
   }
 
   async startReplica(): Promise<void> {
-    const replica = new ReplicaProcess({ ...this.#environment, VERDICT_REPLICA: 'n1' })
-    this.#stack.defer(() => replica.discard())
+    const replica = this.#stack.use(ReplicaProcess.inGroup(this.groupFolder, 'n1', this.#environment))
     this.#replica = replica
     await replica.start()
   }

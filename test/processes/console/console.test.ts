@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
+import { makeManifest } from '@verdict/coordinator'
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { systemClock, systemRandom, type World } from '@verdict/runtime'
 import type { Browser, BrowserContext, Page } from 'playwright-core'
@@ -18,7 +18,7 @@ import { FakeGroup } from '../../../packages/cli/test/fake-group.ts'
 import { recorded } from '../../../packages/cli/test/samples.ts'
 import { runningServices, situations } from '../../../packages/cli/test/situations.ts'
 import { MemoryBus } from '../../../packages/testing/src/memory-bus.ts'
-import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 import { startChromium } from './chromium.ts'
 
 /** Shows all windows what the test sets. */
@@ -268,8 +268,7 @@ test('the page follows a group that loses its leader and then its majority', asy
   const running = new Map(
     await Promise.all(
       manifest.replicas.map(async (replica) => {
-        const store = memoryStore({ group: groupIdOf(manifest), replica, members: manifest.replicas })
-        const coordinator = await startCoordinator({ manifest, replica, store, world, version: 'test' })
+        const coordinator = await startMemoryReplica(world, { manifest, replica })
         end.defer(() => coordinator.stop())
         return [replica, coordinator] as const
       }),

@@ -60,15 +60,9 @@ export async function startFaultyShop(stack: AsyncDisposableStack): Promise<Faul
   const nats = stack.use(await startConfiguredNats(configurationOf(users)))
   const login = (user: string): string => `nats://${user}:secret@127.0.0.1:${nats.port}`
 
-  const replicas = ['n1', 'n2', 'n3'].map((name) => {
-    const replica = new ReplicaProcess({
-      VERDICT_REPLICA: name,
-      VERDICT_GROUP_FILE: manifest,
-      VERDICT_DATA_FOLDER: join(folder, name),
-      VERDICT_NATS_URL: login(`main-${name}`),
-    })
-    return stack.adopt(replica, () => replica.discard())
-  })
+  const replicas = ['n1', 'n2', 'n3'].map((name) =>
+    stack.use(ReplicaProcess.inGroup(folder, name, { VERDICT_NATS_URL: login(`main-${name}`) })),
+  )
   const [server, invoices, archive, consoleLink] = await Promise.all([
     startPostgres().then((started) => stack.use(started)),
     startPostgres().then((started) => stack.use(started)),

@@ -85,13 +85,7 @@ test('an operator repairs a series of faults by following the console', async ({
   const login = (user: string): string => `nats://${user}:secret@127.0.0.1:${nats.port}`
   const ops = { VERDICT_NATS_URL: login('ops'), VERDICT_OWNER: 'ops' }
   const startReplica = async (name: string): Promise<ReplicaProcess> => {
-    const replica = new ReplicaProcess({
-      VERDICT_REPLICA: name,
-      VERDICT_GROUP_FILE: manifest,
-      VERDICT_DATA_FOLDER: join(folder.path, name),
-      VERDICT_NATS_URL: login(`main-${name}`),
-    })
-    end.defer(() => replica.discard())
+    const replica = end.use(ReplicaProcess.inGroup(folder.path, name, { VERDICT_NATS_URL: login(`main-${name}`) }))
     await replica.start()
     return replica
   }

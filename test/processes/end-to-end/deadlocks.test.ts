@@ -1,5 +1,5 @@
 import { type Contract, connect, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
-import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
+import { makeManifest } from '@verdict/coordinator'
 import {
   defineParticipant,
   type LockWaitSource,
@@ -8,13 +8,12 @@ import {
   type ResourceFacts,
 } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
-import type { ReplicaId } from '@verdict/raft'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 // Each bank has a separate database, and no session of one bank waits for a session of another. So the server sees no cycle.
 const names = ['north', 'south', 'east', 'slow-north', 'slow-south', 'own', 'twin'] as const
@@ -96,10 +95,7 @@ beforeAll(async () => {
     await query({ url: urlOf(name) }, 'create table account as select 0 as cents')
   }
   const { world } = stack.use(await startInProcess())
-  const replica = 'only' as ReplicaId
-  const manifest = makeManifest('other', [replica], world.random)
-  const store = memoryStore({ group: groupIdOf(manifest), replica, members: [replica] })
-  const other = await startCoordinator({ manifest, replica, store, world, version: 'test' })
+  const other = await startMemoryReplica(world, { manifest: makeManifest('other', ['n1'], world.random) })
   stack.defer(() => other.stop())
   serve = (definition) => definition.serve({ world, settings, onEvent })
   for (const name of ['north', 'south', 'east'] as const) stack.use(await serve(bank(name)))

@@ -9,7 +9,7 @@ import { memoryResource } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
-import { startGroup } from './group.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 import { until } from './until.ts'
 
 // A foreign program sends text on Verdict's subjects.
@@ -36,7 +36,7 @@ async function groupWithEvents(events: CoordinatorEvent[]): Promise<AsyncDisposa
   const bus = await connectNats({ servers: server.url, name: replica })
   const onEvent = (event: CoordinatorEvent): void => void events.push(event)
   const world = { clock: systemClock, random: systemRandom, bus }
-  const coordinator = await startGroup(world, { manifest, namespace: installation, onEvent })
+  const coordinator = await startMemoryReplica(world, { manifest, namespace: installation, onEvent })
   return {
     async [Symbol.asyncDispose]() {
       await coordinator.stop()

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
-import { startGroup } from './group.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 type Stock = typeof import('./hot-reload/stock.ts').stock
 
@@ -23,7 +23,7 @@ beforeAll(async () => {
   vi.stubEnv(natsVariables.servers, nats.url)
   const world = { clock: systemClock, random: systemRandom, bus: await connectNats({ name: 'n1' }) }
   resources.defer(() => world.bus.close())
-  const coordinator = await startGroup(world)
+  const coordinator = await startMemoryReplica(world)
   resources.defer(() => coordinator.stop())
   const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-hot-'))
   resources.defer(() => folder.remove())

@@ -6,7 +6,7 @@ import { connectNats, natsVariables, placeVariables, systemClock, systemRandom }
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
-import { startGroup } from './group.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 import { payments } from './kept-client/payments.ts'
 
 const resources = new AsyncDisposableStack()
@@ -25,7 +25,7 @@ beforeAll(async () => {
   const bus = await connectNats({ name: 'n1' })
   resources.defer(() => bus.close())
   const manifest = makeManifest('shop', ['n1'], systemRandom)
-  const coordinator = await startGroup(
+  const coordinator = await startMemoryReplica(
     { clock: systemClock, random: systemRandom, bus },
     { manifest, namespace: 'clients' },
   )

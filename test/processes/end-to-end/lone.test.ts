@@ -9,9 +9,9 @@ import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { Service } from '../../../infra/shop/service-process.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 import type { Payments } from '../../../services/payments/src/payments.ts'
 import { armCrash, type CrashPoint } from './crash-point.ts'
-import { startGroup } from './group.ts'
 
 const opening = 1_000
 
@@ -27,7 +27,7 @@ const logFolder = mkdtempSync(join(tmpdir(), 'verdict-lone-'))
 beforeAll(async () => {
   ;[nats, database] = await Promise.all([startNats(), startPostgres()])
   world = { clock: systemClock, random: systemRandom, bus: await connectNats({ servers: nats.url, name: 'test' }) }
-  coordinator = await startGroup(world)
+  coordinator = await startMemoryReplica(world)
   payments = new Service({
     name: 'payments',
     program: 'services/payments/src/main.ts',

@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { startGroup } from './group.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 test('a migration at startup gets a table that a branch of the previous process had locked', async () => {
   await using resources = new AsyncDisposableStack()
@@ -16,7 +16,7 @@ test('a migration at startup gets a table that a branch of the previous process 
   const { payments, stuck } = await import('../../../packages/testing/test/real-services.ts')
   const world = { clock: systemClock, random: systemRandom, bus: await connectNats({ name: 'n1' }) }
   resources.defer(() => world.bus.close())
-  const group = await startGroup(world)
+  const group = await startMemoryReplica(world)
   resources.defer(() => group.stop())
 
   const settings = { drainMs: 10 }

@@ -24,14 +24,7 @@ beforeAll(async () => {
   const group = join(folder.path, 'group')
   await verdict('group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', group)
   nats = resources.use(await startNats())
-  const replica = new ReplicaProcess({
-    VERDICT_REPLICA: 'n1',
-    VERDICT_GROUP_FILE: join(group, 'manifest.json'),
-    VERDICT_DATA_FOLDER: join(group, 'n1'),
-    VERDICT_NATS_URL: nats.url,
-  })
-  resources.defer(() => replica.discard())
-  await replica.start()
+  await resources.use(ReplicaProcess.inGroup(group, 'n1', { VERDICT_NATS_URL: nats.url })).start()
   const common = { servers: nats.url, settings: { drainMs: 10 } }
   serving = resources.use(await north.serve({ ...common, onEvent: (event) => events.push(event) }))
   resources.use(await south.serve(common))

@@ -12,9 +12,9 @@ import { z } from 'zod'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { GroupClient } from '../../../packages/cli/src/requests/group-client.ts'
 import { MemoryBus } from '../../../packages/testing/src/memory-bus.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 import { deaf } from '../../../packages/testing/test/one-way-bus.ts'
 import { documentedCommands } from './documented-commands.ts'
-import { startGroup } from './group.ts'
 
 let folder: string
 let world: World
@@ -24,7 +24,7 @@ beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'verdict-moved-'))
   world = { clock: systemClock, random: systemRandom, bus: new MemoryBus() }
   const raft = { heartbeatMs: 5, electionTimeoutMinMs: 10, electionTimeoutMaxMs: 20 }
-  coordinator = await startGroup(world, { raft })
+  coordinator = await startMemoryReplica(world, { raft })
 })
 afterEach(async () => {
   await coordinator.stop()

@@ -15,8 +15,8 @@ import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { ReplicaProcess, runReplica, verdict } from '../../../packages/cli/test/replica/replica.ts'
-import { startGroup } from './group.ts'
+import { ReplicaProcess, replicaEnvironment, runReplica, verdict } from '../../../packages/cli/test/replica/replica.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 /** A start that fails with the cause and the remedy, and succeeds unchanged after the fix. */
 interface Trouble {
@@ -68,7 +68,7 @@ async function serveGroup(namespace: string, servers: string): Promise<void> {
   const world = { clock: systemClock, random: systemRandom, bus: await connectNats({ servers, name: 'n1' }) }
   resources.defer(() => world.bus.close())
   const raft = { heartbeatMs: 10, electionTimeoutMinMs: 20, electionTimeoutMaxMs: 40 }
-  const coordinator = await startGroup(world, { namespace, raft })
+  const coordinator = await startMemoryReplica(world, { namespace, raft })
   resources.defer(() => coordinator.stop())
 }
 
@@ -181,21 +181,14 @@ async function replica(more: Readonly<Record<string, string>> = {}) {
   const group = mkdtempSync(join(folder, 'group-'))
   await verdict('group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', group)
   const manifest = join(group, 'manifest.json')
-  const environment = {
-    VERDICT_REPLICA: 'n1',
-    VERDICT_GROUP_FILE: manifest,
-    VERDICT_DATA_FOLDER: join(group, 'n1'),
-    VERDICT_NATS_URL: nats.url,
-    ...more,
-  }
+  const environment = { ...replicaEnvironment(group, 'n1'), VERDICT_NATS_URL: nats.url, ...more }
   const fail = async () => {
     throw new Error((await runReplica(environment)).err)
   }
   const start = async (): Promise<AsyncDisposable> => {
-    const process = new ReplicaProcess(environment)
-    resources.defer(() => process.discard())
+    const process = resources.use(new ReplicaProcess(environment))
     await process.start()
-    return { [Symbol.asyncDispose]: () => process.discard() }
+    return process
   }
   return { manifest, fail, start }
 }

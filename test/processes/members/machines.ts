@@ -64,10 +64,7 @@ export class Machines implements AsyncDisposable {
 
   /** Starts the replica of a name on the store that lies under it, as a supervisor would. */
   async start(name: string): Promise<void> {
-    const replica = new ReplicaProcess({
-      VERDICT_REPLICA: name,
-      VERDICT_GROUP_FILE: join(this.folder, 'manifest.json'),
-      VERDICT_DATA_FOLDER: join(this.folder, name),
+    const replica = ReplicaProcess.inGroup(this.folder, name, {
       VERDICT_NAMESPACE: this.namespace,
       VERDICT_NATS_URL: this.nats.url,
     })

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { connect, type Receipt, type Verdict } from '@verdict/client'
-import { type Coordinator, groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
+import { type Coordinator, makeManifest } from '@verdict/coordinator'
 import { type LmdbSession, lmdb } from '@verdict/lmdb'
 import { defineParticipant, logEvents, operation, type ParticipantEvent } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
@@ -16,7 +16,7 @@ import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { EventLog } from '../../../packages/cli/src/replica/event-log.ts'
-import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 import { SmallDisk } from '../raft/small-disk.ts'
 import { firstMessageOf } from './first-message.ts'
 
@@ -81,9 +81,7 @@ const start = async (): Promise<void> => {
   for (const replica of replicas) {
     const world = await worldFor(replica)
     buses.set(replica, world.bus)
-    const store = memoryStore({ group: groupIdOf(manifest), replica, members: manifest.replicas })
-    const options = { manifest, replica, store, world, version: 'test', onEvent: log.write.bind(log) }
-    const coordinator = await startCoordinator(options)
+    const coordinator = await startMemoryReplica(world, { manifest, replica, onEvent: log.write.bind(log) })
     coordinators.set(replica, coordinator)
     end.defer(() => coordinator.stop())
   }

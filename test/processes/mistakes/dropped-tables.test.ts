@@ -1,10 +1,8 @@
 import { inspect } from 'node:util'
-import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
 import { mysql, schemaSql as mysqlSchemaSql } from '@verdict/mysql'
 import { type BranchNote, defineParticipant, type Resource, type ResourceFacts } from '@verdict/participant'
 import { postgres, schemaSql } from '@verdict/postgres'
 import { participantName } from '@verdict/protocol'
-import type { ReplicaId } from '@verdict/raft'
 import { systemClock, systemRandom, type World } from '@verdict/runtime'
 import { startInProcess } from '@verdict/testing'
 import { createConnection } from 'mysql2/promise'
@@ -14,7 +12,7 @@ import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { makeNote } from '../../../packages/participant/test/make-note.ts'
 import { MemoryBus } from '../../../packages/testing/src/memory-bus.ts'
-import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 // A schema tool drops Verdict's tables, while the service runs or before it starts.
 
@@ -69,10 +67,7 @@ const onMysql = (programs: ReturnType<typeof mysqlPrograms>) =>
 /** A group that remembers stores, as in production. */
 async function startGroup(): Promise<World> {
   const world: World = { clock: systemClock, random: systemRandom, bus: new MemoryBus() }
-  const replica = 'only' as ReplicaId
-  const manifest = makeManifest('main', [replica], systemRandom)
-  const store = memoryStore({ group: groupIdOf(manifest), replica, members: [replica] })
-  const coordinator = await startCoordinator({ manifest, replica, store, world, version: 'test' })
+  const coordinator = await startMemoryReplica(world)
   onTestFinished(() => coordinator.stop())
   await expect.poll(() => coordinator.status().format, { timeout: 10_000 }).toBeGreaterThanOrEqual(2)
   return world

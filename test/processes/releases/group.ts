@@ -7,14 +7,8 @@ import { ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica
 /** Creates a group of one replica, and returns its process, which is not started yet. */
 export async function createReplica(servers: string, stack: AsyncDisposableStack): Promise<ReplicaProcess> {
   const folder = join(stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-releases-'))).path, 'group')
-  const environment = {
-    VERDICT_NATS_URL: servers,
-    VERDICT_DATA_FOLDER: join(folder, 'n1'),
-    VERDICT_GROUP_FILE: join(folder, 'manifest.json'),
-  }
+  const environment = { VERDICT_NATS_URL: servers }
   const words = ['group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', folder]
   expect(await verdictUnder(environment, ...words)).toMatchObject({ code: 0 })
-  const replica = new ReplicaProcess({ ...environment, VERDICT_REPLICA: 'n1' })
-  stack.defer(() => replica.discard())
-  return replica
+  return stack.use(ReplicaProcess.inGroup(folder, 'n1', environment))
 }

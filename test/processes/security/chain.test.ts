@@ -1,4 +1,5 @@
 /** Call chains on a NATS server whose users `verdict group permissions` has printed. Every service and client has its own login. */
+
 import { once } from 'node:events'
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
@@ -6,7 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, type Verdict } from '@verdict/client'
-import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'
+import { makeManifest } from '@verdict/coordinator'
 import { joinHttp } from '@verdict/http'
 import { currentSession, defineParticipant, type ParticipantEvent } from '@verdict/participant'
 import { type CallResult, decodePacket, encodePacket, encodePayload } from '@verdict/protocol'
@@ -17,7 +18,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
-import { memoryStore } from '../../../packages/testing/src/memory-store.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 import { until } from '../end-to-end/until.ts'
 
 // `orders` may call both services. NATS lets `kiosk` call only stock. NATS lets `desk` call both, but ledger does not list it.
@@ -110,12 +111,9 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
     port = end.use(await startConfiguredNats(configuration)).port
 
     const bus = end.use(await connectNats({ servers: login('main-n1'), name: replica }))
-    const coordinator = await startCoordinator({
+    const world = { clock: systemClock, random: systemRandom, bus }
+    const coordinator = await startMemoryReplica(world, {
       manifest,
-      replica,
-      store: memoryStore({ group: groupIdOf(manifest), replica, members: [replica] }),
-      world: { clock: systemClock, random: systemRandom, bus },
-      version: 'test',
       raft: { heartbeatMs: 20, electionTimeoutMinMs: 50, electionTimeoutMaxMs: 100 },
     })
     end.defer(() => coordinator.stop())

@@ -85,13 +85,7 @@ function environmentOf(user: string, servers: string): Record<string, string> {
 
 /** Starts a replica, and returns what it logs. */
 async function startReplica(replica: string, home: string, servers: string): Promise<ReplicaProcess['lines']> {
-  const running = new ReplicaProcess({
-    VERDICT_REPLICA: replica,
-    VERDICT_GROUP_FILE: join(home, 'manifest.json'),
-    VERDICT_DATA_FOLDER: join(home, replica),
-    ...environmentOf(`main-${replica}`, servers),
-  })
-  end.defer(() => running.discard())
+  const running = end.use(ReplicaProcess.inGroup(home, replica, environmentOf(`main-${replica}`, servers)))
   await running.start()
   return running.lines
 }

@@ -151,10 +151,8 @@ async function follow(marker: string): Promise<string[]> {
 }
 
 async function startReplica(): Promise<void> {
-  const replica = new ReplicaProcess({ ...environment(), VERDICT_REPLICA: 'n1' })
   system = stack.use(new AsyncDisposableStack())
-  system.defer(() => replica.discard())
-  await replica.start()
+  await system.use(ReplicaProcess.inGroup(data, 'n1', environment())).start()
 }
 
 async function startServices(): Promise<void> {

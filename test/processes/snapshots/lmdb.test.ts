@@ -11,7 +11,7 @@ import { z } from 'zod'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { GroupClient } from '../../../packages/cli/src/requests/group-client.ts'
 import { MemoryBus } from '../../../packages/testing/src/memory-bus.ts'
-import { startGroup } from '../end-to-end/group.ts'
+import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 // Snapshots and backups of two LMDB stores.
 
@@ -60,7 +60,7 @@ beforeEach(async () => {
   folder = stack.adopt(mkdtempSync(join(tmpdir(), 'verdict-snapshot-')), (path) => rmSync(path, { recursive: true }))
   world = { clock: systemClock, random: systemRandom, bus: stack.adopt(new MemoryBus(), (bus) => bus.close()) }
   const raft = { heartbeatMs: 5, electionTimeoutMinMs: 10, electionTimeoutMaxMs: 20 }
-  stack.adopt(await startGroup(world, { raft }), (coordinator) => coordinator.stop())
+  stack.adopt(await startMemoryReplica(world, { raft }), (coordinator) => coordinator.stop())
   resources = {}
   servings = stack.adopt(await Promise.all(banks.map((name) => bank(name).serve({ world }))), stopServing)
   verdict = stack.use(await connect({ world, owner: 'reports' }))

@@ -51,6 +51,15 @@ export function verdictUnder(environment: Readonly<Record<string, string>>, ...a
   return command
 }
 
+/** Returns the variables that select a replica of a group that `verdict group init` has created in the folder. */
+export function replicaEnvironment(folder: string, name: string): Record<string, string> {
+  return {
+    VERDICT_REPLICA: name,
+    VERDICT_GROUP_FILE: join(folder, 'manifest.json'),
+    VERDICT_DATA_FOLDER: join(folder, name),
+  }
+}
+
 /** Runs a replica that is expected to end by itself. */
 export function runReplica(environment: Readonly<Record<string, string>>): Promise<Ended> {
   return run('services/coordinator/src/main.ts', [], environment)
@@ -69,7 +78,7 @@ function run(program: string, args: readonly string[], environment: Readonly<Rec
 export type Line = Readonly<Record<string, unknown>>
 
 /** One replica as a process. */
-export class ReplicaProcess {
+export class ReplicaProcess implements AsyncDisposable {
   /** What it has logged since it was started for the first time. */
   readonly lines: Line[] = []
   private readonly environment: Readonly<Record<string, string>>
@@ -79,6 +88,11 @@ export class ReplicaProcess {
 
   constructor(environment: Readonly<Record<string, string>>) {
     this.environment = { VERDICT_HTTP_PORT: '0', ...environment }
+  }
+
+  /** Returns the replica of this name, not yet started, of a group that `verdict group init` has created in the folder. */
+  static inGroup(folder: string, name: string, environment: Readonly<Record<string, string>>): ReplicaProcess {
+    return new ReplicaProcess({ ...replicaEnvironment(folder, name), ...environment })
   }
 
   /** The process started last. */
@@ -128,5 +142,9 @@ export class ReplicaProcess {
   async discard(): Promise<void> {
     await this.end('SIGKILL')
     this.guard.release()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.discard()
   }
 }
