@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { expect, test } from 'vitest'
-import { MutantJudge } from './mutant-judge.ts'
+import { MutantChecker } from './mutant-checker.ts'
 import { lists } from './mutant-lists.ts'
 import { MutantRunner } from './mutant-runner.ts'
 
@@ -9,9 +9,9 @@ test('a runner finds a renamed test, and carries neither a mutant nor a failure 
   const catcher = mutant?.caughtBy.find((one) => one.kind === 'test')
   assert(mutant !== undefined && catcher !== undefined)
   await using runner = await MutantRunner.open()
-  const judge = new MutantJudge([])
+  const checker = new MutantChecker([])
 
-  expect(await judge.judge(runner, mutant, { ...catcher, name: 'a title that no test has' })).toEqual({
+  expect(await checker.check(runner, mutant, { ...catcher, name: 'a title that no test has' })).toEqual({
     isCaught: true,
     note: expect.stringContaining('NEW TITLE'),
   })
@@ -21,9 +21,9 @@ test('a runner finds a renamed test, and carries neither a mutant nor a failure 
     ["process.kill(process.pid, 'SIGKILL')", 'fails no test'],
     ['// harmless', 'is not noticed'],
   ] as const) {
-    expect(await judge.judge(runner, mutant, catcher)).toMatchObject({ isCaught: true })
+    expect(await checker.check(runner, mutant, catcher)).toMatchObject({ isCaught: true })
     const other = { ...mutant, code, replacement: `${prefix}\n${code}` }
-    const judgement = await judge.judge(runner, other, catcher)
-    expect(judgement).toEqual({ isCaught: false, note: expect.stringContaining(note) })
+    const result = await checker.check(runner, other, catcher)
+    expect(result).toEqual({ isCaught: false, note: expect.stringContaining(note) })
   }
 })

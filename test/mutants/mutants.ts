@@ -11,7 +11,7 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import type { Catcher, Mutant } from './mutant.ts'
-import { type Judgement, MutantJudge } from './mutant-judge.ts'
+import { type CatchResult, MutantChecker } from './mutant-checker.ts'
 import { lists, sampleOf } from './mutant-lists.ts'
 import { MutantRunner } from './mutant-runner.ts'
 import { divide, groupByFile, selectCatchers } from './mutant-selection.ts'
@@ -42,7 +42,7 @@ const histories = values.histories ?? (values.sample === undefined ? 'all' : 'ne
 const mutants = divide(selectCatchers(matching, histories), shares)[share - 1] ?? []
 
 const startedMs = performance.now()
-const judge = new MutantJudge(values.alone ? [] : mutants)
+const checker = new MutantChecker(values.alone ? [] : mutants)
 const groups = groupByFile(mutants)
 const problems: string[] = []
 let finished = 0
@@ -60,19 +60,19 @@ async function runGroups(): Promise<void> {
 
 async function runMutant(runner: MutantRunner, mutant: Mutant): Promise<void> {
   const begunMs = performance.now()
-  const judgements: Judgement[] = []
+  const results: CatchResult[] = []
   try {
-    for (const catcher of mutant.caughtBy) judgements.push(await judge.judge(runner, mutant, withSeeds(catcher)))
+    for (const catcher of mutant.caughtBy) results.push(await checker.check(runner, mutant, withSeeds(catcher)))
   } catch (error) {
-    judgements.push({ isCaught: false, note: error instanceof Error ? error.message : String(error) })
+    results.push({ isCaught: false, note: error instanceof Error ? error.message : String(error) })
   }
   const name = `${mutant.package}: ${mutant.fault}`
-  const misses = judgements.filter(({ isCaught }) => !isCaught)
+  const misses = results.filter(({ isCaught }) => !isCaught)
   problems.push(...misses.map(({ note }) => `${name}\n  ${note}`))
   finished += 1
   const time = ((performance.now() - begunMs) / 1_000).toFixed(1).padStart(6)
   console.log(`${misses.length === 0 ? 'caught' : 'MISSED'} ${time} s  ${finished}/${mutants.length}  ${name}`)
-  for (const { note } of judgements) if (note !== undefined) console.log(note.replaceAll(/^/gm, '    '))
+  for (const { note } of results) if (note !== undefined) console.log(note.replaceAll(/^/gm, '    '))
 }
 
 function withSeeds(catcher: Catcher): Catcher {

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import type { Catcher, Mutant } from './mutant.ts'
-import { type Judgement, MutantJudge, type Runner } from './mutant-judge.ts'
+import { type CatchResult, MutantChecker, type Runner } from './mutant-checker.ts'
 import type { TestRun } from './vitest-process.ts'
 
 const named: Catcher = { kind: 'test', file: 'a.test.ts', name: 'old' }
 const histories: Catcher = { kind: 'histories', simulator: 'simulate.ts', from: 10, count: 5 }
 
-/** Judges with a runner whose whole file, or simulator, has these results without and with the mutant. */
-function judge(catcher: Catcher, baseline: Partial<TestRun>, mutated: Partial<TestRun>): Promise<Judgement> {
+/** Checks a mutant with a runner whose whole file, or simulator, has these results without and with the mutant. */
+function check(catcher: Catcher, baseline: Partial<TestRun>, mutated: Partial<TestRun>): Promise<CatchResult> {
   const mutant: Mutant = { fault: 'a fault', package: 'raft', code: 'a', replacement: 'b', caughtBy: [catcher] }
   let current = baseline
   const runner: Runner = {
@@ -24,15 +24,15 @@ function judge(catcher: Catcher, baseline: Partial<TestRun>, mutated: Partial<Te
     },
     runProgram: async () => ({ output: current.output ?? '' }),
   }
-  return new MutantJudge([mutant]).judge(runner, mutant, catcher)
+  return new MutantChecker([mutant]).check(runner, mutant, catcher)
 }
 
 test('a mutant is caught by the test that it names', async () => {
-  expect(await judge(named, { passed: ['old'] }, { failed: ['old'] })).toEqual({ isCaught: true })
+  expect(await check(named, { passed: ['old'] }, { failed: ['old'] })).toEqual({ isCaught: true })
 })
 
 test('a mutant whose test was renamed is caught by the file, and the new title is reported', async () => {
-  expect(await judge(named, { passed: ['new'] }, { failed: ['new'] })).toEqual({
+  expect(await check(named, { passed: ['new'] }, { failed: ['new'] })).toEqual({
     isCaught: true,
     note: 'NEW TITLE in a.test.ts: "new" replaces "old"',
   })
@@ -45,12 +45,12 @@ test.each<[string, Partial<TestRun>, Partial<TestRun>]>([
   ['no test runs', {}, {}],
   ['the run crashes', { passed: ['old'] }, { hasOtherErrors: true }],
 ])('a mutant is not caught if %s', async (_, baseline, mutated) => {
-  expect(await judge(named, baseline, mutated)).toMatchObject({ isCaught: false })
+  expect(await check(named, baseline, mutated)).toMatchObject({ isCaught: false })
 })
 
 test('a mutant that uses an unknown name is outdated', async () => {
   const mutated = { failed: ['old'], output: 'ReferenceError: b is not defined' }
-  await expect(judge(named, { passed: ['old'] }, mutated)).rejects.toThrow('is outdated')
+  await expect(check(named, { passed: ['old'] }, mutated)).rejects.toThrow('is outdated')
 })
 
 test.each([
@@ -59,6 +59,6 @@ test.each([
   ['STALE SEEDS', false, '1 histories, 0 failed', '5 histories, 0 failed'],
   ['did not finish', false, '1 histories, 0 failed', 'The program did not end within 180 s.'],
 ])('only a history that fails through a mutant catches it: %s', async (note, isCaught, baseline, mutated) => {
-  const judgement = await judge(histories, { output: baseline }, { output: mutated })
-  expect(judgement).toEqual({ isCaught, note: expect.stringContaining(note) })
+  const result = await check(histories, { output: baseline }, { output: mutated })
+  expect(result).toEqual({ isCaught, note: expect.stringContaining(note) })
 })

@@ -6,7 +6,7 @@ export type Runner = Pick<MutantRunner, 'without' | 'runTests' | 'runProgram'>
 type CatcherOf<Kind> = Extract<Catcher, { kind: Kind }>
 
 /** The result of one catcher with one mutant. */
-export interface Judgement {
+export interface CatchResult {
   readonly isCaught: boolean
   /** Why the mutant is not caught, or what its list does not say about how it is caught. */
   readonly note?: string
@@ -16,7 +16,7 @@ export interface Judgement {
 const shownCharacters = 1_000
 
 /** Decides whether mutants are caught: a test or a history must fail with the mutant, and pass without it. */
-export class MutantJudge {
+export class MutantChecker {
   readonly #tests: readonly CatcherOf<'test'>[]
   readonly #baselines = new Map<string, Promise<TestRun>>()
 
@@ -26,9 +26,9 @@ export class MutantJudge {
   }
 
   /** @throws Error if the mutant no longer fits the sources */
-  async judge(runner: Runner, mutant: Mutant, catcher: Catcher): Promise<Judgement> {
-    if (catcher.kind === 'test') return this.#judgeByTests(runner, mutant, catcher)
-    if (catcher.kind === 'histories') return judgeByHistories(runner, mutant, catcher)
+  async check(runner: Runner, mutant: Mutant, catcher: Catcher): Promise<CatchResult> {
+    if (catcher.kind === 'test') return this.#checkWithTests(runner, mutant, catcher)
+    if (catcher.kind === 'histories') return checkWithHistories(runner, mutant, catcher)
     // `npm test` runs the searches without a mutant.
     const search = () => runner.runProgram('test/protocol/model.ts', [catcher.scenario])
     const { output } = await runMutated(runner, mutant, search)
@@ -37,7 +37,7 @@ export class MutantJudge {
   }
 
   /** Tries the test with the given title. If there is none, or it passes, tries the whole file. */
-  async #judgeByTests(runner: Runner, mutant: Mutant, { file, name }: CatcherOf<'test'>): Promise<Judgement> {
+  async #checkWithTests(runner: Runner, mutant: Mutant, { file, name }: CatcherOf<'test'>): Promise<CatchResult> {
     for (const request of [{ file, titles: [name] }, { file }]) {
       const isWholeFile = request.titles === undefined
       const baseline = await (isWholeFile ? this.#baseline(runner, request) : this.#baselineOfTitle(runner, file, name))
@@ -69,7 +69,11 @@ export class MutantJudge {
   }
 }
 
-async function judgeByHistories(runner: Runner, mutant: Mutant, catcher: CatcherOf<'histories'>): Promise<Judgement> {
+async function checkWithHistories(
+  runner: Runner,
+  mutant: Mutant,
+  catcher: CatcherOf<'histories'>,
+): Promise<CatchResult> {
   const { simulator, from, count, given = [] } = catcher
   const mix = given.flatMap(([name, value]) => ['--with', `${name}=${value}`])
   const simulate = (first: number, seeds: number) =>
@@ -101,6 +105,6 @@ function hasPassed({ failed, hasOtherErrors }: TestRun): boolean {
   return failed.length === 0 && !hasOtherErrors
 }
 
-function missed(reason: string, output = ''): Judgement {
+function missed(reason: string, output = ''): CatchResult {
   return { isCaught: false, note: `${reason}\n${output.trim().slice(0, shownCharacters)}`.trim() }
 }
