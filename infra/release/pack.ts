@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, posix, resolve } from 'node:path'
+import { lockBuild } from './build-lock.ts'
 
 interface Manifest {
   readonly name: string
@@ -32,10 +33,6 @@ export function pack(into: string): ReadonlyMap<string, string> {
   const draft = mkdtempSync(join(tmpdir(), 'verdict-pack-'))
   try {
     mkdirSync(into, { recursive: true })
-    execFileSync(process.execPath, ['infra/release/prepare.mjs'], {
-      cwd: root,
-      env: { ...process.env, VERDICT_CLONE: '' },
-    })
     const whole = read('.')
     const packages = new Map([[whole.name, verdict(whole, join(draft, whole.name))]])
     for (const entry of Object.keys(whole.exports)) {
@@ -54,8 +51,13 @@ export function pack(into: string): ReadonlyMap<string, string> {
   }
 }
 
-/** The root package without what only a clone has use for: sources and scripts, which installers would act on. */
+/** Builds the root package without what only a clone has use for: sources and scripts, which installers would act on. */
 function verdict(manifest: Manifest, folder: string): string {
+  using _lock = lockBuild()
+  execFileSync(process.execPath, ['infra/release/prepare.mjs'], {
+    cwd: root,
+    env: { ...process.env, VERDICT_CLONE: '' },
+  })
   const deploy = ['infra/deploy/prometheus/rules.yaml', 'infra/deploy/grafana/verdict.json']
   const filter = (path: string): boolean => !path.endsWith('.png') // as `files` of package.json
   for (const part of ['dist', 'docs', ...deploy]) {

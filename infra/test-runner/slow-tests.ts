@@ -12,21 +12,30 @@ const slow = [
   'test/{mutants,processes}/**/*.release.test.ts',
   'packages/testing/test/conformance/mysql.test.ts',
   'packages/testing/test/crash-kit/postgres.test.ts',
-  'services/{loyalty,orders}/test/crash.test.ts',
+  'services/{loyalty,orders,payments}/test/crash.test.ts',
   'test/lab/{compare/compare,locks/locks}.test.ts',
-  'test/processes/console/{faults,night}.test.ts',
+  'test/processes/console/{console,faults,night}.test.ts',
   'test/processes/end-to-end/{chaos,collectors,crashes,demo,demo-traces,messages,mysql-deadlocks,nest-migration}.test.ts',
-  'test/processes/end-to-end/{operators,raft,raft-thin-link,rolling,settings,small-broker,starting}.test.ts',
+  'test/processes/end-to-end/{operators,raft,raft-thin-link,rolling,settings,small-broker,starting,traces}.test.ts',
+  'test/processes/install/install.test.ts',
   'test/processes/libraries/crashes.test.ts',
   'test/processes/members/{group-restore,group-save,members}.test.ts',
-  'test/processes/telemetry/pictures.test.ts',
+  'test/processes/readme/{call-chain,coordination,existing-service}.test.ts',
+  'test/processes/rehearsal/faults.test.ts',
+  'test/processes/releases/express.test.ts',
+  'test/processes/telemetry/{driver,pictures}.test.ts',
 ]
+
+/** The files that `npm run test:slow` runs. */
+export function slowTests(): string[] {
+  return globSync(slow, { cwd: root })
+}
 
 /** The test files that an npm script must not run. */
 export function testsLeftOut(command: string): string[] {
   if (command === 'mutants') return []
   if (command !== 'test:slow') return slow
-  const kept = globSync(slow, { cwd: root })
+  const kept = slowTests()
   const all = globSync(['{packages,services}/*/test/**/*.test.ts', 'test/**/*.test.ts'], {
     cwd: root,
     exclude: ['**/node_modules'],

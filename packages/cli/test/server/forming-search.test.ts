@@ -1,9 +1,10 @@
-// Random histories of `FormingModel`. FORMING_SEEDS=10000 runs more of them.
+// Random histories of `FormingModel`. FORMING_SEEDS=10000 runs more of them, and SEED sets the first seed.
 import { SeededRandom } from '@verdict/runtime/simulated'
 import { expect, test } from 'vitest'
 import { emptyVolume, FormingModel, type Machine, UndetectedCopy, type Volume } from './forming-model.ts'
 
 const seeds = Number(process.env['FORMING_SEEDS'] ?? 60)
+const firstSeed = Number(process.env['SEED'] ?? 1)
 
 const faultTicks = 150
 
@@ -126,7 +127,7 @@ class History {
 function search(size: number, losses: Losses): readonly string[] {
   const seen = new Set<string>()
   let undetected = 0
-  for (let seed = 1; seed <= seeds; seed += 1) {
+  for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
     const history = new History(seed, size, losses)
     try {
       history.run()

@@ -1,0 +1,147 @@
+import { globSync, readFileSync } from 'node:fs'
+import { passes } from '../../../test/processes/differential/check.ts'
+import { biases } from '../../../test/simulation/biases.ts'
+import type { Overrides } from '../../../test/simulation/history-config.ts'
+import { slowTests } from '../../test-runner/slow-tests.ts'
+import { type Counts, countChaos, countLockedWrites, countPrograms, countRuns, countTests } from './results.ts'
+
+/** A script of package.json. */
+export interface Command {
+  readonly script: string
+  readonly args: readonly (string | number)[]
+  readonly env?: Readonly<Record<string, string>>
+  readonly count: (output: string) => Counts
+}
+
+export interface Part {
+  readonly name: string
+  /** What its counts mean. */
+  readonly unit: string
+  readonly usesSeed?: boolean
+  /** Whether `--minutes` bounds it. */
+  readonly isTimed?: boolean
+  /** Each command is requested when the one before has ended. */
+  readonly commands: (seed: number, minutes: number) => Iterable<Command>
+}
+
+const mutantShares = 6
+const search = { usesSeed: true, isTimed: true }
+
+function tests(name: string, script: string, args: () => readonly string[], env: Command['env'] = {}): Part {
+  return { name, unit: 'tests', commands: () => [{ script, args: args(), env, count: countTests }] }
+}
+
+/** The test files of `npm test` whose path or text matches. */
+function testsMatching(pattern: RegExp): string[] {
+  const slow = slowTests()
+  return globSync(['packages/*/test/**/*.test.ts', 'test/processes/*/*.test.ts']).filter(
+    (file) => !slow.includes(file) && pattern.test(`${file}\n${readFileSync(file, 'utf8')}`),
+  )
+}
+
+/** Tests of the wire protocol, logins, permissions, TLS and clusters, and of `verdict server`, which configures nats-server. */
+const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|^test\/processes\/(?:security|server)\//
+
+const slowFolders = ['changing', 'server', 'end-to-end']
+const slowGroupOf = (file: string): string =>
+  slowFolders.find((folder) => file.startsWith(`test/processes/${folder}/`)) ?? 'other'
+
+/** Runs the simulator of the whole system, with an equal share of the time for each mix. */
+function simulator(name: string, mixes: readonly Overrides[]): Part {
+  const commands: Part['commands'] = (seed, minutes) =>
+    mixes.map((mix) => {
+      const range = ['--from', seed, '--seeds', 1_000_000, '--within', (minutes * 60) / mixes.length]
+      const args = [...range, ...mix.flatMap((pair) => ['--with', pair.join('=')])]
+      return { script: 'simulate', args, count: countRuns }
+    })
+  return { name: `simulate-${name}`, unit: 'histories', ...search, commands }
+}
+
+/** Fills the time with batches of consecutive seeds, for a command without a time limit. The speed of each batch gives the size of the next. */
+function batches(name: string, unit: string, least: number, batch: (from: number, seeds: number) => Command): Part {
+  const longestBatchMs = 120_000
+  function* commands(seed: number, minutes: number): Iterable<Command> {
+    const endMs = performance.now() + minutes * 60_000
+    for (let from = seed, seeds = least; seeds >= least; ) {
+      const startMs = performance.now()
+      yield batch(from, seeds)
+      const nowMs = performance.now()
+      from += seeds
+      seeds = Math.floor((seeds * Math.min(endMs - nowMs, longestBatchMs)) / (nowMs - startMs))
+    }
+  }
+  return { name, unit, ...search, commands }
+}
+
+function chaos(name: string, option: string): Part {
+  const commands: Part['commands'] = (seed, minutes) => [
+    { script: 'chaos', args: [option, minutes, '--seed', seed], count: countChaos },
+  ]
+  return { name: `chaos-${name}`, unit: 'commits', ...search, commands }
+}
+
+/** A test file that takes its first seed from SEED, and the number of seeds from `variable`. */
+function seededTest(file: string, variable: string): (from: number, seeds: number) => Command {
+  return (from, seeds) => ({
+    script: 'test',
+    args: [file],
+    env: { SEED: String(from), [variable]: String(seeds) },
+    count: (output) => {
+      const counts = countTests(output)
+      return { ...counts, passed: counts.passed > 0 && counts.failed === 0 ? seeds : 0 }
+    },
+  })
+}
+
+/** The parts of the release check. Paths are relative to the root of the repository, where npm runs scripts. */
+export const parts: readonly Part[] = [
+  ...['npm', 'pnpm'].map((installer) => tests(`previous-${installer}`, 'test:previous', () => [installer])),
+  tests('versions', 'test:versions', () => []),
+  ...[...slowFolders, 'other'].map((group) =>
+    tests(`slow-${group}`, 'test:slow', () => slowTests().filter((file) => slowGroupOf(file) === group)),
+  ),
+  ...['2.9.10', '2.10.27'].map((version) =>
+    tests(`nats-${version}`, 'test', () => testsMatching(dependsOnNats), { NATS_VERSION: version }),
+  ),
+  simulator('system', [[]]),
+  simulator('mixes', [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
+  ...['chains', 'http', 'deadlocks', 'bursts', 'snapshots'].map((kind) => simulator(kind, [[[kind, 1]]])),
+  ...['raft', 'paxos'].map((consensus) =>
+    batches(`simulate-${consensus}`, 'histories', 10, (from, seeds) => ({
+      script: 'simulate:raft',
+      args: ['--consensus', consensus, '--from', from, '--seeds', seeds],
+      count: countRuns,
+    })),
+  ),
+  batches('simulate-forming', 'seeds', 200, seededTest('packages/cli/test/server/forming-search', 'FORMING_SEEDS')),
+  {
+    name: 'properties',
+    unit: 'tests',
+    usesSeed: true,
+    commands: (seed) => {
+      const args = testsMatching(/from 'fast-check'|random-text\.ts/)
+      return [{ script: 'test', args, env: { SEED: String(seed) }, count: countTests }]
+    },
+  },
+  ...['strict', 'default'].map((mode) =>
+    batches(`differential-${mode}`, 'programs', 30, (from, seeds) => ({
+      script: 'differential',
+      args: ['--mode', mode, '--from', from, '--seeds', seeds],
+      count: (output) => countPrograms(output, passes),
+    })),
+  ),
+  batches('differential-http', 'seeds', 200, seededTest('packages/http/test/differential', 'HTTP_CASES')),
+  chaos('calls', '--calls'),
+  chaos('mysql', '--mysql'),
+  {
+    name: 'chaos-locks',
+    unit: 'commits',
+    isTimed: true,
+    commands: (_, minutes) => [{ script: 'chaos', args: ['--locks', '--minutes', minutes], count: countLockedWrites }],
+  },
+  ...Array.from({ length: mutantShares }, (_, index) => ({
+    name: `mutants-${index + 1}`,
+    unit: 'mutants',
+    commands: () => [{ script: 'mutants', args: ['--share', `${index + 1}/${mutantShares}`], count: countRuns }],
+  })),
+]
