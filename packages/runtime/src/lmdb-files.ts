@@ -2,7 +2,7 @@ import { accessSync, closeSync, constants, existsSync, fstatSync, openSync, read
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { flushNames, freeBytes } from './disk.ts'
-import { clearTimeout, setTimeout } from './timers.ts'
+import { processClock, withTimeLimit } from './time-limit.ts'
 
 /** Space for LMDB's files, with a margin. */
 const bytesForFiles = 1024 * 1024
@@ -113,13 +113,15 @@ const longestMs = 1_000
  */
 export async function reasonOfCommit(error: unknown): Promise<unknown> {
   if (!(error instanceof Error) || !('commitError' in error)) return error
-  const { promise: silence, resolve } = Promise.withResolvers<unknown>()
-  const timer = setTimeout(resolve, longestMs, new Error('Operation not permitted', { cause: error }))
   const commitError = Promise.resolve(error.commitError).then(
     () => error,
     (reason: unknown) => reason,
   )
-  const reason = await Promise.race([commitError, silence])
-  clearTimeout(timer)
-  return reason
+  const silence = new Error('Operation not permitted', { cause: error })
+  return await withTimeLimit(
+    processClock,
+    longestMs,
+    () => commitError,
+    () => silence,
+  )
 }

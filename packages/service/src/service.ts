@@ -11,7 +11,8 @@ import {
 } from '@verdict/participant/internal'
 import { describeError, type LocalParticipant, participantName } from '@verdict/protocol'
 import { declarations, guardRequests, localInstances, sharedValue } from '@verdict/protocol/internal'
-import { connectNats, defaultsFor, timers } from '@verdict/runtime'
+import { connectNats, defaultsFor } from '@verdict/runtime'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import { strict } from './database.ts'
 import { InstanceStarter, isOutage, type Servable } from './instance-starter.ts'
 import { loadPart } from './optional-parts.ts'
@@ -97,7 +98,7 @@ export class Service<R extends Registry<R> = object> {
     }
     if (!(this.#options.connectAtStart ?? !isCalled)) return
     const connecting = pending.connect()
-    const refusal = this.#isInOutage ? undefined : await within(groupWaitMs, connecting)
+    const refusal = this.#isInOutage ? undefined : await withTimeLimit(processClock, groupWaitMs, () => connecting)
     if (refusal !== undefined) throw refusal
   }
 
@@ -162,7 +163,9 @@ export class Service<R extends Registry<R> = object> {
     this.#beginShutdown()
     const own = [...localInstances].filter(({ participant }) => participant === this.#participant)
     // A paused instance starts no job, so `settle` only waits.
-    this.#branchesFinished ??= within(branchesMs, Promise.allSettled(own.map(({ calls }) => calls.settle())))
+    this.#branchesFinished ??= withTimeLimit(processClock, branchesMs, () =>
+      Promise.allSettled(own.map(({ calls }) => calls.settle())),
+    )
     await this.#branchesFinished
   }
 
@@ -196,7 +199,8 @@ export class Service<R extends Registry<R> = object> {
   async #stop(waitMs: number | undefined): Promise<void> {
     this.#starter?.cancel()
     try {
-      await (waitMs === undefined ? this.#closeClient() : within(waitMs, this.#closeClient()))
+      const closing = this.#closeClient()
+      await (waitMs === undefined ? closing : withTimeLimit(processClock, waitMs, () => closing))
     } finally {
       await this.#serving?.stop()
       this.#ignoreSignals?.()
@@ -219,25 +223,13 @@ function declareCalls({ calls = {}, allow }: AllOptions): void {
 async function findOutage({ name, servers, credentials, tls }: AllOptions): Promise<string | undefined> {
   const connecting = connectNats({ name, servers, credentials, tls, onStatus: () => undefined })
   try {
-    const isConnected = await within(
-      natsWaitMs,
+    const isConnected = await withTimeLimit(processClock, natsWaitMs, () =>
       connecting.then((bus) => bus.close()).then(() => true),
     )
     return isConnected ? undefined : `NATS has not answered within ${natsWaitMs / 1_000} s. Check its address.`
   } catch (error) {
     if (isOutage(error)) return error.message
     throw error
-  }
-}
-
-/** Resolves as the promise does, or with undefined after this time. */
-async function within<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
-  const { promise: late, resolve } = Promise.withResolvers<undefined>()
-  const timer = timers.setTimeout(() => resolve(undefined), ms)
-  try {
-    return await Promise.race([promise, late])
-  } finally {
-    timers.clearTimeout(timer)
   }
 }
 

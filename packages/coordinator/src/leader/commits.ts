@@ -26,6 +26,7 @@ import {
   type WireError,
 } from '@verdict/protocol'
 import { FairQuota, TimerQueue } from '@verdict/runtime'
+import { WakeTimer } from '@verdict/runtime/internal'
 import {
   advanceCommit,
   awaitedVotes,
@@ -51,7 +52,6 @@ import type { Coordination } from './coordination.ts'
 import type { Deliveries } from './deliveries.ts'
 import { earlierTries, type InstanceRouter } from './instance-router.ts'
 import type { LeaderContext } from './leader-context.ts'
-import { WakeTimer } from './wake-timer.ts'
 
 type RequestEvent = Extract<CommitEvent, { kind: 'commitRequested' | 'abortRequested' }>
 
@@ -332,7 +332,7 @@ export class Commits {
     this.#context.instrumentation.commitStepped(commit, event, effects)
     this.#count(pending, voter)
     this.#timers.set(id, wakeAtMs(commit))
-    this.#timer.setAt(this.#timers.nextMs())
+    this.#timer.setNoLaterThan(this.#timers.nextMs())
     for (const effect of effects) this.#perform(id, pending, effect)
   }
 
@@ -355,7 +355,7 @@ export class Commits {
       const pausedUntilMs = stuck.isolate(id, () => this.#wakeOne(id))
       if (pausedUntilMs !== undefined) this.#timers.set(id, pausedUntilMs)
     }
-    this.#timer.setAt(this.#timers.nextMs())
+    this.#timer.setNoLaterThan(this.#timers.nextMs())
   }
 
   #wakeOne(id: TransactionId): void {

@@ -10,6 +10,7 @@ import {
 } from '@verdict/protocol'
 import type { LogIndex } from '@verdict/raft'
 import { TimerQueue } from '@verdict/runtime'
+import { WakeTimer } from '@verdict/runtime/internal'
 import { Backlog, type UnacknowledgedOutcome } from '../core/backlog.ts'
 import {
   advanceDelivery,
@@ -32,7 +33,6 @@ import { bytesOf, joinWaiters, type Results, replyFrom, type Waiter } from '../c
 import type { Coordination } from './coordination.ts'
 import { earlierTries, type InstanceRouter } from './instance-router.ts'
 import type { LeaderContext } from './leader-context.ts'
-import { WakeTimer } from './wake-timer.ts'
 
 interface PendingDelivery {
   readonly delivery: Delivery
@@ -204,7 +204,7 @@ export class Deliveries {
     }
     const heldSinceMs = this.#context.clock.nowMs()
     this.#holds.set(record.id, heldSinceMs + holdMs)
-    this.#holdTimer.setAt(heldSinceMs + holdMs)
+    this.#holdTimer.setNoLaterThan(heldSinceMs + holdMs)
     this.reply(record, { ...waiter, wait: 'applied', heldSinceMs }, results)
   }
 
@@ -217,7 +217,7 @@ export class Deliveries {
         else this.#reply(pending.delivery.record, waiter)
       }
     }
-    this.#holdTimer.setAt(this.#holds.nextMs())
+    this.#holdTimer.setNoLaterThan(this.#holds.nextMs())
   }
 
   #keepsUp(record: StoredRecord): boolean {
@@ -372,7 +372,7 @@ export class Deliveries {
 
   #armSettle(): void {
     const { clock, settings } = this.#context
-    this.#settleTimer.setAt(clock.nowMs() + (this.#coordination.isAwaited ? 0 : settings.settleDelayMs))
+    this.#settleTimer.setNoLaterThan(clock.nowMs() + (this.#coordination.isAwaited ? 0 : settings.settleDelayMs))
   }
 
   #flushSettled(): void {
@@ -419,7 +419,7 @@ export class Deliveries {
 
   #armWave(): void {
     const nextMs = this.#mayLoad() ? Number.NEGATIVE_INFINITY : this.#timers.nextMs()
-    if (nextMs !== undefined) this.#waveTimer.setAt(Math.max(nextMs, this.#nextWaveMs))
+    if (nextMs !== undefined) this.#waveTimer.setNoLaterThan(Math.max(nextMs, this.#nextWaveMs))
   }
 
   #wave(): void {

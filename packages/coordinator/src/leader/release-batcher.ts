@@ -1,5 +1,6 @@
 import type { Released, ReplyAddress, Revision } from '@verdict/protocol'
 import type { Timer } from '@verdict/runtime'
+import { sleep } from '@verdict/runtime/internal'
 import { claimOf, claimsOf } from '../core/machine/coordination/claims.ts'
 import type { LeaderContext } from './leader-context.ts'
 
@@ -85,7 +86,7 @@ export class ReleaseBatcher {
         await this.#end(claims)
         return true
       } catch {
-        await new Promise<void>((resolve) => this.#context.clock.after(timeoutMs, resolve))
+        await sleep(this.#context.clock, timeoutMs)
       }
     }
     return false

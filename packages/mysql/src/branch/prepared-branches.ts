@@ -1,7 +1,6 @@
 import type { BranchKey } from '@verdict/participant'
 import type { ParticipantName } from '@verdict/protocol'
-import { timers } from '@verdict/runtime'
-import { BoundedMap } from '@verdict/runtime/internal'
+import { BoundedMap, processClock, sleep } from '@verdict/runtime/internal'
 import { endTimeoutMs, within } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
@@ -107,7 +106,7 @@ async function untie(connection: Connection, xa: string): Promise<void> {
   for (;;) {
     const owner = await ownerOf(connection, xa)
     if (owner !== null) await connection.query(`kill connection ${owner}`).catch(unlessGone)
-    await pause(owner === null ? detachDelayMs : killPauseMs)
+    await sleep(processClock, owner === null ? detachDelayMs : killPauseMs)
     if (owner === null) return
   }
 }
@@ -120,8 +119,4 @@ export async function ownerOf(connection: Connection, xa: string): Promise<numbe
 
 function unlessGone(error: unknown): void {
   if (errorNumber(error) !== errorNumbers.unknownSession) throw error
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => timers.setTimeout(resolve, ms))
 }

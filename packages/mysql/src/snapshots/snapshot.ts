@@ -1,5 +1,6 @@
 // A snapshot in the session of a branch. The gate is a lock of the session, so it outlasts the restart of the XA transaction that takes the snapshot. Each step
 // checks that the branch has not ended before it sends statements, so none can follow the branch's rollback. The reset after that rollback opens the gate, too.
+
 import { type BranchSnapshot, ResourceRefusal, type SnapshotFacts } from '@verdict/participant'
 import {
   type GroupId,
@@ -10,6 +11,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
+import { processClock, sleep } from '@verdict/runtime/internal'
 import { contextOf, guardForSnapshots, reason } from '@verdict/sql'
 import type { BranchSession } from '../branch/session.ts'
 import type { Connection } from '../connection/connection.ts'
@@ -90,7 +92,7 @@ export class MysqlSnapshot implements BranchSnapshot {
         (await this.#use().query(selectTakenSlot(gate))).length > 0 ||
         (connection.kind === 'MariaDB' && (await this.#context.hasPreparedLone()))
       )
-        await new Promise((resolve) => timers.setTimeout(resolve, pollMs))
+        await sleep(processClock, pollMs)
     })
   }
 

@@ -6,6 +6,7 @@ import {
   maxStoreFindings,
   type StoreCondition,
 } from '@verdict/protocol'
+import { withTimeLimit } from '@verdict/runtime/internal'
 import type { FailedAttempt, OutboxBacklog } from '../core/job-types.ts'
 import type { InstanceContext } from '../instance/instance-context.ts'
 import { version } from '../telemetry/version.ts'
@@ -152,14 +153,16 @@ export class InstanceReporter {
       .finally(() => {
         this.#examining = undefined
       })
-    const { promise: late, resolve } = Promise.withResolvers<Examined>()
-    const timer = world.clock.after(examineMs, () => {
-      const { examined = noAnswer, atMs = -Infinity } = this.#previous ?? {}
-      resolve(world.clock.nowMs() - atMs < lateResultMs ? examined : noAnswer)
-    })
-    const examined = await Promise.race([this.#examining, late])
-    timer.cancel()
-    return examined
+    const examining = this.#examining
+    return await withTimeLimit(
+      world.clock,
+      examineMs,
+      () => examining,
+      () => {
+        const { examined = noAnswer, atMs = -Infinity } = this.#previous ?? {}
+        return world.clock.nowMs() - atMs < lateResultMs ? examined : noAnswer
+      },
+    )
   }
 
   /** Never rejects. If the store fails, the last result stays, and the examination reports the cause. */

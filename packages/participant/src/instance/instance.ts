@@ -16,6 +16,7 @@ import {
 } from '@verdict/protocol'
 import { httpOperation, snapshotOperation } from '@verdict/protocol/internal'
 import { type BusMessage, FairQueue, type Subscription, type Timer, type World } from '@verdict/runtime'
+import { sleep } from '@verdict/runtime/internal'
 import { localName } from '../context/local-code.ts'
 import type { AnyOperation } from '../contract/operation.ts'
 import { type Resource, ResourceUnfitError } from '../contract/resource.ts'
@@ -422,7 +423,7 @@ export class Instance {
     // A request that is on its way when the subscription ends is lost, and its owner has to abort. So the instance stays to refuse requests until its offers
     // have lapsed (rule H11). A bus without a connection has no such requests.
     const stayMs = world.bus.whenRegained === undefined ? 0 : Math.min(settings.drainMs, this.#branches.offersLeftMs)
-    if (stayMs > 0) await new Promise<void>((resolve) => world.clock.after(stayMs, resolve))
+    if (stayMs > 0) await sleep(world.clock, stayMs)
     await this.#idle(settings.drainMs - Math.max(0, stayMs))
     await this.#outbox.close()
     await this.#branches.stop()

@@ -1,4 +1,5 @@
 import { type Epoch, type GroupId, maxIdsPerMessage, type SweepAnswer, type TransactionId } from '@verdict/protocol'
+import { WakeTimer } from '@verdict/runtime/internal'
 import {
   advanceCleanup,
   type CleanupEffect,
@@ -8,7 +9,6 @@ import {
   isExpired,
   knownHorizon,
 } from '../core/journal-cleanup.ts'
-import { WakeTimer } from '../wake-timer.ts'
 import type { InstanceContext } from './instance-context.ts'
 
 /**

@@ -21,10 +21,9 @@ import {
   type WithdrawalResult,
   withStoringParticipant,
 } from '@verdict/protocol/internal'
-import { concernsToken, inRootContext } from '@verdict/runtime/internal'
+import { concernsToken, inRootContext, WakeTimer, withTimeLimit } from '@verdict/runtime/internal'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Destination } from '../core/job-types.ts'
-import { WakeTimer } from '../wake-timer.ts'
 import { noGroup } from './core/cron.ts'
 import {
   advanceRelay,
@@ -186,13 +185,12 @@ export class Relay implements RelayHandle {
   async close(): Promise<void> {
     this.#apply({ kind: 'stopped' })
     this.#stopped.abort()
-    const late = Promise.withResolvers<void>()
-    const timer = this.#context.world.clock.after(closeMs, late.resolve)
-    const closing = [...this.#connecting.values()].map(async ({ passing }) => {
-      await (await passing.catch(() => undefined))?.close()
+    await withTimeLimit(this.#context.world.clock, closeMs, () => {
+      const closing = [...this.#connecting.values()].map(async ({ passing }) => {
+        await (await passing.catch(() => undefined))?.close()
+      })
+      return Promise.all(closing)
     })
-    await Promise.race([Promise.all(closing), late.promise])
-    timer.cancel()
   }
 
   #apply(event: RelayEvent): void {
@@ -271,10 +269,6 @@ export class Relay implements RelayHandle {
   async #connected(group: GroupId): Promise<Connected> {
     const { world, participant } = this.#context
     const { passing, sinceMs } = this.#connect(group)
-    const late = Promise.withResolvers<Connected>()
-    const timer = world.clock.after(Math.max(0, sinceMs + connectMs - world.clock.nowMs()), () =>
-      late.resolve({ kind: 'unconnected', reason: unconnected(group) }),
-    )
     const connected = passing.then(
       (client): Connected => ({ kind: 'connected', passing: client }),
       (error: unknown): Connected =>
@@ -282,11 +276,13 @@ export class Relay implements RelayHandle {
           ? { kind: 'barred', reason: mayNotPassOn(participant, error) }
           : { kind: 'unconnected', reason: unconnected(group, error) },
     )
-    try {
-      return await Promise.race([connected, late.promise])
-    } finally {
-      timer.cancel()
-    }
+    const leftMs = Math.max(0, sinceMs + connectMs - world.clock.nowMs())
+    return await withTimeLimit(
+      world.clock,
+      leftMs,
+      () => connected,
+      (): Connected => ({ kind: 'unconnected', reason: unconnected(group) }),
+    )
   }
 
   /** The client for the transactions of a group. After a failure the next call connects anew: the permission may have been given since. */

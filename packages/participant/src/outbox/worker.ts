@@ -1,8 +1,7 @@
 import { type CallKey, type GroupId, groupOf, type TransactionId } from '@verdict/protocol'
-import { inRootContext } from '@verdict/runtime/internal'
+import { inRootContext, WakeTimer, withTimeLimit } from '@verdict/runtime/internal'
 import type { CallTry, DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { DueCalls, OutboxBacklog } from '../core/job-types.ts'
-import { WakeTimer } from '../wake-timer.ts'
 import { Attempt, type ClaimedJob } from './attempt.ts'
 import { headsOf, type Runnable, readPoll } from './core/poll.ts'
 import {
@@ -154,11 +153,8 @@ export class Worker {
   async abandon(): Promise<void> {
     this.#apply({ kind: 'stopped' })
     for (const attempt of this.#attempts.keys()) attempt.abandon()
-    const late = Promise.withResolvers<void>()
     const { settings, world } = this.#context
-    const timer = world.clock.after(Math.min(maxAbandonMs, settings.drainMs), late.resolve)
-    await Promise.race([Promise.all(this.#performing), late.promise])
-    timer.cancel()
+    await withTimeLimit(world.clock, Math.min(maxAbandonMs, settings.drainMs), () => Promise.all(this.#performing))
   }
 
   async #quiet(): Promise<void> {

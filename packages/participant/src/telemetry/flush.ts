@@ -1,5 +1,5 @@
 import { logs, metrics, type ProxyTracerProvider, trace } from '@opentelemetry/api'
-import { timers } from '@verdict/runtime'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 
 /** Time limit of the last export, in case the collector hangs. */
 const flushMs = 2_000
@@ -18,9 +18,8 @@ export async function flushTelemetry(): Promise<void> {
     metrics.getMeterProvider(),
     logs.getLoggerProvider(),
   ]
-  const { promise: late, resolve } = Promise.withResolvers<void>()
-  const timer = timers.setTimeout(resolve, flushMs)
-  const flushed = providers.map(async (provider: Flushable) => await provider.forceFlush?.())
-  await Promise.race([late, Promise.allSettled(flushed)])
-  timers.clearTimeout(timer)
+  await withTimeLimit(processClock, flushMs, () => {
+    const flushed = providers.map(async (provider: Flushable) => await provider.forceFlush?.())
+    return Promise.allSettled(flushed)
+  })
 }

@@ -1,5 +1,6 @@
 // A branch on PostgreSQL, from BEGIN to its vote. The vote becomes durable in `prepare`, which sends the journal row and PREPARE TRANSACTION in one round
 // trip. server/durability.ts checks that the server flushes it, and end-prepared.ts applies the outcome.
+
 import type {
   BranchNote,
   BranchSnapshot,
@@ -21,7 +22,7 @@ import {
   reasonCodes,
   type TransactionId,
 } from '@verdict/protocol'
-import { timers } from '@verdict/runtime'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import {
   attempt,
   BranchEnd,
@@ -235,9 +236,12 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   /** Cancels the running statement, which saves a new connection for each victim of a deadlock. Returns whether all statements have ended. */
   async #cancel(): Promise<boolean> {
     if (!(await this.#context.cancel(this.#connection))) return false
-    const late = Promise.withResolvers<boolean>()
-    const timer = timers.setTimeout(() => late.resolve(false), cancelTimeoutMs)
-    return Promise.race([this.#connection.waitUntilIdle(), late.promise]).finally(() => timers.clearTimeout(timer))
+    return await withTimeLimit(
+      processClock,
+      cancelTimeoutMs,
+      () => this.#connection.waitUntilIdle(),
+      () => false,
+    )
   }
 
   #endOnce<K extends string>(work: () => Promise<Ended<K>>): Promise<Ended<K>> {

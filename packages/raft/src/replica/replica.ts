@@ -1,4 +1,5 @@
 import type { BusMessage, PublishOptions, Subscription, Timer, World } from '@verdict/runtime'
+import { withTimeLimit } from '@verdict/runtime/internal'
 import type { Consensus } from '../core/consensus.ts'
 import { checkPayload, decodeEnvelope, encodeMessage, maxHeaderBytes } from '../core/leader/codec.ts'
 import type { Effect, OverloadLimit, WhyRefused } from '../core/leader/effect.ts'
@@ -360,10 +361,7 @@ export class RunningReplica<Result> implements Replica<Result> {
   async #stopAll(): Promise<void> {
     const { clock } = this.#options.world
     const hasLed = this.state.role.kind === 'leader'
-    const { promise: late, resolve } = Promise.withResolvers<void>()
-    const patience = clock.after(this.state.settings.electionTimeoutMinMs, resolve)
-    await Promise.race([this.#proposals.idle(), late])
-    patience.cancel()
+    await withTimeLimit(clock, this.state.settings.electionTimeoutMinMs, () => this.#proposals.idle())
     // If no replica can take over in time, the others elect a leader after their time-out.
     await this.#administration.transfer(undefined).catch(() => {})
     this.#enqueue({ kind: 'shutdownRequested', hasLed })

@@ -10,6 +10,7 @@ import {
   type SubscribeOptions,
   type Subscription,
 } from '../bus.ts'
+import { processClock, withTimeLimit } from '../time-limit.ts'
 import { clearTimeout, nowMs, setImmediate, setTimeout } from '../timers.ts'
 import { type Access, type NatsAccess, readAccess } from './access.ts'
 import { isRefusal, NatsConnectionError } from './connection-error.ts'
@@ -373,11 +374,8 @@ class ConnectedBus implements NatsBus {
 
   /** Waits until messages have reached the server, but not for a server that hangs. */
   async #drain(): Promise<void> {
-    const { promise: isSilent, resolve } = Promise.withResolvers<void>()
-    const timer = setTimeout(resolve, silentMs)
     // Rejects when the connection breaks: then there is nothing left to send.
-    await Promise.race([this.#connection.drain().catch(() => undefined), isSilent])
-    clearTimeout(timer)
+    await withTimeLimit(processClock, silentMs, () => this.#connection.drain().catch(() => undefined))
   }
 
   /** Processes the events of the connection. */

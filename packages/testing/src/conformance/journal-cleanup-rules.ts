@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import type { BranchNote, CommitResult, PrepareResult } from '@verdict/participant'
-import { timers } from '@verdict/runtime'
+import { processClock, sleep } from '@verdict/runtime/internal'
 import type { Rule } from './rule.ts'
 
 const floor = 1_000 // the epochs below it differ in all relevant digits of an id
@@ -205,7 +205,7 @@ export const journalCleanupRules: readonly Rule[] = [
         const note = await fixture.committed(resource, 'a', 'new', fixture.aged(epoch))
         const copy = await fixture.written(resource, 'b', 'again')
         const commit = async (): Promise<CommitResult> => {
-          await new Promise((resolve) => timers.setTimeout(resolve, epoch % momentsMs))
+          await sleep(processClock, epoch % momentsMs)
           return copy.commit({ ...fixture.note(), id: note.id, rowAlways: false })
         }
         const forget = async (): Promise<void> => {
@@ -229,7 +229,7 @@ export const journalCleanupRules: readonly Rule[] = [
           await resource.forget([note.id])
         }
         const prepare = async (): Promise<PrepareResult> => {
-          await new Promise((resolve) => timers.setTimeout(resolve, epoch % momentsMs))
+          await sleep(processClock, epoch % momentsMs)
           return copy.prepare({ ...fixture.note(), id: note.id })
         }
         const [{ kind }] = await Promise.all([prepare(), forget()])

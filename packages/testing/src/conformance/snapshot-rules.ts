@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { BranchSnapshot, CommitResult, OpenBranch, Resource, SnapshotFacts } from '@verdict/participant'
 import { groupOf } from '@verdict/protocol'
-import { timers } from '@verdict/runtime'
+import { processClock, sleep } from '@verdict/runtime/internal'
 import type { Rule } from './rule.ts'
 import { type StoreFixture, until } from './store-fixture.ts'
 
@@ -238,5 +238,5 @@ function succeeds(step: Promise<unknown>): Promise<boolean> {
 /** Waits in short steps, so that one stall of a busy process cannot use up the time that a commit is given. */
 async function pause(durationMs: number): Promise<undefined> {
   for (let leftMs = durationMs; leftMs > 0; leftMs -= pauseStepMs)
-    await new Promise((resolve) => timers.setTimeout(resolve, Math.min(leftMs, pauseStepMs)))
+    await sleep(processClock, Math.min(leftMs, pauseStepMs))
 }

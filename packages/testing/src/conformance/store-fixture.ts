@@ -17,6 +17,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
+import { processClock, sleep } from '@verdict/runtime/internal'
 import type { StoreUnderTest } from './harness.ts'
 
 /** Short, since some tests wait for this time-out. */
@@ -224,7 +225,7 @@ export async function until<T>(request: () => Promise<T>, isDone: (answer: T) =>
     const answer = await request()
     if (isDone(answer)) return answer
     assert.ok(timers.nowMs() < endMs, message)
-    await new Promise((resolve) => timers.setTimeout(resolve, 5))
+    await sleep(processClock, 5)
   }
 }
 

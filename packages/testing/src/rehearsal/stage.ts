@@ -1,5 +1,6 @@
 import { describeError } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
+import { processClock, sleep } from '@verdict/runtime/internal'
 import type { Finding } from '../finding.ts'
 import { idle } from '../idle.ts'
 import type { InProcessWorld } from '../in-process.ts'
@@ -90,7 +91,7 @@ export class Stage<T> {
         }
         if (elapsedMs > Math.min(maxHoldMs, gate.budgetMs * maxShareOfBudget)) gate.open()
         else if (gate.blocked + results.length >= runs.length || this.#isSilent(gate)) gate.advance()
-        await pause(pollMs)
+        await sleep(processClock, pollMs)
       }
     } finally {
       gate.open()
@@ -109,7 +110,7 @@ export class Stage<T> {
     const resolved = results.filter((result) => result.status === 'fulfilled')
     const endMs = timers.nowMs() + this.#options.settleMs
     for (let pauseMs = checkPauseMs; ; pauseMs *= 2) {
-      await pause(Math.max(checkPauseMs, Math.min(pauseMs, endMs - timers.nowMs())))
+      await sleep(processClock, Math.max(checkPauseMs, Math.min(pauseMs, endMs - timers.nowMs())))
       await this.#idle(results)
       const isLast = timers.nowMs() >= endMs
       try {
@@ -140,9 +141,4 @@ export class Stage<T> {
       throw new SceneFailure(findings.hangs, results, { error })
     })
   }
-}
-
-/** Uses the real timers, also in a test that has faked them. */
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => timers.setTimeout(resolve, ms))
 }

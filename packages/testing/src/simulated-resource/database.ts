@@ -2,6 +2,7 @@ import type { CallRow, LockMode } from '@verdict/lmdb/internal'
 import type { StoreIdentity } from '@verdict/participant'
 import type { CallKey, Epoch, GroupId, ParticipantName, TransactionId } from '@verdict/protocol'
 import type { Clock, Random } from '@verdict/runtime'
+import { sleep } from '@verdict/runtime/internal'
 import { Backend } from './backend.ts'
 import { Connection } from './connection.ts'
 import { type DatabaseFaults, draw, noFaults } from './faults.ts'
@@ -112,7 +113,7 @@ export class SimulatedDatabase {
    */
   async connect(instance: string, instanceClock: Clock): Promise<Connection> {
     const latencyMs = draw(this.#random, this.#faults.latencyMs)
-    if (latencyMs > 0) await new Promise<void>((resolve) => instanceClock.after(latencyMs, resolve))
+    if (latencyMs > 0) await sleep(instanceClock, latencyMs)
     if (!this.#server.isUp || this.#draws(this.#faults.refuseConnection)) throw new ConnectionLostError()
     const connection: Connection = new Connection({
       clock: this.#clock,

@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync, readdirSync, rmSync, writeFileSync }
 import { readFile, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { OwnedElsewhereError, Ownership, systemRandom, timers } from '@verdict/runtime'
+import { processClock, sleep } from '@verdict/runtime/internal'
 import { StoreError } from '../../core/log/errors.ts'
 import type { EngineCopy } from '../storage-engine.ts'
 import { dataFile, mayBeOpen, removeBeside } from './database.ts'
@@ -126,10 +127,6 @@ export async function useCopy(from: string, use: (copy: string) => Promise<void>
   }
 }
 
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => timers.setTimeout(resolve, ms))
-}
-
 /** Returns the folder's name once the copy is written; undefined if no process writes it. */
 async function folderOfCopy(from: string, id: string): Promise<string | undefined> {
   const read = async (answer: Answer): Promise<string> => {
@@ -139,7 +136,7 @@ async function folderOfCopy(from: string, id: string): Promise<string | undefine
   for (
     let lastProgressMs = timers.nowMs(), sign = '';
     timers.nowMs() - lastProgressMs < maxSilenceMs;
-    await sleep(pollMs / 4)
+    await sleep(processClock, pollMs / 4)
   ) {
     const folder = await read('done')
     if (folder !== '') return folder
@@ -160,7 +157,7 @@ async function takeLock(folder: string): Promise<Ownership | undefined> {
       return new Ownership(join(folder, lockFile))
     } catch (cause) {
       if (!(cause instanceof OwnedElsewhereError)) return undefined
-      if (timers.nowMs() - beganMs < maxWaitMs) await sleep(pollMs)
+      if (timers.nowMs() - beganMs < maxWaitMs) await sleep(processClock, pollMs)
       else
         throw new StoreError(
           'in-use',
