@@ -62,9 +62,15 @@ async function startOn(port: number, program: PgBouncerProgram, options: PgBounc
   chmodSync(folder, 0o755)
   const [users, configuration] = [join(folder, 'users.txt'), join(folder, 'pgbouncer.ini')]
   const settings = {
-    ...{ listen_addr: '127.0.0.1', listen_port: port, unix_socket_dir: '' },
-    ...{ auth_type: 'trust', auth_file: users, admin_users: 'postgres' },
-    ...{ pool_mode: options.mode, default_pool_size: 100, max_client_conn: 300 },
+    listen_addr: '127.0.0.1',
+    listen_port: port,
+    unix_socket_dir: '',
+    auth_type: 'trust',
+    auth_file: users,
+    admin_users: 'postgres',
+    pool_mode: options.mode,
+    default_pool_size: 100,
+    max_client_conn: 300,
     server_login_retry: 0, // by default, PgBouncer rejects clients for 15 s after the server was down
     ...(process.getuid?.() === 0 && { user: 'nobody' }), // PgBouncer refuses to run as root
     ...options.settings,

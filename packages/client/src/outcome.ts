@@ -39,7 +39,8 @@ export async function findOutcome(
   request: OutcomeRequest,
 ): Promise<Outcome> {
   const { id } = doubt
-  const [lone, logged] = [listOf(doubt, 'lone'), listOf(doubt, 'logged')]
+  const lone = listOf(doubt, 'lone')
+  const logged = listOf(doubt, 'logged')
   try {
     const found =
       lone === undefined

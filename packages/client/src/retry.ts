@@ -13,8 +13,10 @@ const pauseMs = 50
 
 const maxPauseMs = 2_000
 
-/** The first and the longest pause after a deadlock. They are short, because the winner goes on at once and the victim then queues behind it. */
-const [deadlockPauseMs, maxDeadlockPauseMs] = [20, 200]
+/** The first pause after a deadlock. It is short, because the winner goes on at once and the victim then queues behind it. */
+const deadlockPauseMs = 20
+/** The longest pause after a deadlock. */
+const maxDeadlockPauseMs = 200
 
 const contention: ReadonlySet<string> = new Set([
   reasonCodes.lockTimeout,

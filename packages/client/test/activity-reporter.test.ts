@@ -21,8 +21,12 @@ const payments = participantName('payments')
 const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 0, after: () => ({ cancel: () => undefined }) }
 
 const receipt = (path: Receipt['path'], participants = [payments]): Receipt => ({
-  ...{ id, path, participants },
-  ...{ digest: undefined, applied: true, cost: undefined },
+  id,
+  path,
+  participants,
+  digest: undefined,
+  applied: true,
+  cost: undefined,
 })
 
 const aborted = (code: string, more: Partial<Reason> = {}): TransactionAborted =>
@@ -75,7 +79,12 @@ describe('ActivityReporter', () => {
     })
     const cause = { code: 'unreachable', message: 'Why.', retryable: false }
     expect(report).toEqual({
-      ...{ logged: 2, onePhase: 1, readOnly: 1, inDoubt: 1, latencies: [0, 0, 0, 0, 3], lockTimeouts: [] },
+      logged: 2,
+      onePhase: 1,
+      readOnly: 1,
+      inDoubt: 1,
+      latencies: [0, 0, 0, 0, 3],
+      lockTimeouts: [],
       commits: [{ participant: payments, count: 3 }],
       aborts: [
         { code: 'sold-out', participant: payments, count: 1 },

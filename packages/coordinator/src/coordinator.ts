@@ -185,7 +185,13 @@ class RunningCoordinator implements Coordinator {
     }
     const tooLarge = (subject: string, why: string): void => observe({ kind: 'unsendableMessage', subject, why })
     this.#ports = {
-      ...{ world, namespace: groupNamespace, subjects: groupSubjects, group, manifest, self: replica, machineVersion },
+      world,
+      namespace: groupNamespace,
+      subjects: groupSubjects,
+      group,
+      manifest,
+      self: replica,
+      machineVersion,
       publisher: new Publisher({ bus: world.bus, subjects: groupSubjects, group, replica, instrumentation, tooLarge }),
       settings: { ...defaultSettings, ...options.settings },
       instrumentation,

@@ -87,7 +87,10 @@ export async function restoreIn(
   const { promise: leading, resolve, reject } = Promise.withResolvers<void>()
   const running = await startReplica<Applied>({
     sharesMemory: true,
-    ...{ id: replica, store, settings: alone, machine: currentVersion.machine },
+    id: replica,
+    store,
+    settings: alone,
+    machine: currentVersion.machine,
     world: { ...world, bus: noopBus },
     subject: (from, to) => `raft.${from}.${to}`,
     onEvent: (event) => {

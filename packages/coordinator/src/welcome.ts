@@ -29,7 +29,9 @@ export function welcomeOf(
   const { voters, learners } = replica.membership()
   // A message to clients of 0.1.0 has room for as many replicas as may vote.
   const replicas = [...voters, ...learners].slice(0, maxReplicas)
-  const [epoch, horizon, format] = [epochOf(space), horizonOf(space), formatOf(space)]
+  const epoch = epochOf(space)
+  const horizon = horizonOf(space)
+  const format = formatOf(space)
   return { type: 'welcome', group, replicas, epoch, horizon, retentionMs, format }
 }
 

@@ -81,7 +81,9 @@ test('the summary is a valid message, however many subjects and transactions the
   const largest = (round: number): ActivityReport => {
     const names = Array.from({ length: maxActivityEntries }, (_, number) => `name-${round}-${number}`)
     return activity({
-      ...{ logged: count, inDoubt: count, latencies: [count] },
+      logged: count,
+      inDoubt: count,
+      latencies: [count],
       aborts: names.map((code) => ({ code, count, participant: participant(code), cause: { ...cause, code } })),
       lockTimeouts: names.map((name) => ({ key: makeKey('lock', name), count, message: '' })),
     })

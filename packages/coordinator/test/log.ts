@@ -119,7 +119,11 @@ export const commands: fc.Arbitrary<Command> = fc.oneof(
     arbitrary: fc
       .tuple(ids, fc.constantFrom(p, q, s), fc.subarray(['effects-lost', 'never-acknowledged'] as const), fc.boolean())
       .map(([of, participant, kinds, isGone]) => ({
-        ...{ kind: 'resolve' as const, id: of, participant, resolution, kinds },
+        kind: 'resolve' as const,
+        id: of,
+        participant,
+        resolution,
+        kinds,
         ...(isGone && { isGone }),
       })),
     weight: 1,

@@ -239,7 +239,9 @@ describe('R13: a restored group', () => {
     sweep(harness, s)
     await settled()
     expect(recordOf(harness.replica.space, lost)).toMatchObject({
-      ...{ outcome: 'committed', digest, settled: false },
+      outcome: 'committed',
+      digest,
+      settled: false,
       actor: { kind: 'holder', participant: s },
     })
     expect(sentOutcomes(harness)).toEqual([`committed ${p}`, `committed ${q}`])
@@ -264,7 +266,11 @@ describe('R13: a restored group', () => {
     for (const participant of known) expect(await sweepAnswer(harness, participant)).toBe('forgotten')
     const lostAt = (participant: ParticipantName): void =>
       harness.sendAs(participant, {
-        ...{ type: 'hazard', id: lost, digest, kind: 'effects-lost', note: 'gone' },
+        type: 'hazard',
+        id: lost,
+        digest,
+        kind: 'effects-lost',
+        note: 'gone',
         instance: instance(participant),
       })
     // One of its instances still has the branch in memory, and inquires.
@@ -491,7 +497,9 @@ test('R13: a group that is restored from the store of a killed replica shows its
       decide(lost, 'aborted'),
       decide(id(51), 'aborted'),
       {
-        ...{ kind: 'decideUnder', decision: { ...decision(id(52), 'committed'), branches }, clockUs },
+        kind: 'decideUnder',
+        decision: { ...decision(id(52), 'committed'), branches },
+        clockUs,
         steps: [changed, refused].map((position) => ({
           kind: 'put',
           place: position,
@@ -501,7 +509,10 @@ test('R13: a group that is restored from the store of a killed replica shows its
       { kind: 'enter', owner, inbox: 'there', ttlMs: 10_000, clockUs },
       { kind: 'act', session, n: 1, deeds: [{ kind: 'set', place: limit, value }], clockUs: 2_000 },
       {
-        ...{ kind: 'act', session, n: 2, clockUs: 3_000 },
+        kind: 'act',
+        session,
+        n: 2,
+        clockUs: 3_000,
         deeds: [
           { kind: 'set', place: refused, value, expect: 0 as Revision },
           { kind: 'set', place: changed, value, expect: clockUs as Revision },

@@ -73,7 +73,10 @@ describe('a cycle', () => {
     expect(detection.step([atP])).toEqual([])
     expect(detection.step([atQ])).toEqual([
       {
-        ...{ kind: 'abort', site: { participant: q, instance: instance(q) }, id: b, token: token(p) },
+        kind: 'abort',
+        site: { participant: q, instance: instance(q) },
+        id: b,
+        token: token(p),
         cycle: [
           { id: b, participant: q, what: 'account' },
           { id: a, participant: p, what: 'account' },

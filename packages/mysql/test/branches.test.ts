@@ -283,8 +283,12 @@ describe.each([
 
   test('how a service has rows read and values written does not change what the journal says', async () => {
     await using own = await Started.on({
-      ...{ supportBigNumbers: true, bigNumberStrings: true, rowsAsArray: true, namedPlaceholders: true },
-      ...{ nestTables: true, typeCast: () => 'hidden' },
+      supportBigNumbers: true,
+      bigNumberStrings: true,
+      rowsAsArray: true,
+      namedPlaceholders: true,
+      nestTables: true,
+      typeCast: () => 'hidden',
       queryFormat: (text: string) => text.replaceAll('verdict', 'hidden'),
     })
     const results = [Buffer.from(`it's "\\`)] as never[]

@@ -3,8 +3,14 @@ import { faultInVersion } from '../src/server/server-kind.ts'
 import { obstacleIn, weaknessesIn } from '../src/server/server-settings.ts'
 
 const sound = {
-  ...{ binlog_format: 'ROW', innodb_doublewrite: 'ON', innodb_flush_log_at_trx_commit: '1', log_bin: 'ON' },
-  ...{ max_connections: '151', read_only: 'OFF', sync_binlog: '1', xa_detach_on_prepare: 'ON' },
+  binlog_format: 'ROW',
+  innodb_doublewrite: 'ON',
+  innodb_flush_log_at_trx_commit: '1',
+  log_bin: 'ON',
+  max_connections: '151',
+  read_only: 'OFF',
+  sync_binlog: '1',
+  xa_detach_on_prepare: 'ON',
 }
 
 const variables = (changed: Readonly<Record<string, string>>): ReadonlyMap<string, string> =>

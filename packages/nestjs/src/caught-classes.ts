@@ -1,8 +1,10 @@
 import type { ExecutionContext, Type } from '@nestjs/common'
 import { type ApplicationConfig, Reflector } from '@nestjs/core'
 
-/** The keys under which `@UseFilters` and `@Catch` store their arguments. */
-const [filtersKey, classesKey] = ['__exceptionFilters__', '__filterCatchExceptions__']
+/** The key under which `@UseFilters` stores its arguments. */
+const filtersKey = '__exceptionFilters__'
+/** The key under which `@Catch` stores its arguments. */
+const classesKey = '__filterCatchExceptions__'
 
 const reflector = new Reflector()
 

@@ -144,7 +144,8 @@ test('tombstones below the floor are deleted; a committed row only once its grou
   announce(env, epoch)
   await env.advance(200)
   expect([...env.store.rows.keys()]).toEqual([id])
-  const { digest, token } = { digest: digestNumber(1), token: tokenOf(1) }
+  const digest = digestNumber(1)
+  const token = tokenOf(1)
   expect(env.sent('sweep')).toMatchObject([{ instance: env.instance(), rows: [{ id, digest, token }] }])
   answer(env, 'kept')
   await env.advance(200)

@@ -52,7 +52,10 @@ class Instance {
 }
 
 const passing = (to: Destination, given: object = {}): RelayEffect => ({
-  ...{ kind: 'forward', to, limit: maxPassedCalls, skip: 0 },
+  kind: 'forward',
+  to,
+  limit: maxPassedCalls,
+  skip: 0,
   ...given,
 })
 const services = (length: number): Destination[] =>

@@ -311,7 +311,12 @@ export class TestEnvironment {
     this.send(
       subject,
       {
-        ...{ type: 'alone', id: transactionId, list, digest, leftMs: 5_000, again },
+        type: 'alone',
+        id: transactionId,
+        list,
+        digest,
+        leftMs: 5_000,
+        again,
         ...(operations && { operations }),
         ...(lastCall && { lastCall }),
       },

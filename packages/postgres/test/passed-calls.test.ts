@@ -11,7 +11,10 @@ test('a branch of the relay takes no more calls than its limit, whatever plan th
   const note = makeNote()
   const input = encodePayload({ order: 7 }, 'an input')
   const calls = Array.from({ length: 200 }, (_, n) => ({
-    ...{ key: callKey(note.id, n + 1), operation: 'send', input, called },
+    key: callKey(note.id, n + 1),
+    operation: 'send',
+    input,
+    called,
   }))
   await (await opened(resource)).commit({ ...note, calls, rowAlways: false })
   for (const limit of [64, 1]) {

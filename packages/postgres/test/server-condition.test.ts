@@ -8,12 +8,26 @@ import { serverTimeline } from '../src/server/timeline.ts'
 import { makeNote, payments, TestDatabase, until } from './test-database.ts'
 
 const sound: ServerSettings = {
-  ...{ version: 180_004, fsync: 'on', fullPageWrites: 'on', synchronousCommit: 'on', synchronousStandbyNames: '' },
-  ...{ maxPreparedTransactions: 200, maxConnections: 300, role: 'shop', isSuperuser: false, foreignOwner: null },
-  ...{ mayWrite: true, database: 'orders', place: '1/1' },
+  version: 180_004,
+  fsync: 'on',
+  fullPageWrites: 'on',
+  synchronousCommit: 'on',
+  synchronousStandbyNames: '',
+  maxPreparedTransactions: 200,
+  maxConnections: 300,
+  role: 'shop',
+  isSuperuser: false,
+  foreignOwner: null,
+  mayWrite: true,
+  database: 'orders',
+  place: '1/1',
 }
 const well: ServerState = {
-  ...{ isStandby: false, prepared: 2, tables: 3, blockers: [], old: [] },
+  isStandby: false,
+  prepared: 2,
+  tables: 3,
+  blockers: [],
+  old: [],
   limits: [{ what: 'max_connections', most: 297, taken: 20 }],
 }
 

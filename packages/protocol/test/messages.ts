@@ -111,7 +111,10 @@ const activityReports = fc.record({
   examples: few(fc.record(exampleFields)),
   abortsAfterCommit: few(reported),
   isLast: isTrue,
-  ...{ logged: reported, onePhase: reported, readOnly: reported, inDoubt: reported },
+  logged: reported,
+  onePhase: reported,
+  readOnly: reported,
+  inDoubt: reported,
   aborts: few(
     some({ code: labels, count: reported, participant: participants, cause: causes }, 'participant', 'cause'),
   ),
@@ -122,7 +125,10 @@ const activityReports = fc.record({
 })
 const periods = some(
   {
-    ...{ logged: counts, onePhase: counts, readOnly: counts, inDoubt: counts },
+    logged: counts,
+    onePhase: counts,
+    readOnly: counts,
+    inDoubt: counts,
     aborts: few(fc.record({ code: labels, count: counts, isFailure: fc.boolean() })),
     p50Ms: milliseconds,
     p99Ms: milliseconds,
@@ -143,8 +149,13 @@ const activitySummaries = fc.record({
 })
 const knownServices = some(
   {
-    ...{ participant: participants, reporting: counts, silent: counts, heardMs: counts },
-    ...{ isConnected: fc.boolean(), isRetired: fc.boolean(), hasStopped: isTrue },
+    participant: participants,
+    reporting: counts,
+    silent: counts,
+    heardMs: counts,
+    isConnected: fc.boolean(),
+    isRetired: fc.boolean(),
+    hasStopped: isTrue,
     silentNames: few(labels),
   },
   'silentNames',
@@ -876,7 +887,10 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
         fc.record({ kind: of('tell'), place: claimable, token: counts, value: payloads }),
         some(
           {
-            ...{ kind: of('set'), place: of('setting/routing' as Key), value: payloads, expect: counts },
+            kind: of('set'),
+            place: of('setting/routing' as Key),
+            value: payloads,
+            expect: counts,
             order: fc.record({ by: operator.by, because }),
           },
           'value',
@@ -929,7 +943,12 @@ export const messages: { readonly [T in Message['type']]: fc.Arbitrary<object> }
     occupants: fc.array(
       some(
         {
-          ...{ mark: counts, value: payloads, owner: owners, process: because, ageMs: counts, waits: isTrue },
+          mark: counts,
+          value: payloads,
+          owner: owners,
+          process: because,
+          ageMs: counts,
+          waits: isTrue,
           changed: fc.record({ ...operator, because, atMs: counts }),
         },
         'value',

@@ -72,7 +72,10 @@ function contentsOf(store: LogStore): unknown {
     lastIndex > base.index ? store.read((base.index + 1) as LogIndex, 99_999, Number.POSITIVE_INFINITY) : []
   return {
     log: entries.map(formatEntry),
-    ...{ base: base.index, applied: state.appliedIndex, term: state.hardState.term, vote: state.hardState.votedFor },
+    base: base.index,
+    applied: state.appliedIndex,
+    term: state.hardState.term,
+    vote: state.hardState.votedFor,
     space: Object.fromEntries(store.list('', 9_999).map(([key, value]) => [key, Buffer.from(value).toString()])),
   }
 }

@@ -36,7 +36,9 @@ test('a restored store leads alone, with the applied entries, and without those 
   const old = await openLmdbStore({ path: from, ...identity })
   const { membership } = old.state
   await old.write({
-    ...{ hardState: { term: 3 as Term, votedFor: n1 }, appliedIndex: 1 as LogIndex, membership },
+    hardState: { term: 3 as Term, votedFor: n1 },
+    appliedIndex: 1 as LogIndex,
+    membership,
     entries: [entry(1, 'applied'), entry(2, 'perhaps')],
     changes: new Map([['applied', Uint8Array.of(1)]]),
   })
@@ -81,7 +83,10 @@ test.each([
     const changes = new Map([['applied', Uint8Array.of(1)]])
     await store.write({
       ...store.state,
-      ...{ hardState: { term, votedFor: n1 }, appliedIndex: 2 as LogIndex, entries, changes },
+      hardState: { term, votedFor: n1 },
+      appliedIndex: 2 as LogIndex,
+      entries,
+      changes,
     })
     await store.close()
     const path = join(folder, 'new')

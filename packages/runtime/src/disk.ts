@@ -55,7 +55,8 @@ const unflushable: readonly unknown[] = [
 export async function flushNames(folder: string): Promise<void> {
   if (process.platform === 'win32') return // folders cannot be opened there, and need not be
   const { dev } = await stat(folder)
-  let [below, path] = ['', await realpath(folder)]
+  let below = ''
+  let path = await realpath(folder)
   while (path !== below && (await stat(path)).dev === dev) {
     await flushFolder(path)
     ;[below, path] = [path, dirname(path)]

@@ -30,7 +30,8 @@ export const systemClock: Clock = {
 export const systemProcess: string = `${hostname()}, pid ${process.pid}`
 
 // Taken when this module loads, as the timers: a test that replaces them changes nothing here.
-const [takeBytes, takeFraction] = [randomBytes, Math.random]
+const takeBytes = randomBytes
+const takeFraction = Math.random
 
 /** Random bytes are taken from the system in blocks of this size, since the call costs more than the few bytes of an id. */
 const blockBytes = 4096

@@ -260,7 +260,7 @@ describe('invalid options are refused before anything is sent, and no message co
     ],
     [
       'a misspelt name',
-      { servers: 'a', credentials: { user: 'a', ...{ password: 'hunter2' } } },
+      { servers: 'a', credentials: { user: 'a', password: 'hunter2' } as { user: string } },
       /no password: expected user, pass/,
     ],
   ])('%s', async (_, access, expected) => {

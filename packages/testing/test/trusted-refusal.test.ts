@@ -142,8 +142,11 @@ describe('a compensation', () => {
     const names = { participant: 'p'.repeat(30), deferredBy: 'd'.repeat(30), key: 'k'.repeat(225) }
     const refusal = { ...genuine, ...names, code: wide(64), message: wide(300), operation: wide(64) }
     const call = {
-      ...{ key: 'k'.repeat(200), operation: wide(64), input: new Uint8Array(maxDeferredInputBytes) },
-      ...{ trace: { traceparent: 't'.repeat(55), tracestate: wide(512) }, undo: encodePayload({ refusal }, 'a note') },
+      key: 'k'.repeat(200),
+      operation: wide(64),
+      input: new Uint8Array(maxDeferredInputBytes),
+      trace: { traceparent: 't'.repeat(55), tracestate: wide(512) },
+      undo: encodePayload({ refusal }, 'a note'),
     }
     expect(passedInParts([call as never]).map((part) => encodePayload(part, 'a part'))).toHaveLength(1)
   })

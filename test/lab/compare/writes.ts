@@ -42,7 +42,8 @@ export async function compareWrites({ inFlight }: ComparisonOptions): Promise<Fi
     [Math.min(...rates), Math.max(...rates)].map((rate) => (rate / mean).toFixed(2)).join(' to ')
   const [etcd] = ratesOf('etcd')
   return {
-    ...{ raft: rangeOf(raft), paxos: rangeOf(ratesOf('paxos')) },
+    raft: rangeOf(raft),
+    paxos: rangeOf(ratesOf('paxos')),
     ...(etcd !== undefined && { etcd: (etcd / mean).toFixed(2) }),
   }
 }

@@ -51,7 +51,8 @@ async function recovery(system: System) {
     setPositions: () =>
       each((name) =>
         system.follow('recovery target', {
-          ...{ NEW_DATA: bases[name], ARCHIVE: archives[name] },
+          NEW_DATA: bases[name],
+          ARCHIVE: archives[name],
           LSN: system.variables[lsnOf(name)] ?? '',
         }),
       ),

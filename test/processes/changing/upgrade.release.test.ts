@@ -14,8 +14,11 @@ async function upgrade(system: System) {
   await query(old, 'alter system set max_prepared_transactions = 256')
   const data = `${system.newFolder()}/data`
   Object.assign(system.variables, {
-    ...{ OLD_URL: at(old, 'payments').url, OLD_DATA: old.data, OLD_BIN: postgresPrograms() },
-    ...{ NEW_DATA: data, NEW_BIN: programs },
+    OLD_URL: at(old, 'payments').url,
+    OLD_DATA: old.data,
+    OLD_BIN: postgresPrograms(),
+    NEW_DATA: data,
+    NEW_BIN: programs,
   })
   await system.shell(`
     LC_ALL=C "$OLD_BIN/pg_controldata" "$OLD_DATA" | grep -q 'checksum version: *0' && "$NEW_BIN/initdb" --help | grep -q no-data-checksums && sums=--no-data-checksums

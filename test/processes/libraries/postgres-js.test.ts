@@ -33,8 +33,15 @@ beforeEach(async () => {
 })
 
 const thing = {
-  ...{ id: 1, moods: ['good', 'bad'], note: [], bytes: Buffer.from([0, 255, 39, 92]), at: new Date(1) },
-  ...{ day: '2026-01-02', size: '9007199254740993', list: [1, null, -3], price: '0.10' },
+  id: 1,
+  moods: ['good', 'bad'],
+  note: [],
+  bytes: Buffer.from([0, 255, 39, 92]),
+  at: new Date(1),
+  day: '2026-01-02',
+  size: '9007199254740993',
+  list: [1, null, -3],
+  price: '0.10',
 }
 
 test.each(['outside of a transaction', 'in a transaction'])(

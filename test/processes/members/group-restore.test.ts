@@ -24,8 +24,11 @@ async function run(site: Machines, { manifest, dataFolder }: RestoredReplica): P
   if (identity === undefined) throw new Error(`${dataFolder} has no store.`)
   const bus = await connectNats({ servers: site.nats.url, name: 'restored' })
   const coordinator = await startCoordinator({
-    ...{ manifest: parseManifest(readText(manifest)), replica: identity.replica, namespace: site.namespace },
-    ...{ store: await openLmdbStore({ path: dataFolder, ...identity }), version: 'test' },
+    manifest: parseManifest(readText(manifest)),
+    replica: identity.replica,
+    namespace: site.namespace,
+    store: await openLmdbStore({ path: dataFolder, ...identity }),
+    version: 'test',
     world: { clock: systemClock, random: systemRandom, bus },
     settings: { evidenceMs: 5_000 },
   })

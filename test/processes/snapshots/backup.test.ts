@@ -29,7 +29,8 @@ const databases = { orders: 'orders', payments: 'payments', ledger: 'payments' }
 /** Logins that each lack one permission of a client. */
 const deniedSubjects = { first: 'call.*.cli', later: 'call.*.*.cli', leader: 'group.*.cli' }
 const limited = Object.entries(deniedSubjects).map(([user, subject]) => ({
-  ...{ user, password },
+  user,
+  password,
   permissions: { publish: { deny: [`verdict.v1.${subject}`] } },
 }))
 const natsUsers = `no_auth_user: all\nauthorization: ${JSON.stringify({ users: [{ user: 'all', password }, ...limited] })}`

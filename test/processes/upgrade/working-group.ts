@@ -97,8 +97,12 @@ const forgettingAndRecords: readonly Command[] = [
   decide({
     ...decision(id(7, { epoch: now }), 'aborted', calledList(p, q, s)),
     reason: {
-      ...{ code: 'lock-timeout', message: 'Held for too long.', retryable: true },
-      ...{ status: 423, participant: q, operation: 'debit' },
+      code: 'lock-timeout',
+      message: 'Held for too long.',
+      retryable: true,
+      status: 423,
+      participant: q,
+      operation: 'debit',
       heldBy: [
         { what: 'account', mode: 'update', transaction: id(6, { epoch: now }) },
         { what: 'stock', other: 'psql' },
@@ -108,8 +112,12 @@ const forgettingAndRecords: readonly Command[] = [
   { kind: 'hazard', id: id(6, { epoch: now }), participant: p, hazard: 'other-branch-prepared', note: 'seen' },
   { kind: 'hazard', id: id(6, { epoch: now }), participant: q, hazard: 'effects-lost', note: 'seen' },
   {
-    ...{ kind: 'resolve', id: id(6, { epoch: now }), participant: q, resolution },
-    ...{ kinds: ['effects-lost'], isGone: true },
+    kind: 'resolve',
+    id: id(6, { epoch: now }),
+    participant: q,
+    resolution,
+    kinds: ['effects-lost'],
+    isGone: true,
   },
   { kind: 'ended', id: id(6, { epoch: now }), participant: p },
   { kind: 'hazard', id: id(7, { epoch: now }), participant: q, hazard: 'aborted-met-committed', note: 'seen' },
@@ -123,7 +131,10 @@ const coordination: readonly Command[] = [
   { kind: 'enter', owner, inbox: 'verdict.v1.ans.checkout.x', ttlMs: 10_000, process: '17 on host', clockUs: holder },
   { kind: 'enter', owner: billing, inbox: 'verdict.v1.ans.billing.y', ttlMs: 600_000, clockUs: waiter },
   {
-    ...{ kind: 'act', session: holder, n: 1, clockUs: held },
+    kind: 'act',
+    session: holder,
+    n: 1,
+    clockUs: held,
     deeds: [
       { kind: 'claim', place: lock, permits: 1 },
       { kind: 'claim', place: election, permits: 1, value: payload('here') },
@@ -134,7 +145,10 @@ const coordination: readonly Command[] = [
     ],
   },
   {
-    ...{ kind: 'act', session: waiter, n: 1, clockUs: waiting },
+    kind: 'act',
+    session: waiter,
+    n: 1,
+    clockUs: waiting,
     deeds: [
       { kind: 'claim', place: lock, permits: 1, quick: true },
       { kind: 'claim', place: permits, permits: 3 },
@@ -144,12 +158,17 @@ const coordination: readonly Command[] = [
     ],
   },
   {
-    ...{ kind: 'act', session: waiter, n: 2, clockUs: 4_000 },
+    kind: 'act',
+    session: waiter,
+    n: 2,
+    clockUs: 4_000,
     deeds: [{ kind: 'tell', place: service, token: 3_002 as Revision, value: payload('elsewhere') }],
   },
   // Committed under the lock, and not settled: the next holder waits for that, too.
   {
-    ...{ kind: 'decideUnder', decision: underSteps(8), clockUs: rateRevision },
+    kind: 'decideUnder',
+    decision: underSteps(8),
+    clockUs: rateRevision,
     steps: [
       { kind: 'hold', place: lock, token: held },
       { kind: 'put', place: rate, value: payload(everyKind) },
@@ -158,7 +177,9 @@ const coordination: readonly Command[] = [
   },
   // Aborted, since the setting has changed.
   {
-    ...{ kind: 'decideUnder', decision: underSteps(9), clockUs: 6_000 },
+    kind: 'decideUnder',
+    decision: underSteps(9),
+    clockUs: 6_000,
     steps: [{ kind: 'expect', place: rate, revision: 1 as Revision }],
   },
 ]
@@ -173,7 +194,10 @@ export const beforeTheEnd: readonly Command[] = [...forgettingAndRecords, ...coo
 export const atTheEnd: readonly Command[] = [
   decide(decision(id(10, { epoch: now }), 'committed')),
   {
-    ...{ kind: 'act', session: holder, n: 2, clockUs: 7_000 },
+    kind: 'act',
+    session: holder,
+    n: 2,
+    clockUs: 7_000,
     deeds: [{ kind: 'claim', place: makeKey('lock', 'late'), permits: 1 }],
   },
 ]

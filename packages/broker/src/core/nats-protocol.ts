@@ -113,7 +113,8 @@ function readSize(word = ''): number {
 }
 
 function readSubscribe(words: readonly string[]): Operation {
-  const [subject, sid] = [words[0], words.at(-1)]
+  const subject = words[0]
+  const sid = words.at(-1)
   if (subject === undefined || sid === undefined || words.length < 2 || words.length > 3) return unusable()
   return { kind: 'subscribe', subject, queue: words.length === 3 ? words[1] : undefined, sid }
 }

@@ -68,7 +68,8 @@ export function readClaimOptions(
   if (releaseWhen !== 'expired' && releaseWhen !== 'disconnected')
     throw bad('releaseWhen', releaseWhen, "'expired' or 'disconnected'")
   if (startWhen !== 'settled' && startWhen !== 'granted') throw bad('startWhen', startWhen, "'settled' or 'granted'")
-  const [isQuick, isEarly] = [releaseWhen === 'disconnected', startWhen === 'granted']
+  const isQuick = releaseWhen === 'disconnected'
+  const isEarly = startWhen === 'granted'
   return { waitMs: waitMs ?? defaultWaitMs, signal, isQuick, isEarly }
 }
 
@@ -97,7 +98,8 @@ export async function claim(
   const { key, permits, value, waitMs, signal, isQuick } = wanted
   const { clock } = sessions.context.world
   signal?.throwIfAborted()
-  const [late, silent] = [new AbortController(), new AbortController()]
+  const late = new AbortController()
+  const silent = new AbortController()
   const timers = [
     clock.after(waitMs, () => late.abort()),
     clock.after(Math.max(waitMs, minRequestMs), () => silent.abort()),
@@ -106,7 +108,9 @@ export async function claim(
   const ended = anySignal(silent.signal, ...given)
   const outOfTime = anySignal(late.signal, ...given)
   const operation: SessionOperation = {
-    ...{ kind: 'claim', place: key, permits },
+    kind: 'claim',
+    place: key,
+    permits,
     ...(value && { value }),
     ...(isQuick && { quick: true }),
   }

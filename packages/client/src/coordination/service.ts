@@ -125,8 +125,13 @@ class ServiceRegistration<V> implements Registration<V> {
   async #claim(): Promise<void> {
     const value = this.#value
     const wanted = {
-      ...{ key: this.#key, permits: maxPermits, value, waitMs: Infinity },
-      ...{ signal: this.#end.signal, isQuick: false, isEarly: true },
+      key: this.#key,
+      permits: maxPermits,
+      value,
+      waitMs: Infinity,
+      signal: this.#end.signal,
+      isQuick: false,
+      isEarly: true,
     }
     const holding = await claim(this.#sessions, wanted, () => void this.#registerAgain())
     this.#holding = holding

@@ -315,7 +315,8 @@ export class Session {
     if (this.#over.signal.aborted) return
     this.#timer?.cancel()
     this.#over.abort()
-    const [claimed, due] = [[...this.#claimed.values()], this.#pending]
+    const claimed = [...this.#claimed.values()]
+    const due = this.#pending
     this.#claimed.clear()
     this.#pending = []
     for (const one of due) one.done('unsent')

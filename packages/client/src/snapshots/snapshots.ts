@@ -10,8 +10,10 @@ import { TransactionState } from '../transaction-state.ts'
 import { type Attempt, everywhere, isPauseRaised, openSnapshot, Spoiled } from './open-snapshot.ts'
 import { neverCommitted, type Snapshot, type SnapshotPlan, type SnapshotResult } from './snapshot-api.ts'
 
-/** The first and the longest pause between two attempts. */
-const [backoffFromMs, maxBackoffMs] = [20, 1_000]
+/** The first pause between two attempts. */
+const backoffFromMs = 20
+/** The longest pause between two attempts. */
+const maxBackoffMs = 1_000
 
 interface Run<T> extends SnapshotPlan {
   readonly work: (snapshot: Snapshot) => Promise<T> | T
@@ -74,14 +76,19 @@ export class Snapshots {
   }
 
   async #attempt<T>(run: Run<T>, progress: Progress): Promise<Omit<SnapshotResult<T>, 'attempts'>> {
-    const [context, group] = [this.#context, this.#group]
+    const context = this.#context
+    const group = this.#group
     const { participants, begunAtMs, endsAtMs, metadata, signal, work } = run
     const id = group.newId('once')
     const costs = new CostCounter(() => context.world.clock.nowMs())
     const state = new TransactionState(context, { id, begunAtMs, endsAtMs, costs, metadata, only: participants })
     const tx = new InteractiveTransaction(state, group, [])
     const attempt: Attempt = {
-      ...{ context, group, plan: run, id, signal: state.requests.signal },
+      context,
+      group,
+      plan: run,
+      id,
+      signal: state.requests.signal,
       // Only a branch in this process can run the caller's own code later.
       call: (participant, input) =>
         InteractiveTransaction.callReserved(tx, {
@@ -95,7 +102,8 @@ export class Snapshots {
       },
     }
     // A client opens one snapshot at a time, because one that waits for its turn would occupy a branch in each participant.
-    const [turn, opened] = [this.#lastOpening, Promise.withResolvers<void>()]
+    const turn = this.#lastOpening
+    const opened = Promise.withResolvers<void>()
     this.#lastOpening = turn.then(() => opened.promise)
     Object.assign(progress, { stage: 'joining', waiting: 'this client was opening other snapshots.' })
     try {

@@ -162,7 +162,8 @@ export class Instrumentation {
    * participant has no span, or one in another trace, they are children of the call itself, so that the transaction stays in one trace.
    */
   continuation(): <T>(parent: TraceContext | undefined, run: () => T) => T {
-    const [active, call] = [context.active(), this.#beginning?.span]
+    const active = context.active()
+    const call = this.#beginning?.span
     return (parent, run) => {
       const remote = parent && contextOf(parent, active)
       const isInTrace = remote && trace.getSpanContext(remote)?.traceId === call?.spanContext().traceId

@@ -61,7 +61,8 @@ export class DeadlockDetector {
       return
     }
     const { site, id, token } = effect
-    const [cycle, { length }] = [effect.cycle.slice(0, maxCycleLength), effect.cycle]
+    const cycle = effect.cycle.slice(0, maxCycleLength)
+    const { length } = effect.cycle
     publisher.send(site.participant, site.instance, {
       type: 'victim',
       id,

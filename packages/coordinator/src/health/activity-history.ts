@@ -58,7 +58,8 @@ class Period {
   }
 
   summary(): ActivityPeriod {
-    const [p50Ms, p99Ms] = [percentileMs(this.latencies, 0.5), percentileMs(this.latencies, 0.99)]
+    const p50Ms = percentileMs(this.latencies, 0.5)
+    const p99Ms = percentileMs(this.latencies, 0.99)
     const aborts = [...this.aborts.values()].toSorted((one, other) => other.count - one.count)
     return { ...this.counts, aborts, ...(p50Ms !== undefined && p99Ms !== undefined && { p50Ms, p99Ms }) }
   }

@@ -21,8 +21,10 @@ const keptReports = 20
 /** Codes that a finding lists. Further ones are counted as `otherAborts`. */
 const maxCodes = 5
 
-/** Examples of each code, and of all codes, which must fit into the status of the leader. */
-const [examplesPerCode, maxExamples] = [5, 128]
+/** Examples of each code. */
+const examplesPerCode = 5
+/** Examples of all codes, which must fit into the status of the leader. */
+const maxExamples = 128
 
 /** The results since the last commit. */
 class Progress {

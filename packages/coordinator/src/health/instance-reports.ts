@@ -27,8 +27,10 @@ const shownMs = 3 * pauseMs
 /** A silent instance is forgotten after this time, in case NATS cannot report that it has disconnected. */
 const forgottenMs = 10 * 60_000
 
-/** Services that are remembered, and instances of each. */
-const [maxServices, maxInstances] = [1_000, 256]
+/** Services that are remembered. */
+const maxServices = 1_000
+/** Instances that are remembered of each service. */
+const maxInstances = 256
 
 /** Silent instances of one service that are named, so that a finding stays short. */
 const maxNamed = 3

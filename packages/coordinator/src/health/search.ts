@@ -70,7 +70,8 @@ function readRecords(
   { space, group }: SearchContext,
   from: NonNullable<SearchCursor['records']>,
 ): { readonly entries: readonly (readonly [string, Uint8Array])[]; readonly next?: typeof from } {
-  const [newest, horizon] = [epochOf(space), horizonOf(space)]
+  const newest = epochOf(space)
+  const horizon = horizonOf(space)
   const entries: (readonly [string, Uint8Array])[] = []
   let { epoch, after } = from
   for (let left = recordsPerPage; left > 0; left -= seekCost) {

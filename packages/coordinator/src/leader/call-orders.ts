@@ -59,7 +59,8 @@ export class CallOrders {
     publisher.send(participant, undefined, { ...order, passed: { as, n } }, () => {
       const message = `No instance of ${participant} is connected. Check that its service runs, under this name and in the same namespace.`
       this.answered(participant, {
-        ...{ type: 'callEnded', n },
+        type: 'callEnded',
+        n,
         refused: { code: reasonCodes.unreachable, message, retryable: true },
       })
     })

@@ -112,7 +112,8 @@ export class Deliveries {
   /** The participants that have not acknowledged some outcomes, the one with the oldest first. */
   awaited(limit: number): readonly AwaitedParticipant[] {
     const { clock } = this.#context
-    const [nowMs, wallMs] = [clock.nowMs(), clock.wallMs()]
+    const nowMs = clock.nowMs()
+    const wallMs = clock.wallMs()
     return this.#backlog.laggingParticipants(limit).map(({ participant, count, sinceMs, nextTryAtMs }) => {
       const lastContactAtMs = this.#instances.lastContactAtMs(participant)
       return {

@@ -58,7 +58,8 @@ export class ReleaseBatcher {
     if (this.#due.length === 0) return
     this.#timer?.cancel()
     this.#timer = undefined
-    const [claims, waiting] = [this.#due, this.#waiting]
+    const claims = this.#due
+    const waiting = this.#waiting
     this.#due = []
     this.#waiting = []
     const recorded = this.#endInLog(claims).then((isRecorded) => {

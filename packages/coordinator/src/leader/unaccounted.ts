@@ -113,7 +113,11 @@ export class Unaccounted {
     const heldBy = [...holders.keys()].toSorted()
     const inLog = logTailOutcomes.get(this.#context.space, id)
     return {
-      ...{ id, heldBy, ageMs, ...(missing && { missing }), ...(mayBeForgotten && { mayBeForgotten }) },
+      id,
+      heldBy,
+      ageMs,
+      ...(missing && { missing }),
+      ...(mayBeForgotten && { mayBeForgotten }),
       ...(inLog && { inLog }),
     }
   }

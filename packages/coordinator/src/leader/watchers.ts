@@ -116,7 +116,9 @@ export class Watchers {
     const claims = claimsOf(space, key)
     const permits = claims[0]?.permits ?? 1
     const occupants = claims.map(({ token, owner, process, value, atMs }, nth) => ({
-      ...{ mark: token, owner, ageMs: Math.max(0, Math.round(wallMs - atMs)) },
+      mark: token,
+      owner,
+      ageMs: Math.max(0, Math.round(wallMs - atMs)),
       ...(process && { process }),
       ...(value && { value: new Uint8Array(value) as typeof value }),
       ...(nth >= permits && { waits: true as const }),

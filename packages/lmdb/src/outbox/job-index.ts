@@ -171,7 +171,8 @@ export class CallIndex implements Iterable<readonly [CallKey, CallStatus]> {
       return { key, tries: tries - forgiven }
     })[0]
     return {
-      ...{ ...queue, count: this.#first(ready, limit, nowMs).length },
+      ...queue,
+      count: this.#first(ready, limit, nowMs).length,
       ...(first && { first: { key: first.key, dueForMs: nowMs - first.atMs } }),
       ...(interrupted && { interrupted }),
     }

@@ -59,16 +59,14 @@ export function newRow(
   const atMs = at?.getTime() ?? (delayMs === undefined ? undefined : nowMs + delayMs)
   const traced = own ?? trace
   return {
-    ...{
-      operation,
-      group,
-      input,
-      dueMs: called === undefined && atMs !== undefined ? atMs : nowMs + leaseMs,
-      tries: 0,
-      forgiven: 0,
-      begun: false,
-      state: 'waiting',
-    },
+    operation,
+    group,
+    input,
+    dueMs: called === undefined && atMs !== undefined ? atMs : nowMs + leaseMs,
+    tries: 0,
+    forgiven: 0,
+    begun: false,
+    state: 'waiting',
     ...(atMs !== undefined && { atMs }),
     ...(called !== undefined && { called }),
     ...(traced && { trace: traced }),
@@ -114,7 +112,9 @@ export function countDue(
     const interrupted = free.find(([, { begun, dueMs }]) => begun && dueMs <= nowMs)
     const count = Math.min(limit, free.filter(([, call]) => !call.begun && isDue(call, of, nowMs)).length)
     return {
-      ...{ operation, group, count },
+      operation,
+      group,
+      count,
       ...(first && { first: { key: first[0], dueForMs: nowMs - first[1].dueMs } }),
       ...(interrupted && {
         interrupted: { key: interrupted[0], tries: interrupted[1].tries - interrupted[1].forgiven },
@@ -222,7 +222,9 @@ export function whileTheyFit<Row extends { readonly input: Payload; readonly und
 
 export function passedCall(key: CallKey, { operation, input, atMs, trace, undo }: CallRow): PassedCall {
   return {
-    ...{ key, operation, input: new Uint8Array(input) as Payload },
+    key,
+    operation,
+    input: new Uint8Array(input) as Payload,
     ...(atMs !== undefined && { at: new Date(atMs) }),
     ...(trace && { trace }),
     ...(undo && { undo: new Uint8Array(undo) as Payload }),

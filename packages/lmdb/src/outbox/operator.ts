@@ -22,7 +22,9 @@ export function foundCall(key: CallKey, row: CallRow): FoundCall {
   const { state, tries, forgiven, begun, reason, trace, undo } = row
   const last = { key, tries: begun ? tries : tries + 1, forgiven, isCounted: begun, hasFailed: state === 'failed' }
   return {
-    ...{ ...shownCall(key, row, reason?.message), state, last },
+    ...shownCall(key, row, reason?.message),
+    state,
+    last,
     ...(reason && { code: reason.code }),
     ...(trace && { trace }),
     ...(undo && { undo: new Uint8Array(undo) as Payload }),

@@ -55,7 +55,8 @@ export function movedRows(
   { group, name, from, to, due }: ScheduleChange,
   find: (key: string) => ScheduleRow | undefined,
 ): readonly (readonly [key: string, row: ScheduleRow])[] | undefined {
-  const [row, common] = [find(rowKey(group, name)), find(rowKey(anyGroup, name))]
+  const row = find(rowKey(group, name))
+  const common = find(rowKey(anyGroup, name))
   if (row?.text !== from?.text || row?.lastMs !== from?.lastMs) return undefined
   const groupRow = [rowKey(group, name), to] as const
   if (common !== undefined && due === undefined) return [groupRow]

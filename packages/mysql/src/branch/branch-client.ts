@@ -88,7 +88,11 @@ export function clientOf(session: ClientSession): BranchClient {
           execute: (...args: readonly unknown[]) => send('execute', args),
         },
       ),
-    ...{ release, destroy, close: destroy, ping, [Symbol.dispose]: release },
+    release,
+    destroy,
+    close: destroy,
+    ping,
+    [Symbol.dispose]: release,
     end(callback?: Done): void {
       session.discard(client)
       callback?.()

@@ -282,7 +282,8 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
   /** After a crash MariaDB has only prepared what it had committed in one phase. So it gets both phases. */
   async #endXa(last: 'prepare' | 'commit'): Promise<void> {
     const connection = this.#connection
-    const [name, isMariaDb] = [`'${this.#xa}'`, connection.kind === 'MariaDB']
+    const name = `'${this.#xa}'`
+    const isMariaDb = connection.kind === 'MariaDB'
     if (last === 'commit' && !isMariaDb) {
       await connection.query(`xa commit ${name} one phase`, [], operations.commit)
       return

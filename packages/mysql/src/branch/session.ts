@@ -434,7 +434,9 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
   /** Sends a statement that the server would not let write on a pool, and asks the server whether it has tried. */
   async #sendReadOnly(call: ClientCall): Promise<Answer> {
     const count = (): Promise<number> => countWrites(this.#connection).catch(() => Number.NaN)
-    const [before, answer, after] = [count(), this.#send(call), count()]
+    const before = count()
+    const answer = this.#send(call)
+    const after = count()
     await answer.catch(() => undefined)
     if ((await before) !== (await after)) this.#shared.check(writeInReadOnly)
     return await answer

@@ -48,8 +48,12 @@ function fieldOf(reason: string | null, field: 'code' | 'message'): string | nul
 function listedCall(participant: ParticipantName, row: ListedRow): MatchingCall {
   const reason = fieldOf(row.reason, 'message')?.slice(0, maxReportedReason)
   return {
-    ...{ key: row.key, operation: shownOperation(participant, row), state: row.state, group: row.group },
-    ...{ tries: row.tries - row.forgiven, due: new Date(row.dueMs) },
+    key: row.key,
+    operation: shownOperation(participant, row),
+    state: row.state,
+    group: row.group,
+    tries: row.tries - row.forgiven,
+    due: new Date(row.dueMs),
     ...(row.begun === 1 && { isBegun: true }),
     ...(row.called !== participant && { called: row.called }),
     ...(reason !== undefined && { reason }),
@@ -82,8 +86,13 @@ export const findCall: StoreRequest<Connection, 'find'> = async (connection, par
   if (row === undefined) return undefined
   const { called: _, dueMs, ...call } = row
   return foundCall({
-    ...{ ...call, operation: shownOperation(participant, row), due: new Date(dueMs), begun: row.begun === 1 },
-    ...{ reason: fieldOf(row.reason, 'message'), code: fieldOf(row.reason, 'code'), trace: readTrace(row.trace) },
+    ...call,
+    operation: shownOperation(participant, row),
+    due: new Date(dueMs),
+    begun: row.begun === 1,
+    reason: fieldOf(row.reason, 'message'),
+    code: fieldOf(row.reason, 'code'),
+    trace: readTrace(row.trace),
   })
 }
 

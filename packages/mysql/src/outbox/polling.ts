@@ -222,9 +222,12 @@ async function listQueues(
   const others = all.filter((head) => !isRequested(of, head)).slice(0, limit)
   const queues = [...all.filter((head) => isRequested(of, head)), ...others].map((head): CallQueue => {
     const isOfQueue = (row: Run<GroupId, string>): boolean => isSameRun(head, row)
-    const [first, stranded] = [waiting.find(isOfQueue), interrupted.find(isOfQueue)]
+    const first = waiting.find(isOfQueue)
+    const stranded = interrupted.find(isOfQueue)
     return {
-      ...{ operation: head.minor, group: head.major, count: counts.find(isOfQueue)?.count ?? 0 },
+      operation: head.minor,
+      group: head.major,
+      count: counts.find(isOfQueue)?.count ?? 0,
       ...(first && { first: { key: first.key, dueForMs: first.dueForMs } }),
       ...(stranded && { interrupted: { key: stranded.key, tries: stranded.tries } }),
     }

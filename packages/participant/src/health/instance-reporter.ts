@@ -167,7 +167,8 @@ export class InstanceReporter {
 
   /** Never rejects. If the store fails, the last result stays, and the examination reports the cause. */
   async #checkJobs(): Promise<void> {
-    const [store, backlog] = [this.#context.facts.calls, this.#readState().calls]
+    const store = this.#context.facts.calls
+    const backlog = this.#readState().calls
     if (store && backlog) await this.#failingJobs.check(store, backlog.heads).catch(() => undefined)
   }
 }

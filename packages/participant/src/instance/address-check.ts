@@ -24,7 +24,8 @@ export class AddressCheck {
 
   /** Never rejects. An unreachable address changes nothing: it is no difference, and does not end one. */
   async run(): Promise<void> {
-    const [{ lineage }, sinceMs] = [this.#store, this.#clock.nowMs()]
+    const { lineage } = this.#store
+    const sinceMs = this.#clock.nowMs()
     if (this.#resource.identify === undefined || lineage === undefined) return
     if (this.#running !== undefined && sinceMs - this.#running.sinceMs < giveUpMs) return
     const check = { sinceMs }

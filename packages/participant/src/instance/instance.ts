@@ -594,7 +594,16 @@ function outboxHost(
   const { participant, operations, resource, facts, world, settings, instrumentation, emit, threw, changed, pause } =
     context
   return {
-    ...{ participant, operations, resource, facts, world, settings, instrumentation, emit, threw, changed },
+    participant,
+    operations,
+    resource,
+    facts,
+    world,
+    settings,
+    instrumentation,
+    emit,
+    threw,
+    changed,
     isPaused: () => pause() !== undefined,
     onAttemptFailed: (failed) => reporter.attemptFailed(failed),
     async admit(budgetMs) {

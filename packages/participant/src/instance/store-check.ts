@@ -36,8 +36,10 @@ const newlyMs = 10_000
 /** How often a running instance checks its address and asks the groups. Each check opens one connection to the store. */
 const checkMs = 5_000
 
-/** How often a paused instance asks the others, and after which time without a reply one of them counts as gone. */
-const [peerCheckMs, peerSilenceMs] = [1_000, 2_500]
+/** How often a paused instance asks the others. */
+const peerCheckMs = 1_000
+/** After this time without a reply, another instance counts as gone. */
+const peerSilenceMs = 2_500
 
 export interface StoreCheckPorts {
   readonly participant: ParticipantName

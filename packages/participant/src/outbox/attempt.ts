@@ -162,7 +162,9 @@ export class Attempt {
       const { calls: undo, refusal } = decodeUndoNote(open.undo)
       const dueAt = dueTimeOf(claim.key)
       const job = {
-        ...{ id: this.#id, key: claim.key, attempt: this.#number },
+        id: this.#id,
+        key: claim.key,
+        attempt: this.#number,
         ...(dueAt && { dueAt }),
         ...(refusal && { refusal }),
       }

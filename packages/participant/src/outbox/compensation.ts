@@ -31,7 +31,8 @@ export function compensationJobs(
 ): readonly Pick<NewCall, 'operation' | 'input' | 'called'>[] {
   const { calls = [] } = decodeUndoNote(undo)
   return calls.map(({ participant, operation: { name, args } }) => ({
-    ...{ operation: name, input: args },
+    operation: name,
+    input: args,
     ...(participant !== owningParticipant && { called: participant }),
   }))
 }
@@ -84,7 +85,9 @@ export async function replaceByCompensation(
     const refused = { participant, operation, key: claim.key, deferredBy, byOperator: found !== undefined }
     const undo = encodeCallRefusal({ code, message, retryable, ...refused })
     const calls = compensationJobs(participant, open.undo).map((call, index) => ({
-      ...{ ...call, key: undoKey(claim.key, index + 1), undo },
+      ...call,
+      key: undoKey(claim.key, index + 1),
+      undo,
       ...(call.called === undefined && { leaseMs }),
     }))
     const reason = await relayRefusal(context, open.group, calls)

@@ -30,7 +30,8 @@ export async function answerCallsRequest(
   const found = show && (await store.find(show))
   const report = await store.list(group)
   return {
-    ...{ ...report, calls: report.calls.map((call) => withNotes(context, group, call)) },
+    ...report,
+    calls: report.calls.map((call) => withNotes(context, group, call)),
     ...(retried !== undefined && { retried }),
     ...(found && { shown: describeJob(context.participant, found) }),
   }
@@ -97,7 +98,9 @@ export function describeJob(participant: ParticipantName, found: FoundCall): Sho
   const { last, code: _, trace, undo, ...call } = found
   const { refusal } = decodeUndoNote(undo)
   return {
-    ...{ ...call, isBegun: last.isCounted, undo: describeCompensation(participant, undo) },
+    ...call,
+    isBegun: last.isCounted,
+    undo: describeCompensation(participant, undo),
     ...(refusal && { refusal: refusal.message }),
     ...(trace && { traceparent: trace.traceparent }),
   }

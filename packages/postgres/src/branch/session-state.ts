@@ -136,7 +136,8 @@ export class SessionState {
 
   async #watch<T>(statement: PendingStatement, setsVisibly: boolean, send: () => Promise<T>): Promise<T> {
     const { text, values, client, transaction } = statement
-    const [isCommand, wasReadOnly] = [readsNothing(text), this.#isReadOnly]
+    const isCommand = readsNothing(text)
+    const wasReadOnly = this.#isReadOnly
     const changes = setsVisibly ? settingChangesIn(text, values) : undefined
     if (changes && transaction) this.localSettings.saveBefore(transaction, changes, isCommand)
     const describing = isCommand ? undefined : this.#describe(text, transaction)
@@ -194,7 +195,8 @@ export class SessionState {
   /** Never rejects. The query fails only in a failed transaction, in which the statement before it has changed nothing. */
   async #read(client: object | undefined, isChoice = false): Promise<void> {
     if (this.#shared.hasEnded) return
-    const [expected, operation] = [this.level, runningOperation()]
+    const expected = this.level
+    const operation = runningOperation()
     const found = await attempt(this.#connection.show(watched))
     if (found instanceof Error) return
     const [level = '', sessionLevel = '', readOnly, role] = found

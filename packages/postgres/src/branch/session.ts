@@ -580,7 +580,8 @@ function unknownOption(statement: Statement): string | undefined {
 /** The statement as it is sent. Options are read one by one, since those of a template's object may be getters, which a copy lacks. */
 function sentOf(config: Statement, filled: readonly unknown[] | undefined): Statement {
   const { text, rowMode, types } = config
-  const [name, values] = [nameOf(config), filled ?? config.values]
+  const name = nameOf(config)
+  const values = filled ?? config.values
   return {
     text,
     ...(name === undefined ? {} : { name }),

@@ -57,7 +57,8 @@ export function settingChangesIn(text: string, values: readonly unknown[] = []):
 /** Splits the arguments of a call. Empty unless there are three. */
 function argumentsAt(text: string, start: number): readonly string[] {
   const found: string[] = []
-  let [from, depth] = [start, 0]
+  let from = start
+  let depth = 0
   argumentEdge.lastIndex = start
   for (let edge = argumentEdge.exec(text); edge && depth >= 0; edge = argumentEdge.exec(text)) {
     if (edge[0] === '(' || edge[0] === '[') depth += 1

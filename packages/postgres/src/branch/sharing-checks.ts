@@ -45,7 +45,8 @@ export class SharingChecks {
     const movesSequences = writes || takesNextValue(text)
     if (movesSequences) this.#lastWriter = client
     if (client === undefined && !this.#shared.isHeld) return
-    const [isSetting, isLock] = [setsSession(text, values), usesSessionLock(text)]
+    const isSetting = setsSession(text, values)
+    const isLock = usesSessionLock(text)
     const overlap = this.#shared.note(client, {
       text,
       values,

@@ -115,7 +115,8 @@ const savepointForms: readonly (readonly [RegExp, SavepointCommand['kind']])[] =
 export function savepointCommand(text: string): SavepointCommand | undefined {
   const { words, isAll } = beginningOf(text)
   if (!isAll) return undefined
-  const [name = '', command] = [words.at(-1), words.slice(0, -1).join(' ')]
+  const name = words.at(-1) ?? ''
+  const command = words.slice(0, -1).join(' ')
   const [, kind] = savepointForms.find(([form]) => form.test(command)) ?? []
   if (kind === undefined) return undefined
   return { kind, name: name.startsWith('"') ? name.slice(1, -1).replaceAll('""', '"') : name }

@@ -69,7 +69,8 @@ const probeTimeoutMs = 5_000 // the same as for any other connection
  */
 export async function probeProxy(factory: ClientFactory): Promise<void> {
   const options = { binary: false, connectionTimeoutMillis: probeTimeoutMs, query_timeout: probeTimeoutMs }
-  const [first, second] = [await factory.make(options), await factory.make(options)]
+  const first = await factory.make(options)
+  const second = await factory.make(options)
   const pidOf = async (client: pg.Client): Promise<number | undefined> =>
     (
       await unseen(() =>

@@ -156,7 +156,8 @@ export class PostgresSnapshot implements BranchSnapshot {
    * the next statement may fail in a savepoint, which releases their locks.
    */
   async #verify<T>(answer: Promise<T>, pinned: string): Promise<T> {
-    const [earlier, checked] = [this.#checked, { locks: '' }]
+    const earlier = this.#checked
+    const checked = { locks: '' }
     this.#checked = checked
     const reading = attempt(this.#connection.query<State>({ ...selectState, values: [earlier.locks] }))
     // After a failed statement the check fails, too. It is repeated after the rollback to a savepoint.

@@ -1,8 +1,10 @@
 import { describeError, errorsWithin } from '../model/describe-error.ts'
 import { sharedValue } from './copies.ts'
 
-/** The depth of causes that is logged, and the number of errors of one AggregateError. The limit also ends a circular chain. */
-const [maxDepth, maxParts] = [4, 4]
+/** The depth of causes that is logged. The limit also ends a circular chain. */
+const maxDepth = 4
+/** How many errors of one AggregateError are logged. */
+const maxParts = 4
 
 /** The fields that are logged, if they are strings or numbers. Any other field may hold a request, a response, a statement or a row. */
 const loggedFields = ['code', 'errno', 'syscall', 'sqlState', 'status', 'statusCode'] as const

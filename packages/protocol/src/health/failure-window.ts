@@ -8,8 +8,10 @@ export const historyMs: number = 15 * 60_000
 /** Counts are kept in slots of this length. */
 const slotMs = 5_000
 
-/** A share is computed from at least this much time and, if there are so many, this many samples. */
-const [minWindowMs, minSamples] = [10_000, 20]
+/** A share is computed from at least this much time. */
+const minWindowMs = 10_000
+/** A share is computed from at least this many samples, if there are so many. */
+const minSamples = 20
 
 /** Failure codes that one slot distinguishes. Failures with further codes are only counted. */
 const maxCodes = 8
@@ -79,7 +81,8 @@ export class FailureWindow {
 
   read(nowMs: number): RecentFailures {
     const window: Slot[] = []
-    let [total, failed] = [0, 0]
+    let total = 0
+    let failed = 0
     for (const slot of this.#slots.toReversed()) {
       const ageMs = nowMs - slot.startMs - slotMs
       const isEnough = total >= minSamples || (total > 0 && failed === 0)

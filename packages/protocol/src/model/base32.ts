@@ -1,6 +1,7 @@
 const alphabet = 'abcdefghijklmnopqrstuvwxyz234567'
 
-const [letterA, digitTwo] = ['a'.charCodeAt(0), '2'.charCodeAt(0)]
+const letterA = 'a'.charCodeAt(0)
+const digitTwo = '2'.charCodeAt(0)
 
 /** Lower-case base32 (RFC 4648 alphabet, no padding): safe in NATS subjects and in names of prepared transactions. */
 export function toBase32(bytes: Uint8Array): string {

@@ -77,7 +77,8 @@ export function logBranch(kind: ListedBranch['kind'], logOperations: readonly Op
   const operations = operationsHash(logOperations)
   if (kind === 'oneShot') return { kind, participant: logParticipant, operations }
   // Instance and token together have as many characters as the hash.
-  const [instance, token] = [operations.slice(0, tokenLength), operations.slice(-tokenLength)]
+  const instance = operations.slice(0, tokenLength)
+  const token = operations.slice(-tokenLength)
   return {
     kind,
     participant: logParticipant,

@@ -16,7 +16,9 @@ const longLength = 0x1_0000
 /** Nesting of one value. Deeper data would exhaust the stack of its reader. */
 const maxDepth = 64
 
-const [minInt64, maxInt64, maxUint64] = [-(2n ** 63n), 2n ** 63n - 1n, 2n ** 64n - 1n]
+const minInt64 = -(2n ** 63n)
+const maxInt64 = 2n ** 63n - 1n
+const maxUint64 = 2n ** 64n - 1n
 
 const nanosecondsPerMs = 1_000_000
 

@@ -13,7 +13,9 @@ import { maxTracestateLength, type TraceContext } from '../model/trace.ts'
 const version = '00'
 
 /** Positions of the fields in a traceparent. Nearly every message has one, so it is not split. */
-const [traceIdAt, spanIdAt, flagsAt] = [3, 36, 53]
+const traceIdAt = 3
+const spanIdAt = 36
+const flagsAt = 53
 
 /**
  * The setter: a span as a message field, or nothing without a span. It writes W3C trace context whatever propagators are configured, since the field

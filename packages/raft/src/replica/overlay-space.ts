@@ -4,8 +4,10 @@ import type { LogStore } from '../store/store.ts'
 
 type Changes = Map<string, Uint8Array | undefined>
 
-/** Most values of the store that are cached, and the most bytes of each. */
-const [maxCached, maxCachedBytes] = [1024, 256]
+/** Most values of the store that are cached. */
+const maxCached = 1024
+/** Most bytes of a cached value. */
+const maxCachedBytes = 256
 
 /**
  * The state space as it will be on disk: the store, with the changes that are being written, and those for the next batch. Reads of the

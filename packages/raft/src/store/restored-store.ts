@@ -35,8 +35,11 @@ export async function makeRestoredStore(engine: StorageEngine, replica: ReplicaI
   const committed = membership.voters.join() === old.replica ? beforeChange(following) : 0
   const alone: Entry = { term, index: plus(appliedIndex, committed + 1), kind: 'members', command }
   await store.write({
-    ...{ hardState: { term, votedFor: undefined }, appliedIndex, membership },
-    ...{ entries: [alone], changes: new Map() },
+    hardState: { term, votedFor: undefined },
+    appliedIndex,
+    membership,
+    entries: [alone],
+    changes: new Map(),
   })
   return { ...identity, laterEntries: following.slice(committed) }
 }

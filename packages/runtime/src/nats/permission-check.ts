@@ -61,7 +61,8 @@ export class NatsPermissionError extends Error {
   ) {
     const subjects = (wanted: Act): string =>
       needs.flatMap(({ act, subject }) => (act === wanted ? subject : [])).join(', ')
-    const [published, subscribed] = [subjects('publish'), subjects('subscription')]
+    const published = subjects('publish')
+    const subscribed = subjects('subscription')
     const acts = [published && `publish on ${published}`, subscribed && `subscribe to ${subscribed}`]
       .filter(Boolean)
       .join(', nor ')

@@ -50,7 +50,8 @@ export class SessionPools<Connection extends PooledConnection> {
 
   constructor(options: SessionPoolOptions<Connection>) {
     const { capacity, idleMs } = options
-    const [branches, phaseTwo] = [this.#following(options.branches), this.#following(options.phaseTwo)]
+    const branches = this.#following(options.branches)
+    const phaseTwo = this.#following(options.phaseTwo)
     this.#options = options
     this.#branches = new Pool(branches, { limit: capacity, idleMs })
     this.#phaseTwo = new Pool(phaseTwo, { limit: phaseTwoConnections, minimum: 1, idleMs })

@@ -47,7 +47,10 @@ export async function openCall(
   if (call === undefined) return undefined
   const { operation, group, input, trace, undo } = call
   return {
-    ...{ operation, group, input: payloadOf(input), session: branch.session },
+    operation,
+    group,
+    input: payloadOf(input),
+    session: branch.session,
     ...(trace && { trace }),
     ...(undo && { undo: payloadOf(undo) }),
     commit: (deferred) => branch.commitCall(call, deferred),
@@ -119,7 +122,9 @@ export interface TakenRow {
 
 export function passedCall({ key, operation, input, at, trace, undo }: TakenRow): PassedCall {
   return {
-    ...{ key, operation, input: payloadOf(input) },
+    key,
+    operation,
+    input: payloadOf(input),
     ...(at !== null && { at }),
     ...(trace !== null && { trace }),
     ...(undo !== null && { undo: payloadOf(undo) }),

@@ -181,15 +181,13 @@ export const deferredCallRules: readonly Rule[] = [
     assert.deepEqual(
       { ...listed[0], due: undefined },
       {
-        ...{
-          key: note.key,
-          operation: 'publish',
-          state: 'failed',
-          tries: 1,
-          due: undefined,
-          group,
-          reason: reason.message,
-        },
+        key: note.key,
+        operation: 'publish',
+        state: 'failed',
+        tries: 1,
+        due: undefined,
+        group,
+        reason: reason.message,
       },
     )
     assert.equal(await calls.retry('foreign', group), 0)

@@ -87,7 +87,8 @@ export const journalCleanupRules: readonly Rule[] = [
   {
     sentence: 'finish: what was prepared before the floor was raised ends as it is told, after a crash too',
     async check(fixture, before) {
-      const [committed, dropped] = [fixture.aged(1), fixture.aged(2)]
+      const committed = fixture.aged(1)
+      const dropped = fixture.aged(2)
       await fixture.prepared(before, 'committed', 'new', committed)
       await fixture.prepared(before, 'dropped', 'new', dropped)
       await fixture.raise(before, floor)
@@ -150,11 +151,10 @@ export const journalCleanupRules: readonly Rule[] = [
   {
     sentence: 'forget: deletes the named committed rows at or below the floor, and no others; their effects stay',
     async check(fixture, resource) {
-      const [old, unnamed] = [
-        await fixture.ended(resource, 1, 'committed'),
-        await fixture.ended(resource, 1, 'committed'),
-      ]
-      const [young, foreign] = [await fixture.ended(resource, floor + 1, 'committed'), fixture.note()]
+      const old = await fixture.ended(resource, 1, 'committed')
+      const unnamed = await fixture.ended(resource, 1, 'committed')
+      const young = await fixture.ended(resource, floor + 1, 'committed')
+      const foreign = fixture.note()
       await fixture.prepared(resource, 'foreign', 'new', foreign)
       assert.equal(await resource.finish(foreign, 'committed'), 'done')
       await fixture.raise(resource, floor)
@@ -190,7 +190,8 @@ export const journalCleanupRules: readonly Rule[] = [
     async check(fixture, resource) {
       const commit = (epoch: number): Promise<BranchNote> =>
         fixture.committed(resource, `${epoch}`, 'new', fixture.aged(epoch))
-      const [old, young] = [await Promise.all(below.map(commit)), await Promise.all(above.map(commit))]
+      const old = await Promise.all(below.map(commit))
+      const young = await Promise.all(above.map(commit))
       await fixture.raise(resource, floor)
       assert.deepEqual(await fixture.collect(resource, 2), { deleted: old.length, logged: [] })
       for (const { id } of old) assert.deepEqual(await fixture.look(resource, id), { state: 'nothing' })

@@ -83,7 +83,8 @@ export const lookRules: readonly Rule[] = [
   {
     sentence: 'inDoubt: leaves out branches younger than the minimum age, open ones and ended ones',
     async check(fixture, resource) {
-      const [first, second] = [await fixture.prepared(resource, 'a', 'x'), await fixture.prepared(resource, 'b', 'x')]
+      const first = await fixture.prepared(resource, 'a', 'x')
+      const second = await fixture.prepared(resource, 'b', 'x')
       const open = await fixture.written(resource, 'c', 'x')
       assert.deepEqual(await resource.inDoubt(longMs, 10), [])
       assert.equal(await resource.finish(first, 'committed'), 'done')

@@ -63,7 +63,11 @@ export const passedCallRules: readonly Rule[] = [
     assert.deepEqual(await calls.destinations([fixture.group], 10), [], 'calls of another group')
     const branch = await fixture.open(resource)
     const [taken, ...others] = await calls.take(branch.session, {
-      ...{ called: mailer, group, limit: 10, skip: 0, maxBytes: 100_000 },
+      called: mailer,
+      group,
+      limit: 10,
+      skip: 0,
+      maxBytes: 100_000,
     })
     assert.deepEqual(others, [])
     assert.deepEqual([taken?.operation, taken?.at, taken?.trace], ['send', at, trace])
@@ -96,7 +100,8 @@ export const passedCallRules: readonly Rule[] = [
   rule('two branches never take the same call along', async (fixture, resource, calls) => {
     const { id } = await storeCalls(fixture, resource, (branchNote) => [calling(branchNote, 1), calling(branchNote, 2)])
     const group = groupOf(id)
-    const [first, second] = [await fixture.open(resource), await fixture.open(resource)]
+    const first = await fixture.open(resource)
+    const second = await fixture.open(resource)
     const firstKeys = await take(first, calls, group, { limit: 1 })
     const others = await take(second, calls, group)
     assert.deepEqual([...firstKeys, ...others].toSorted(), [callKey(id, 1), callKey(id, 2)])

@@ -30,7 +30,8 @@ interface Snapshot<Session extends object> {
 export const snapshotRules: readonly Rule[] = [
   rule('snapshot: shows the commits before the pin, and none after it', async (fixture, reader, writer) => {
     await fixture.committed(writer, 'a', 'old')
-    const [before, after] = [await fixture.prepared(writer, 'b', 'old'), await fixture.prepared(writer, 'c', 'new')]
+    const before = await fixture.prepared(writer, 'b', 'old')
+    const after = await fixture.prepared(writer, 'c', 'new')
     const snapshot = await snapshotUpTo('join', fixture, reader)
     await fixture.committed(writer, 'd', 'old')
     await snapshot.steps.close(longMs)

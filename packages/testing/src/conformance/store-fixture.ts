@@ -209,7 +209,8 @@ export class StoreFixture<Session extends object> {
 
 // A random group for each fixture: several stores may share one server, where names of prepared branches must differ.
 function makeTransactionId(epoch = 1 as Epoch, incarnation = makeIncarnation(randomBytes(8))): TransactionId {
-  const [group, owner] = [groupName('main'), ownerName('checkout')]
+  const group = groupName('main')
+  const owner = ownerName('checkout')
   return makeId({ group, incarnation, epoch, owner, mark: 'once' }, randomBytes(12))
 }
 

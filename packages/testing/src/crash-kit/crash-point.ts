@@ -149,7 +149,10 @@ export function deferredPointsOf(statements: readonly string[]): readonly CrashP
 /** Returns the crash points of a deferred call that another service forwards: in the transaction that delivers it, and in the call itself. */
 export function passedPoints(): readonly CrashPoint[] {
   const point = (title: string, hold: CrashMoment): CrashPoint => ({
-    ...{ kind: 'deferred', isPassed: true, when: madeAgain, hold },
+    kind: 'deferred',
+    isPassed: true,
+    when: madeAgain,
+    hold,
     title: `forwarded by another service, ${title}`,
   })
   return [

@@ -197,7 +197,8 @@ class Script {
     })
     const progress = (): string =>
       this.#environment.runs.map(({ statements }) => statements.map((s) => s.hasEnded)).join(' ')
-    let [seen, sinceMs] = [progress(), performance.now()]
+    let seen = progress()
+    let sinceMs = performance.now()
     while (!isAnswered && (this.#environment.runs.length < 2 || performance.now() - sinceMs < blockedMs)) {
       await sleep(pollMs)
       const now = progress()
@@ -306,8 +307,16 @@ class Script {
 
   #observation(outcome: Outcome | 'none', state: unknown): Observation {
     const { runs, isReached } = this.#environment
-    const { again, isLocked } = { again: undefined, isLocked: false }
-    return { runs, isReached, early: this.#early, outcome, state, called: this.#called, again, isLocked }
+    return {
+      runs,
+      isReached,
+      early: this.#early,
+      outcome,
+      state,
+      called: this.#called,
+      again: undefined,
+      isLocked: false,
+    }
   }
 }
 

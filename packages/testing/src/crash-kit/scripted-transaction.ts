@@ -206,7 +206,8 @@ export class ScriptedTransaction {
   }
 
   #calledBranches(): readonly ListedBranch[] {
-    const [instance, token] = [makeToken<InstanceId>(systemRandom.bytes(12)), makeToken<Token>(systemRandom.bytes(12))]
+    const instance = makeToken<InstanceId>(systemRandom.bytes(12))
+    const token = makeToken<Token>(systemRandom.bytes(12))
     const { participant } = this.#context
     // Without a reply to the call there is no known opening. An outcome for an unknown one must change nothing.
     const ours = this.#opening ?? { instance, token: makeToken<Token>(systemRandom.bytes(12)) }

@@ -37,7 +37,8 @@ const pollMs = 4
  * The limits of the silence after which runs count as blocked by something that Verdict cannot see, such as a queue. The upper limit is far below the lock
  * timeout. A silence that is too short can hide a fault, but cannot fail correct code.
  */
-const [minSilenceMs, maxSilenceMs] = [50, 300]
+const minSilenceMs = 50
+const maxSilenceMs = 300
 
 /** Messages are held for at most this part of the transactions' budget, and for at most `maxHoldMs`. */
 const maxShareOfBudget = 1 / 3

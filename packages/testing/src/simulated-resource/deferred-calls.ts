@@ -99,7 +99,12 @@ export function simulatedCalls({ participant, open, branchOf, withConnection }: 
       if (row === undefined) return undefined
       const { operation, group, input, trace, undo } = row
       return {
-        ...{ operation, group, input, session: branch.session, ...(trace && { trace }), ...(undo && { undo }) },
+        operation,
+        group,
+        input,
+        session: branch.session,
+        ...(trace && { trace }),
+        ...(undo && { undo }),
         commit: (deferred) => branch.commitCall(row, deferred),
         rollback: () => branch.rollback(),
       }

@@ -61,7 +61,8 @@ export function leaveStore(space: StateSpace, participant: ParticipantName, from
 
 /** Makes a store that was left the remembered one again. If another store has replaced it, that one is now left. */
 export function returnToStore(space: StateSpace, participant: ParticipantName, from: Token, to: Token): void {
-  const [remembered, left] = [storeOf(space, participant), leftStoresOf(space, participant)]
+  const remembered = storeOf(space, participant)
+  const left = leftStoresOf(space, participant)
   const target = left.find(({ mark }) => mark === to)
   if (target === undefined || remembered?.mark !== from) return
   leftStores.put(

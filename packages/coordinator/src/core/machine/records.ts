@@ -56,8 +56,10 @@ export const epochsForSweeps = 2
 /** From this form on a record is retained for the whole retention after its decision, and as long as a participant may hold a branch of it. */
 const holderRetentionForm = 2
 
-/** Digits of the largest epoch and of the largest index, since keys are compared as texts. */
-const [epochDigits, indexDigits] = [10, 16]
+/** Digits of the largest epoch. Numbers are padded, since keys are compared as texts. */
+const epochDigits = 10
+/** Digits of the largest index. */
+const indexDigits = 16
 
 /** The key of a record is this prefix and its id. */
 export const recordPrefix = 'record/'

@@ -22,8 +22,10 @@ export const reportLifetimeMs = 1_000
 /** A request to an instance is repeated after this time, in case it was lost. A victim is ignored for as long. */
 const repeatMs = 150
 
-/** The pause between two searches for the transaction of a session doubles from the first to the second. */
-const [minSearchMs, maxSearchMs] = [25, 400]
+/** The first pause between two searches for the transaction of a session. */
+const minSearchMs = 25
+/** The pause doubles up to this limit. */
+const maxSearchMs = 400
 
 /** Every instance receives each search, so searches for new sessions are at least this far apart, however many instances report. */
 const searchGapMs = 10

@@ -177,9 +177,18 @@ function queueFor({ queues }: RelayState, to: Destination): DestinationQueue {
   const existing = queues.get(nameOf(to))
   if (existing !== undefined) return existing
   const queue: DestinationQueue = {
-    ...{ to, mayHaveJobs: false, step: 'idle', notBeforeMs: 0, acceptedAtMs: Number.NEGATIVE_INFINITY },
-    ...{ hasReplied: false, beganAtMs: 0, wasSlow: false, reported: undefined },
-    ...{ failures: 0, limit: maxPassedCalls, skip: 0 },
+    to,
+    mayHaveJobs: false,
+    step: 'idle',
+    notBeforeMs: 0,
+    acceptedAtMs: Number.NEGATIVE_INFINITY,
+    hasReplied: false,
+    beganAtMs: 0,
+    wasSlow: false,
+    reported: undefined,
+    failures: 0,
+    limit: maxPassedCalls,
+    skip: 0,
   }
   queues.set(nameOf(to), queue)
   return queue

@@ -211,9 +211,23 @@ function fieldsOf(error: unknown): Readonly<Record<string, string | undefined>> 
     return { S: 'ERROR', V: 'ERROR', C: code, M: messageOf(error) }
   }
   return {
-    ...{ S: error.severity, V: error.severity, C: error.code, M: error.message, D: error.detail, H: error.hint },
-    ...{ P: error.position, p: error.internalPosition, q: error.internalQuery, W: error.where, s: error.schema },
-    ...{ t: error.table, c: error.column, d: error.dataType, n: error.constraint, F: error.file, L: error.line },
+    S: error.severity,
+    V: error.severity,
+    C: error.code,
+    M: error.message,
+    D: error.detail,
+    H: error.hint,
+    P: error.position,
+    p: error.internalPosition,
+    q: error.internalQuery,
+    W: error.where,
+    s: error.schema,
+    t: error.table,
+    c: error.column,
+    d: error.dataType,
+    n: error.constraint,
+    F: error.file,
+    L: error.line,
     R: error.routine,
   }
 }

@@ -80,8 +80,12 @@ export function postgresJs<Sql extends object>(
       database: branchDatabase,
       prepare: false, // names would be the session's, and values would come in binary
       // Environment variables are for real connections, and are ignored here.
-      ...{ ssl: false, channel_binding: 'disable', require_auth: 'none' },
-      ...{ idle_timeout: 0, max_lifetime: 0 }, // their timers would outlive the branch
+      ssl: false,
+      channel_binding: 'disable',
+      require_auth: 'none',
+      // The timers of these two options would outlive the branch.
+      idle_timeout: 0,
+      max_lifetime: 0,
     })
     const remake = (options: ParsedOptions): BranchClient => clientOf(session, options)
     return { db: use(guarded(sql, session)), options: optionsOf(sql) ?? {}, session, remake }

@@ -152,7 +152,8 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   }
 
   blockIndexes(from: LogIndex, to: LogIndex, limit: number, highest = false): readonly LogIndex[] {
-    const [low, high] = [logKey(from), logKey(to)]
+    const low = logKey(from)
+    const high = logKey(to)
     const range = highest ? { start: high, end: low, reverse: true } : { start: low, end: high }
     const found = [...this.database.getKeys({ ...range, inclusiveEnd: true, limit })].map(indexOf)
     const inRedoLog = [...this.#redoneBlocks.keys()].filter((last) => last >= from && last <= to)
@@ -286,7 +287,8 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   }
 
   async #copy(path: string): Promise<EngineCopy> {
-    const [needed, free] = [bytesInUse(this.database), freeBytes(this.path)]
+    const needed = bytesInUse(this.database)
+    const free = freeBytes(this.path)
     if (needed > free / 2) throw noRoomForCopy(this.path, needed, free)
     const remove = (): Promise<void> => rm(path, { recursive: true, force: true })
     mkdirSync(path)

@@ -268,7 +268,11 @@ function claim(
   if (hasTooManyBytes(space, key, more)) return tooManyBytes(key)
   const token = queueChanged(space, key, { claims: 1, bytes: more }, clockUs)
   const newClaim: Claim = {
-    ...{ token, session: id, owner, permits, atMs: Math.round(clockUs / 1_000) },
+    token,
+    session: id,
+    owner,
+    permits,
+    atMs: Math.round(clockUs / 1_000),
     ...(process && { process }),
     ...(value && { value }),
     ...(quick && { quick }),
@@ -289,7 +293,8 @@ function queueChanged(space: StateSpace, key: Key, more: Pick<Queue, 'claims' | 
   const version = nextRevision(space, clockUs)
   count(space, more)
   const before = queueOf(space, key)
-  const [claims, bytes] = [before.claims + more.claims, before.bytes + more.bytes]
+  const claims = before.claims + more.claims
+  const bytes = before.bytes + more.bytes
   if (claims === 0) storedQueues.delete(space, key)
   else storedQueues.put(space, { claims, bytes, version }, key)
   return version
