@@ -14,7 +14,7 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
     { run: 'model -- --large', what: 'explores every state of larger models than the tests use' },
     { run: 'model:raft', what: 'explores every state of a small group, with Raft and with Paxos' },
     {
-      run: 'mutants -- raft snapshot',
+      run: 'mutants -- raft image',
       what: 'removes rules from the sources and checks that a test fails for each; omit the names to run all',
     },
   ],

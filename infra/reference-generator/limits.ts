@@ -16,7 +16,7 @@ import {
 import type { Context } from './context.ts'
 import { cell, table } from './markdown.ts'
 
-/** Limits of locks, elections, services and settings, by the modules that declare them. */
+/** Limits of locks, elections, instance lists and settings, by the modules that declare them. */
 const limits: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'packages/protocol/src/model/limits.ts': {
     maxKeyNameLength,

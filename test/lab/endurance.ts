@@ -10,7 +10,7 @@ const usage = `npm run endurance:raft -- [--seconds 120] [--lanes 64] [--consens
 Runs three replicas as processes, with so many proposals in flight, and kills leaders, followers and two at once with kill -9, again and
 again. Then reads the ledgers of all three: what was acknowledged is there, once, and the three are the same.
 `
-/** Keeps so little of the log that a replica needs a snapshot after a downtime. */
+/** Keeps so little of the log that a replica needs a state image after a downtime. */
 const settings = { retainedEntries: 500, entriesInMemory: 128 }
 
 const { values } = parseArgs({

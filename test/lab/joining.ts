@@ -24,10 +24,10 @@ else {
     withinMs: 60 * 60_000,
     onProgress: (text) => console.log(text),
   })
-  const { ms, snapshots, elections, snapshotBytes, grownBytes } = joined
+  const { ms, stateImages, elections, stateImageBytes, grownBytes } = joined
   const mib = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
   console.log(
-    `joined in ${Math.round(ms / 1_000)} s, with ${snapshots} snapshots of ${mib(snapshotBytes)} at most and ${elections} elections; ` +
+    `joined in ${Math.round(ms / 1_000)} s, with ${stateImages} state images of ${mib(stateImageBytes)} at most and ${elections} elections; ` +
       `no store grew by more than ${mib(grownBytes)}`,
   )
 }

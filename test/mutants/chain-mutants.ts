@@ -7,9 +7,9 @@ const caught = (file: string, name: string): Mutant['caughtBy'] => [
 /** The rules C4 to C7 of call chains, and those of `callers`, `around` and `verdict.join`. */
 export const chainMutants: readonly Mutant[] = [
   {
-    fault: 'C4: a relayed call that the owner cannot send is blamed on the callback',
+    fault: 'C4: a delegated call that the owner cannot send is blamed on the callback',
     package: 'client',
-    code: 'if (call.caller !== undefined) this.#state.setRollbackOnly(notRelayed(call, error))',
+    code: 'if (call.caller !== undefined) this.#state.setRollbackOnly(notDelegated(call, error))',
     replacement: '',
     caughtBy: caught('nested-calls', 'names its caller if it exceeds a limit of the transaction'),
   },
@@ -22,7 +22,7 @@ export const chainMutants: readonly Mutant[] = [
     caughtBy: caught('nested-calls', 'aborts the transaction although the operation catches the error'),
   },
   {
-    fault: 'C4: relayed calls to one participant do not wait for one another',
+    fault: 'C4: delegated calls to one participant do not wait for one another',
     package: 'client',
     code: 'this.#callAfter(previous, call, waiter)',
     replacement: 'this.#callAfter(call.caller ? undefined : previous, call, waiter)',
@@ -38,12 +38,12 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'C4: an operation makes any number of calls',
     package: 'participant',
-    code: 'if (this.#made >= maxRelaysPerCall)',
+    code: 'if (this.#made >= maxDelegationsPerCall)',
     replacement: 'if (false)',
     caughtBy: caught('nested-calls', 'if its operation makes too many calls'),
   },
   {
-    fault: 'C5: a cycle of relayed calls waits for the budget',
+    fault: 'C5: a cycle of delegated calls waits for the budget',
     package: 'client',
     code: 'const waiter = call.caller ?? local',
     replacement: 'const waiter = local',
@@ -57,7 +57,7 @@ export const chainMutants: readonly Mutant[] = [
     caughtBy: caught('nested-calls', 'if a call returns to a service that waits, even if the error is caught'),
   },
   {
-    fault: 'C5: a relayed call that has ended still counts as waiting',
+    fault: 'C5: a delegated call that has ended still counts as waiting',
     package: 'client',
     code: 'if (edge !== undefined) this.#waits.delete(edge)',
     replacement: 'if (edge !== undefined && !call.caller) this.#waits.delete(edge)',
@@ -115,19 +115,19 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'a savepoint of the callback undoes an operation, but not its calls',
     package: 'client',
-    code: 'own === undefined ? this.#relayFor(participant) : this.#relayInOwnBranch(participant)',
-    replacement: 'this.#relayFor(participant)',
+    code: 'own === undefined ? this.#delegateFor(participant) : this.#delegateInOwnBranch(participant)',
+    replacement: 'this.#delegateFor(participant)',
     caughtBy: caught('nested-calls', "if it undoes an operation in the owner's own branch that has made a call"),
   },
   {
-    fault: 'a savepoint of the callback undoes a relayed call, but not its caller',
+    fault: 'a savepoint of the callback undoes a delegated call, but not its caller',
     package: 'client',
     code: 'if (own !== undefined && call.caller !== undefined) {',
     replacement: 'if (false) {',
     caughtBy: caught('nested-calls', "if it undoes another service's call to the owner's own branch"),
   },
   {
-    fault: 'C7: the caller of a relayed call need not be listed',
+    fault: 'C7: the caller of a delegated call need not be listed',
     package: 'participant',
     code: 'if (!listed.includes(caller))',
     replacement: 'if (false)',
@@ -141,21 +141,21 @@ export const chainMutants: readonly Mutant[] = [
     caughtBy: caught('callers', 'is only the beginning of a listed name'),
   },
   {
-    fault: 'C7: the owner of a relayed call need not be listed',
+    fault: 'C7: the owner of a delegated call need not be listed',
     package: 'participant',
     code: 'if (isUnlistedOwner(ownerOf(id))) unlisted',
     replacement: 'if (false) unlisted',
     caughtBy: caught('callers', 'is refused if only the caller is listed'),
   },
   {
-    fault: 'C7: a participant without callers accepts relayed calls',
+    fault: 'C7: a participant without callers accepts delegated calls',
     package: 'participant',
     code: '} else if (caller !== undefined) {',
     replacement: '} else if (caller !== undefined && callers !== undefined) {',
     caughtBy: caught('callers', 'which names all that the list needs'),
   },
   {
-    fault: 'C7: a reserved operation is relayed',
+    fault: 'C7: a reserved operation is delegated',
     package: 'participant',
     code: "if (name.startsWith('(') && name !== httpOperation) {",
     replacement: 'if (false) {',

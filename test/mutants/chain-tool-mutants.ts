@@ -1,44 +1,44 @@
 import { type Catcher, type Mutant, test } from './mutant.ts'
 
 const inFile = (file: string, name: string): Catcher => ({ kind: 'test', file: `${file}.test.ts`, name })
-const kit = (name: string) => inFile('packages/testing/test/crash-kit/relayed-calls', name)
+const kit = (name: string) => inFile('packages/testing/test/crash-kit/delegated-calls', name)
 const traced = (name: string) => inFile('test/processes/telemetry/chain', name)
 
-/** How the crash kit, traces and pictures treat relayed calls. */
+/** How the crash kit, traces and pictures treat delegated calls. */
 export const chainToolMutants: readonly Mutant[] = [
   {
-    fault: 'the crash kit commits after a relayed call was refused',
+    fault: 'the crash kit commits after a delegated call was refused',
     package: 'testing',
     code: 'this.#refusal ??= result.reason',
     replacement: 'void 0',
     caughtBy: [kit('a refusal of a stand-in aborts the transaction even if the operation catches it')],
   },
   {
-    fault: 'a relayed call leaves the trace of its transaction',
+    fault: 'a delegated call leaves the trace of its transaction',
     package: 'client',
     code: 'isInTrace ? remote :',
     replacement: 'remote ? remote :',
     caughtBy: [
-      traced('a relayed call stays in the trace of its transaction if the operation has started another trace'),
+      traced('a delegated call stays in the trace of its transaction if the operation has started another trace'),
     ],
   },
   {
-    fault: 'a commit request lists more relayed calls than the group accepts',
+    fault: 'a commit request lists more delegated calls than the group accepts',
     package: 'client',
-    code: 'relayed.length < maxRelayedInCommit',
+    code: 'delegated.length < maxDelegatedInCommit',
     replacement: 'true',
     caughtBy: [
       test(
-        'cli/relayed-picture',
-        'a transaction with more relayed operations than a commit request can list still commits',
+        'cli/delegated-picture',
+        'a transaction with more delegated operations than a commit request can list still commits',
       ),
     ],
   },
   {
-    fault: 'the leader notes relayed calls again for each repeated commit request',
+    fault: 'the leader notes delegated calls again for each repeated commit request',
     package: 'coordinator',
     code: "notes.some(({ what }) => what === 'relayed')",
     replacement: 'notes.some(() => false)',
-    caughtBy: [test('cli/relayed-picture', 'also after a repeated commit request')],
+    caughtBy: [test('cli/delegated-picture', 'also after a repeated commit request')],
   },
 ]

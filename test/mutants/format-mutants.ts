@@ -71,14 +71,14 @@ export const formatMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'an installed snapshot is shown though it cannot be read',
+    fault: 'an installed state image is shown though it cannot be read',
     package: 'raft',
     code: 'installed: () => options.machine.check?.(this.#disk.space),',
     replacement: 'installed: () => undefined,',
     caughtBy: [
       attack(
         'upgrade',
-        'a replica that was away meanwhile takes a snapshot, finds that it cannot read it, and applies nothing to it',
+        'a replica that was away meanwhile takes a state image, finds that it cannot read it, and applies nothing to it',
       ),
     ],
   },

@@ -289,7 +289,7 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H7: a one-shot can be a request',
     package: 'participant',
-    code: 'if (origin?.relay === undefined) throw refuse(',
+    code: 'if (origin?.delegate === undefined) throw refuse(',
     replacement: 'if (false) throw refuse(',
     caughtBy: routes('a one-shot cannot be a request (H7)'),
   },
@@ -380,7 +380,7 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: requests('at the end of a chain if the owner is strict'),
   },
   {
-    fault: 'H9: a relay does not carry strict mode',
+    fault: 'H9: a delegation does not carry strict mode',
     package: 'participant',
     code: 'strictHttpToSend(this.strictHttp)',
     replacement: 'undefined',

@@ -1,6 +1,6 @@
 /**
  * Removes rules from the sources, one at a time, and checks that a test notices each. `npm run mutants` runs all lists, `npm run mutants -- protocol` one
- * list, and `npm run mutants -- raft snapshot` the mutants with these words.
+ * list, and `npm run mutants -- raft image` the mutants with these words.
  *
  * - `--share 2/4` runs the second of four parts, and `--sample SEED` a few mutants of each list.
  * - `--histories only` runs only the simulators, `none` everything else, and `needed` a simulator only for mutants that have no other catcher.

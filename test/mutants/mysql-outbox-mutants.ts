@@ -20,11 +20,11 @@ export const mysqlOutboxMutants: readonly Mutant[] = [
     caughtBy: onMariaDb('a hanging attempt does not block new calls when a page is split at its row'),
   },
   {
-    fault: 'locking the row of a job starts the snapshot of its operation in MariaDB',
+    fault: 'locking the row of a job starts the read view of its operation in MariaDB',
     package: 'mysql',
     code: 'connection.knowsSnapshotIsolation ?',
     replacement: 'false ?',
-    caughtBy: onMariaDb('with innodb_snapshot_isolation, only the operation starts the snapshot of an attempt'),
+    caughtBy: onMariaDb('with innodb_snapshot_isolation, only the operation starts the read view of an attempt'),
   },
   {
     fault: 'an attempt in MySQL gives up when another instance locks its row for a moment',

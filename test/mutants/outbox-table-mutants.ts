@@ -22,7 +22,7 @@ export const outboxTableMutants: readonly Mutant[] = [
   {
     fault: 'the relay on PostgreSQL runs at the default isolation level',
     package: 'postgres',
-    code: 'this.#connection.keepsSnapshot && !this.#sql.hasSnapshot',
+    code: 'this.#connection.keepsReadView && !this.#sql.hasReadView',
     replacement: 'false',
     caughtBy: [test('postgres/outbox-isolation', 'overlapping relays commit, and take no predicate lock')],
   },

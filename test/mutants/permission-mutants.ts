@@ -29,10 +29,10 @@ export const permissionMutants: readonly Mutant[] = [
     caughtBy: [test('cli/restricted-clients', 'odrers=stock is a usage error')],
   },
   {
-    fault: 'a client that --calls does not restrict may answer the relayed calls of another owner',
+    fault: 'a client that --calls does not restrict may answer the delegated calls of another owner',
     package: 'participant',
     code: 'parseId(message.id).owner !== owner',
     replacement: "type !== 'relayed' && parseId(message.id).owner !== owner",
-    caughtBy: restricted('only the owner of a transaction can send the result of a relayed call'),
+    caughtBy: restricted('only the owner of a transaction can send the result of a delegated call'),
   },
 ]

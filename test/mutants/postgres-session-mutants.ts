@@ -43,7 +43,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     "the access mode > of one client makes strict refuse another client's write, whose failure the code could take for its own",
   ),
   {
-    fault: 'a branch that has raised its isolation level reads the floor in its own snapshot',
+    fault: 'a branch that has raised its isolation level reads the floor in its own read view',
     package: 'postgres',
     code: 'this.#connection.noteIsolation(level)',
     replacement: '',
@@ -92,13 +92,13 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'an advisory lock of the session > on the key 8 lasts until the outcome',
   ),
   rule(
-    'a read under an advisory lock uses an older snapshot',
+    'a read under an advisory lock uses an older read view',
     '!isChecked && !this.isSnapshot',
     'false',
     'an advisory lock of the session > is refused by strict at REPEATABLE READ: select take(1)',
   ),
   rule(
-    'a read under an advisory lock of the transaction uses an older snapshot',
+    'a read under an advisory lock of the transaction uses an older read view',
     'facts?.takesTransactionLock',
     'false',
     'an advisory lock of the session > is refused by strict at REPEATABLE READ: select hold(1)',

@@ -127,14 +127,14 @@ export const sessionMutants: readonly Mutant[] = [
     caughtBy: shared('MariaDB', "with mysql2 > a connection has the driver's helpers, and its own LAST_INSERT_ID()"),
   },
   {
-    fault: 'renewing the snapshot undoes a write behind a view',
+    fault: 'renewing the read view undoes a write behind a view',
     package: 'mysql',
     code: '(await hasTriedToWrite(this.#connection)) || this.#ended',
     replacement: 'this.#ended',
     caughtBy: shared('MariaDB', 'with mysql2 > a write behind a view is not lost when a later transaction locks a row'),
   },
   {
-    fault: 'renewing the snapshot undoes a write that is sent meanwhile',
+    fault: 'renewing the read view undoes a write that is sent meanwhile',
     package: 'mysql',
     code: 'while (this.#preparing) await this.#preparing.promise',
     replacement: '',

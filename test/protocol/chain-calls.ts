@@ -1,12 +1,12 @@
 import {
   beginCall,
+  type DelegationEffect,
+  type Delegations,
+  delegationEnded,
   type EnlistedBranches,
-  newRelays,
+  newDelegations,
   noteAnswer,
-  type RelayEffect,
-  type Relays,
-  readRelayReply,
-  relayEnded,
+  readDelegationReply,
 } from '@verdict/client/internal'
 import type { CallResult, InstanceId, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
 import type { ToParticipant } from './message.ts'
@@ -16,36 +16,36 @@ type OpenedBranch = ReturnType<typeof beginCall>['branch']
 /** A call that waits for its turn, or for its reply. */
 interface QueuedCall {
   readonly operation: string
-  /** In a relayed call, the relay that has asked for it. */
-  readonly relay?: { readonly caller: ParticipantName; readonly n: number; readonly k: number }
+  /** In a delegated call, the delegation that has asked for it. */
+  readonly delegation?: { readonly caller: ParticipantName; readonly n: number; readonly k: number }
 }
 
 /** The calls of a run whose operations call other participants. */
 export interface ChainCalls {
   /** The calls to each participant that has any. The first one was sent. */
   readonly queues: Map<ParticipantName, QueuedCall[]>
-  /** The relays of each call that was sent and has no value yet. */
-  readonly relays: Map<ParticipantName, Relays>
+  /** The delegations of each call that was sent and has no value yet. */
+  readonly delegations: Map<ParticipantName, Delegations>
   /** The opening whose value the run took last, for each participant. */
   readonly valuesOf: Map<ParticipantName, Token>
 }
 
 export function newChainCalls(): ChainCalls {
-  return { queues: new Map(), relays: new Map(), valuesOf: new Map() }
+  return { queues: new Map(), delegations: new Map(), valuesOf: new Map() }
 }
 
 /** The run to which the calls belong. */
 export interface ChainOwner {
   readonly id: TransactionId
   readonly branches: EnlistedBranches
-  /** Whether the result of a relayed call is lost when it is sent for the first time. */
+  /** Whether the result of a delegated call is lost when it is sent for the first time. */
   readonly losesFirstResults: boolean
   readonly call: (branch: OpenedBranch, n: number, operation: string) => void
   readonly notify: (participant: ParticipantName, instance: InstanceId, message: ToParticipant['message']) => void
 }
 
 /**
- * Connects the owner's relay core with a queue for each participant, as the client does. A first call is not sent again after its pin, because the message
+ * Connects the owner's core for delegations with a queue for each participant, as the client does. A first call is not sent again after its pin, because the message
  * to any instance can still reach the pinned one.
  */
 export class ChainShell {
@@ -65,12 +65,12 @@ export class ChainShell {
 
   /** Takes a reply to the call that is open at a branch. The core alone decides which opening counts, although the client checks a value once more. */
   read(branch: OpenedBranch, reply: CallResult): 'calling' | 'failed' | 'drained' {
-    const { queues, relays, valuesOf } = this.#calls
+    const { queues, delegations, valuesOf } = this.#calls
     const { participant } = branch
-    const own = relays.get(participant)
+    const own = delegations.get(participant)
     const queue = queues.get(participant)
     if (own === undefined || queue === undefined) throw new Error('Broken invariant: an open call is in no queue.')
-    const { meaning, effects } = readRelayReply(own, branch, reply)
+    const { meaning, effects } = readDelegationReply(own, branch, reply)
     for (const effect of effects) this.#perform(branch, effect)
     if (meaning !== 'ordinary') return meaning === 'lost' ? 'failed' : 'calling'
     const { instance, token, result } = reply
@@ -78,9 +78,9 @@ export class ChainShell {
     if (result.kind !== 'value' || token === undefined) return 'calling'
     noteAnswer(branch, { instance, token }, result)
     valuesOf.set(participant, token)
-    relays.delete(participant)
-    const relay = queue.shift()?.relay
-    if (relay !== undefined) this.#relayEnded(relay, result.value)
+    delegations.delete(participant)
+    const delegation = queue.shift()?.delegation
+    if (delegation !== undefined) this.#delegationEnded(delegation, result.value)
     this.#sendFirst(participant)
     return queues.size === 0 ? 'drained' : 'calling'
   }
@@ -92,26 +92,26 @@ export class ChainShell {
       return
     }
     const { branch, n } = beginCall(this.#owner.branches, participant)
-    this.#calls.relays.set(participant, newRelays())
+    this.#calls.delegations.set(participant, newDelegations())
     this.#owner.call(branch, n, first.operation)
   }
 
-  #relayEnded({ caller, n, k }: NonNullable<QueuedCall['relay']>, value: Payload): void {
+  #delegationEnded({ caller, n, k }: NonNullable<QueuedCall['delegation']>, value: Payload): void {
     const branch = this.#owner.branches.byParticipant.get(caller)
-    const relays = this.#calls.relays.get(caller)
-    if (branch?.sent !== n || relays === undefined) return
-    const effects = relayEnded(relays, k, { kind: 'value', value })
+    const delegations = this.#calls.delegations.get(caller)
+    if (branch?.sent !== n || delegations === undefined) return
+    const effects = delegationEnded(delegations, k, { kind: 'value', value })
     if (!this.#owner.losesFirstResults) for (const effect of effects) this.#perform(branch, effect)
   }
 
-  #perform({ participant, opening, sent: n }: OpenedBranch, effect: RelayEffect): void {
+  #perform({ participant, opening, sent: n }: OpenedBranch, effect: DelegationEffect): void {
     const { id, notify } = this.#owner
     switch (effect.kind) {
       case 'pinned':
         return
       case 'call': {
         const { called, operation, k } = effect.request
-        this.enqueue(called, { operation, relay: { caller: participant, n, k } })
+        this.enqueue(called, { operation, delegation: { caller: participant, n, k } })
         return
       }
       case 'release':

@@ -3,7 +3,7 @@ import { makerOf, type OpeningHistory } from './chain-operation.ts'
 import type { Participant } from './participant-state.ts'
 import type { Run } from './run.ts'
 
-/** What is wrong with the relayed calls in a state, if anything is (rules C1 to C3, C6). */
+/** What is wrong with the delegated calls in a state, if anything is (rules C1 to C3, C6). */
 export function violationOfChain(
   participants: readonly Participant[],
   record: DecisionRecord | undefined,
@@ -28,7 +28,7 @@ export function violationOfChain(
   return `the committed branches have made the calls [${made.join()}], and have run [${ran.join()}]`
 }
 
-/** The labels of what has happened to the relayed calls in a state. */
+/** The labels of what has happened to the delegated calls in a state. */
 export function reachedInChain(
   participants: readonly Participant[],
   record: DecisionRecord | undefined,
@@ -37,8 +37,8 @@ export function reachedInChain(
   if (!isCommitted(participants, record, runs)) return []
   const copies = participants.map(({ histories = [] }) => [...histories].filter(([, { made }]) => made.length > 0))
   return [
-    `committed relayed calls: ${countedCalls(participants, runs).ran.length}`,
-    ...(copies.some(({ length }) => length > 1) ? ['committed one of two copies that relayed'] : []),
+    `committed delegated calls: ${countedCalls(participants, runs).ran.length}`,
+    ...(copies.some(({ length }) => length > 1) ? ['committed one of two copies that delegated'] : []),
   ]
 }
 
@@ -47,7 +47,7 @@ function violationOfOpening(token: string, { mixedUp, ran }: OpeningHistory): st
   // The names of one opening's calls are sorted in the order in which it has made them.
   const isLate = (call: string, at: number): boolean =>
     ran.slice(0, at).some((earlier) => makerOf(earlier) === makerOf(call) && earlier >= call)
-  return ran.some(isLate) ? `${token} has run a relayed call twice or out of order: [${ran.join()}]` : undefined
+  return ran.some(isLate) ? `${token} has run a delegated call twice or out of order: [${ran.join()}]` : undefined
 }
 
 function isCommitted(

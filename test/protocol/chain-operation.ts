@@ -1,10 +1,10 @@
 import type { Branch, BranchEvent } from '@verdict/participant/internal'
 import type { ParticipantName, Payload, Token } from '@verdict/protocol'
-import type { RelayResult } from '@verdict/protocol/internal'
+import type { DelegationResult } from '@verdict/protocol/internal'
 import type { Choose } from './choice.ts'
 import { nothing } from './names.ts'
 
-// The operations of a call chain. A relayed call is named after the opening, the call and the relay that made it, as in `p#1/1/2`, and returns its name.
+// The operations of a call chain. A delegated call is named after the opening, the call and the delegation that made it, as in `p#1/1/2`, and returns its name.
 
 /** How many calls an operation makes, and whether it makes the next one before it has a result. */
 const ways = {
@@ -17,7 +17,7 @@ const ways = {
 } as const
 
 /** What the operations of a participant do. Each run chooses a way, so two copies of one call may differ. */
-export interface Relaying {
+export interface Delegating {
   readonly to: ParticipantName
   readonly ways: readonly (keyof typeof ways)[]
 }
@@ -31,20 +31,20 @@ interface RunningOperation {
 
 /** What one opening has done in a chain. The invariants read it, also after its instance has died. */
 export interface OpeningHistory {
-  /** The relayed calls that its operations have made, except those that were refused at once. */
+  /** The delegated calls that its operations have made, except those that were refused at once. */
   made: string[]
-  /** The relayed calls that it has run. */
+  /** The delegated calls that it has run. */
   readonly ran: string[]
   /** Set if one of its calls got the result of another. */
   mixedUp?: { readonly call: string; readonly result: string }
   running?: RunningOperation | undefined
 }
 
-function nameOfRelay(token: Token, n: number, k: number): string {
+function nameOfDelegation(token: Token, n: number, k: number): string {
   return `${token}/${n}/${k}`
 }
 
-/** The opening that has made a relayed call. Undefined for a call of the owner. */
+/** The opening that has made a delegated call. Undefined for a call of the owner. */
 export function makerOf(call: string): string | undefined {
   return call.includes('/') ? call.split('/')[0] : undefined
 }
@@ -53,7 +53,7 @@ export function makerOf(call: string): string | undefined {
 export class ChainOperation {
   readonly #branch: Branch
   readonly #history: OpeningHistory
-  readonly #relaying: Relaying | undefined
+  readonly #delegating: Delegating | undefined
   readonly #apply: (event: BranchEvent) => void
   readonly #end: (value: Payload) => void
 
@@ -61,13 +61,13 @@ export class ChainOperation {
   constructor(
     branch: Branch,
     history: OpeningHistory,
-    relaying: Relaying | undefined,
+    delegating: Delegating | undefined,
     apply: (event: BranchEvent) => void,
     end: (value: Payload) => void,
   ) {
     this.#branch = branch
     this.#history = history
-    this.#relaying = relaying
+    this.#delegating = delegating
     this.#apply = apply
     this.#end = end
   }
@@ -76,15 +76,15 @@ export class ChainOperation {
   work(choose: Choose): void {
     const { running } = this.#history
     if (running === undefined) {
-      const way = this.#relaying === undefined ? 'makes no call' : choose(...this.#relaying.ways)
+      const way = this.#delegating === undefined ? 'makes no call' : choose(...this.#delegating.ways)
       this.#history.running = { way, made: 0, received: 0 }
       this.#proceed(this.#history.running)
     } else if (running.way === 'does not await its call') this.#return(running)
   }
 
-  resume(k: number, result: RelayResult): void {
+  resume(k: number, result: DelegationResult): void {
     const history = this.#history
-    const call = nameOfRelay(this.#branch.token, this.#branch.started, k)
+    const call = nameOfDelegation(this.#branch.token, this.#branch.started, k)
     if (result.kind === 'refused') {
       history.made = history.made.filter((made) => made !== call)
       return
@@ -103,13 +103,13 @@ export class ChainOperation {
   }
 
   #call(running: RunningOperation): void {
-    if (this.#relaying === undefined) throw new Error('Broken invariant: an operation has no participant to call.')
+    if (this.#delegating === undefined) throw new Error('Broken invariant: an operation has no participant to call.')
     running.made += 1
     const { token, started: n } = this.#branch
-    const operation = nameOfRelay(token, n, running.made)
+    const operation = nameOfDelegation(token, n, running.made)
     this.#history.made.push(operation)
-    const relay = { k: running.made, called: this.#relaying.to, operation, args: nothing }
-    this.#apply({ kind: 'relay-requested', n, relay })
+    const delegation = { k: running.made, called: this.#delegating.to, operation, args: nothing }
+    this.#apply({ kind: 'delegation-requested', n, delegation })
   }
 
   #return(running: RunningOperation): void {

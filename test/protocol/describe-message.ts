@@ -42,7 +42,7 @@ export function describeMessage(mail: ModelMessage, listName: ListName): string 
       return `answer to call ${n}: ${result.kind === 'value' ? `done in ${token}` : result.kind}`
     }
     case 'relayed':
-      return `result of relay ${message.k} of call ${message.n} in ${message.token}`
+      return `result of delegation ${message.k} of call ${message.n} in ${message.token}`
     case 'release':
       return `release ${message.token}`
     case 'finish':

@@ -22,7 +22,7 @@ import type {
   Release,
   VoteMessage,
 } from '@verdict/protocol'
-import type { Relayed } from '@verdict/protocol/internal'
+import type { DelegationReply } from '@verdict/protocol/internal'
 
 /** A command that a leader proposes. It may reach the log late, or never, whichever replica leads by then. */
 export interface Proposal {
@@ -52,7 +52,7 @@ export interface ToParticipant {
   readonly to: 'participant'
   readonly participant: ParticipantName
   readonly instance: InstanceId | 'all' | undefined
-  readonly message: Prepare | OutcomeMessage | InquiryAnswer | Call | Relayed | Release | EndReadOnly | Alone
+  readonly message: Prepare | OutcomeMessage | InquiryAnswer | Call | DelegationReply | Release | EndReadOnly | Alone
   /** The run that gets the reply. */
   readonly run?: number
 }

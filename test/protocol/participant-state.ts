@@ -1,7 +1,7 @@
 import { type Branch, branchWakeAtMs } from '@verdict/participant/internal'
 import type { InstanceId, ParticipantName, Token, TransactionId } from '@verdict/protocol'
 import { type BranchesInDoubt, noBranchesInDoubt } from './branches-in-doubt.ts'
-import type { OpeningHistory, Relaying } from './chain-operation.ts'
+import type { Delegating, OpeningHistory } from './chain-operation.ts'
 import type { Choose } from './choice.ts'
 import { type Maker, mayTake, mayTry } from './deferred-call.ts'
 import { limits } from './limits.ts'
@@ -50,9 +50,9 @@ export interface Behavior {
   /** What the branch does with a deferred call. */
   readonly handles?: CallHandling
   /** The calls that its operations make to another participant. */
-  readonly relays?: Relaying
-  /** A relay is lost when it is sent for the first time, so that only its repetition can arrive. */
-  readonly losesFirstRelays?: true
+  readonly delegations?: Delegating
+  /** A delegation is lost when it is sent for the first time, so that only its repetition can arrive. */
+  readonly losesFirstDelegations?: true
   /** An instance may forget a branch that it has rolled back. A copy of the first call then opens another one. */
   readonly forgets?: true
   /** An open branch never times out, so a transaction that is stuck cannot end by aborting. */

@@ -165,7 +165,7 @@ class InstanceShell {
         const { branch } = this.#at.instance
         const { token, n, k, result } = message
         if (branch !== undefined && !hasEnded(branch))
-          this.#apply(branch, { kind: 'relay-answered', token, n, k, result })
+          this.#apply(branch, { kind: 'delegation-answered', token, n, k, result })
         return
       }
       case 'release': {
@@ -285,7 +285,7 @@ class InstanceShell {
 
   #apply(branch: Branch, event: BranchEvent, nowMs = 0): void {
     const effects = advanceBranch(branch, event, nowMs, limits)
-    if (event.kind === 'relay-requested' && this.#at.behavior.losesFirstRelays) return
+    if (event.kind === 'delegation-requested' && this.#at.behavior.losesFirstDelegations) return
     const { instance } = this.#at
     if (branch.stage === 'released' && instance.branch === branch) instance.branch = undefined
     for (const effect of effects) this.#perform(branch, effect)
@@ -370,7 +370,7 @@ class InstanceShell {
     const history = participant.histories?.get(branch.token)
     const apply = (event: BranchEvent): void => this.#apply(branch, event)
     const end = (value: Payload): void => apply(this.#ran(branch, value))
-    return history && new ChainOperation(branch, history, behavior.relays, apply, end)
+    return history && new ChainOperation(branch, history, behavior.delegations, apply, end)
   }
 
   /** With an idempotency key, another run may have prepared the branch here (rule R17). */

@@ -63,7 +63,7 @@ export interface Plan {
   readonly isCareless: boolean
   /** Whether it commits only as long as its client holds a lock (rule R20). */
   readonly isUnderLease: boolean
-  /** Whether it relays the calls that operations make (rule C6). `first results lost`: only the repetition of a relayed call's result can arrive. */
+  /** Whether it makes the calls that operations delegate (rule C6). `first results lost`: only the repetition of a delegated call's result can arrive. */
   readonly relays?: true | 'first results lost'
 }
 
@@ -93,7 +93,7 @@ export interface Run {
     | 'looking at conflict'
     | 'over'
   branches: EnlistedBranches
-  /** Its calls, if it relays those of operations. */
+  /** Its calls, if it accepts delegations. */
   chain?: ChainCalls | undefined
   /** What the branches replied that were to end if they had only read. */
   readonly ends: Map<ParticipantName, BranchEnd>

@@ -1,4 +1,4 @@
-import type { Relaying } from './chain-operation.ts'
+import type { Delegating } from './chain-operation.ts'
 import { p, q, r } from './names.ts'
 import type { Behavior } from './participant-state.ts'
 import type { Plan } from './run.ts'
@@ -392,17 +392,17 @@ export const deferring: readonly Scenario[] = [
 ]
 
 /** `p` only reads in most chains. Then `q` commits in one phase, which has far fewer states than a commit in the log. */
-const callsQ = (...ways: Relaying['ways']): Scenario['participants'][number] => ({
+const callsQ = (...ways: Delegating['ways']): Scenario['participants'][number] => ({
   ...atP,
   calls: ['reads'],
-  relays: { to: q, ways },
+  delegations: { to: q, ways },
 })
 const writesAtQ: Scenario['participants'][number] = { ...atQ, calls: ['writes'] }
-const relaying: Plan = { ...patientAtP, relays: true }
+const delegating: Plan = { ...patientAtP, relays: true }
 const chain: Omit<Scenario, 'name' | 'shows' | 'participants'> = {
   ...plain,
-  reaches: ['returned committed', 'returned gave up', 'committed relayed calls: 1'],
-  runs: [relaying],
+  reaches: ['returned committed', 'returned gave up', 'committed delegated calls: 1'],
+  runs: [delegating],
   isCalled: false,
   mustEnd: 'with its clients',
 }
@@ -412,18 +412,19 @@ export const chains: readonly Scenario[] = [
     ...chain,
     name: 'chain',
     shows: 'an operation calls another participant once or twice, that call may fail, and the log decides',
-    reaches: [...chain.reaches, 'committed relayed calls: 2', 'committed, settled', 'aborted, settled'],
+    reaches: [...chain.reaches, 'committed delegated calls: 2', 'committed, settled', 'aborted, settled'],
     participants: [
-      { ...atP, relays: { to: q, ways: ['calls once', 'calls twice in turn', 'calls twice at once'] } },
+      { ...atP, delegations: { to: q, ways: ['calls once', 'calls twice in turn', 'calls twice at once'] } },
       { ...atQ, callsFail: true },
     ],
-    runs: [{ ...relaying, timesOut: true }],
+    runs: [{ ...delegating, timesOut: true }],
   },
   {
     ...chain,
     name: 'chain, two copies',
-    shows: 'two instances run copies of the first call, and each may relay: only the calls of one copy are committed',
-    reaches: [...chain.reaches, 'committed one of two copies that relayed', 'committed relayed calls: 2'],
+    shows:
+      'two instances run copies of the first call, and each may delegate: only the calls of one copy are committed',
+    reaches: [...chain.reaches, 'committed one of two copies that delegated', 'committed delegated calls: 2'],
     participants: [
       { ...callsQ('makes no call', 'calls once', 'calls twice at once'), instances: 2, openings: 2 },
       writesAtQ,
@@ -444,18 +445,18 @@ export const chains: readonly Scenario[] = [
   {
     ...chain,
     name: 'chain, branch forgotten',
-    shows: 'an instance forgets the branch that has relayed, and opens another one for a copy of the first call',
+    shows: 'an instance forgets the branch that has delegated, and opens another one for a copy of the first call',
     participants: [
       { ...callsQ('makes no call', 'calls once', 'calls twice at once'), openings: 2, forgets: true },
       writesAtQ,
     ],
-    runs: [{ ...relaying, timesOut: true }],
+    runs: [{ ...delegating, timesOut: true }],
   },
   {
     ...chain,
     name: 'chain, instance gone',
     shows:
-      'the instance that relays, or the one that it calls, dies at any moment, and another one runs the call again',
+      'the instance that delegates, or the one that it calls, dies at any moment, and another one runs the call again',
     participants: [
       { ...callsQ('calls once'), openings: 2, dies: 'at any time' },
       { ...writesAtQ, openings: 2, dies: 'at any time' },
@@ -467,29 +468,29 @@ export const chains: readonly Scenario[] = [
     ...chain,
     name: 'chain, repeated',
     shows:
-      'each relay and each result is lost once and nothing times out, so only their repetitions lead to the commit',
-    reaches: ['returned committed', 'committed relayed calls: 2'],
+      'each delegation and each result is lost once and nothing times out, so only their repetitions lead to the commit',
+    reaches: ['returned committed', 'committed delegated calls: 2'],
     participants: [
-      { ...callsQ('calls twice in turn', 'calls twice at once'), losesFirstRelays: true, neverTimesOut: true },
+      { ...callsQ('calls twice in turn', 'calls twice at once'), losesFirstDelegations: true, neverTimesOut: true },
       { ...writesAtQ, neverTimesOut: true },
     ],
-    runs: [{ ...relaying, relays: 'first results lost' }],
+    runs: [{ ...delegating, relays: 'first results lost' }],
     mustCommit: true,
   },
   {
     ...chain,
     name: 'chain, not awaited',
     shows: 'an operation returns before its call has a result, or makes the call afterwards',
-    reaches: [...chain.reaches, 'committed relayed calls: 0'],
+    reaches: [...chain.reaches, 'committed delegated calls: 0'],
     participants: [callsQ('does not await its call', 'calls after it has returned'), writesAtQ],
   },
   {
     ...chain,
     name: 'chain, diamond',
     shows: 'the owner calls both participants twice, and each call to the first one also calls the second one',
-    reaches: ['returned committed', 'committed relayed calls: 2'],
+    reaches: ['returned committed', 'committed delegated calls: 2'],
     participants: [callsQ('calls once'), writesAtQ],
-    runs: [{ ...relaying, participants: [p, q], calls: 2 }],
+    runs: [{ ...delegating, participants: [p, q], calls: 2 }],
   },
 ]
 
@@ -558,14 +559,14 @@ export const largeScenarios: readonly Scenario[] = [
   {
     ...chain,
     name: 'chain, two writers',
-    shows: 'two copies of the first call relay, an instance may forget its copy, and the log decides',
+    shows: 'two copies of the first call delegate, an instance may forget its copy, and the log decides',
     participants: [
       {
         ...atP,
         instances: 2,
         openings: 2,
         forgets: true,
-        relays: { to: q, ways: ['calls once', 'calls twice at once'] },
+        delegations: { to: q, ways: ['calls once', 'calls twice at once'] },
       },
       atQ,
     ],
@@ -582,7 +583,7 @@ export const largeScenarios: readonly Scenario[] = [
         calls: ['reads'],
         instances: 2,
         openings: 2,
-        relays: { to: r, ways: ['calls once', 'calls twice at once'] },
+        delegations: { to: r, ways: ['calls once', 'calls twice at once'] },
       },
       { ...writesAtQ, name: r },
     ],

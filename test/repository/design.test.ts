@@ -38,9 +38,9 @@ const citations = [
   ['membership-change.ts', 'isCaughtUp', 'dissertation, section 4.2.1'],
   ['election.ts', 'mayCampaign', 'dissertation, section 4.2.2, figure 4.6'],
   ['disk.ts', 'nextCompaction', 'paper, section 7'],
-  ['snapshot-send.ts', 'startSnapshot', 'paper, section 7'],
-  ['snapshot-receive.ts', 'receiveSnapshotChunk', 'paper, section 7, figure 13'],
-  ['snapshot.ts', 'SnapshotHeader', 'paper, section 7'],
+  ['state-image-send.ts', 'startStateImage', 'paper, section 7'],
+  ['state-image-receive.ts', 'receiveStateImageChunk', 'paper, section 7, figure 13'],
+  ['state-image.ts', 'StateImageHeader', 'paper, section 7'],
 ] as const
 
 test.each(citations)('in %s, %s cites the %s', (file, name, section) => {

@@ -44,3 +44,32 @@ test('no name, string, comment or test title has a listed word', () => {
   const files = sources('{packages,services,examples,infra,test}/**/*.ts').filter(({ path }) => !fixedFiles.test(path))
   expect(files.flatMap(({ path, text }) => findings(text).map((finding) => `${path}: ${finding}`))).toEqual([])
 })
+
+/** Words with one meaning (see the terms in docs/internals/protocol.md), and the files in which a match would have another meaning. */
+const otherMeanings: readonly { readonly word: RegExp; readonly files: RegExp; readonly instead: string }[] = [
+  { word: /\brelayed (call|HTTP|request)|\bowner relays/i, files: /./, instead: 'delegated call' },
+  { word: /relay(?!OwnerOf)/i, files: /\/chains?\/|^packages\/http\/|call-chains\.md$/, instead: 'delegation' },
+  {
+    word: /snapshot(?!Chunk|Reply|Term|ResendMs|PatienceMs|Sent|Failed|Installed|\(|\?)/i,
+    files: /^packages\/raft\/(src\/(?!core\/paxos\/slots)|DESIGN)|\/raft\.md$/,
+    instead: 'state image',
+  },
+  { word: /\b(local|branch's own)\ssnapshot|\b(has|keeps)Snapshot/i, files: /./, instead: 'read view' },
+  { word: /\bon a snapshot/i, files: /^docs\/operate\//, instead: 'volume snapshot' },
+  {
+    word: /\belections, (settings(,| and| or) )?services/i,
+    files: /^packages\/(?!cli\/)|^docs\/(guides|internals)\//,
+    instead: 'instance lists',
+  },
+]
+
+/** Names that are released, sent or stored: a single word in quotes, and two methods of LogStore. */
+const fixedName = /(['`])(relay(s|ed)?|snapshot-?)\1|\b(open|write)Snapshot\b/g
+
+test.each(otherMeanings)('code and pages use the term "$instead"', ({ word, files }) => {
+  const found = ['packages/*/src/**/*.ts', 'packages/*/*.md', 'docs/{guides,internals,operate,reference}/**/*.md']
+    .flatMap((pattern) => sources(pattern))
+    .filter(({ path }) => files.test(path))
+    .flatMap(({ path, text }) => word.exec(text.replaceAll(fixedName, ''))?.[0].concat(' in ', path) ?? [])
+  expect(found).toEqual([])
+})

@@ -150,8 +150,8 @@ export const biases = {
   },
 } as const satisfies Readonly<Record<string, Bias>>
 
-/** Rates for histories of call chains, in which most first calls have two copies that both relay. */
+/** Rates for histories of call chains, in which most first calls have two copies that both delegate. */
 export const manyCopies: Overrides = [
   ['slowInstance', 1],
-  ['relayLost', 0.3],
+  ['delegationLost', 0.3],
 ]

@@ -84,17 +84,17 @@ export interface FaultRates {
   readonly maxDownMs: number
 }
 
-/** Faults that are aimed at relayed calls. A tree takes only milliseconds, so faults at random times rarely hit one. All are probabilities. */
-export interface RelayFaultRates {
+/** Faults that are aimed at delegated calls. A tree takes only milliseconds, so faults at random times rarely hit one. All are probabilities. */
+export interface DelegationFaultRates {
   /** That an instance is slow: its replies come so late that the owner sends a copy of the first call to another instance. */
   readonly slowInstance: number
-  /** That a relay or its result is lost. */
-  readonly relayLost: number
-  /** That a relay or its result arrives after later repetitions. */
-  readonly relayLate: number
-  /** That an instance dies after it has sent a relay. */
-  readonly instanceDiesAtRelay: number
-  /** That the owner dies after it has sent the result of a relay. */
+  /** That a delegation or its result is lost. */
+  readonly delegationLost: number
+  /** That a delegation or its result arrives after later repetitions. */
+  readonly delegationLate: number
+  /** That an instance dies after it has sent a delegation. */
+  readonly instanceDiesAtDelegation: number
+  /** That the owner dies after it has sent the result of a delegation. */
   readonly ownerDiesAtResult: number
   /** That an HTTP request, a reminder of it or a question for offers is lost. */
   readonly requestLost: number

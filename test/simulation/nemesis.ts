@@ -2,7 +2,7 @@ import type { TransactionId } from '@verdict/protocol'
 import type { DepartingMessage, SeededRandom, SimulatedProcess } from '@verdict/runtime/simulated'
 import type { Bank } from './bank.ts'
 import { DatabaseFaults, databaseFaults } from './database-faults.ts'
-import type { DetectorFaultRates, FaultRates, RelayFaultRates, SnapshotFaultRates } from './fault-rates.ts'
+import type { DelegationFaultRates, DetectorFaultRates, FaultRates, SnapshotFaultRates } from './fault-rates.ts'
 import { outcomesIn, readMessage } from './read-message.ts'
 import { Replayer, replayerName } from './replayer.ts'
 import type { System } from './system.ts'
@@ -46,7 +46,7 @@ type TriggeredFault =
   | 'powerCutAfterTelling'
   | 'voteLost'
   | 'answerLost'
-  | keyof RelayFaultRates
+  | keyof DelegationFaultRates
   | keyof DetectorFaultRates
   | keyof SnapshotFaultRates
 

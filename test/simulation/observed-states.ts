@@ -85,7 +85,7 @@ export function statesInReplicaEvent(event: CoordinatorEvent): readonly string[]
       return ['R15 replica drops a message']
     case 'raft':
       if (event.event.kind === 'removed') return ['R15 removed replica learns of it']
-      return event.event.kind === 'snapshotInstalled' ? ['R15 replica joins by a snapshot'] : []
+      return event.event.kind === 'snapshotInstalled' ? ['R15 replica joins by a state image'] : []
     default:
       return []
   }

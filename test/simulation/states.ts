@@ -105,7 +105,7 @@ export const states: Readonly<Record<string, readonly string[]>> = {
     'change made',
     ...refusals.map((why) => `change refused: ${why}`),
     'removed replica learns of it',
-    'replica joins by a snapshot',
+    'replica joins by a state image',
   ],
   R16: [
     ...pairs(['abort', 'resolve', 'retry'], records),

@@ -80,7 +80,7 @@ export class System {
     this.#roles = roles
     const { changesPerSecond, backupsPerSecond } = size
     const areReplaced = changesPerSecond > 0 || backupsPerSecond > 0
-    // If replicas join, some get the log, and others a snapshot.
+    // If replicas join, some get the log, and others a state image.
     const raft = areReplaced ? { retainedEntries: simulation.random.fork('log').pick([1, 20, 100_000]) } : {}
     this.group = new Group(simulation, size, roles, raft)
     this.members = new Members(this.group)

@@ -22,8 +22,8 @@ import {
   announceRankAfterMs,
   calledInSavepoint,
   currentContext,
+  type DelegationResult,
   type LocalBranch,
-  type RelayResult,
   type SendCall,
   type StrictHttp,
   strictHttpToSend,
@@ -31,7 +31,7 @@ import {
 import type { Timer } from '@verdict/runtime'
 import { OwnBranches } from './context/own-branches.ts'
 import { type CallOutcome, otherRun } from './core/answer.ts'
-import { type BranchReport, beginCall, noteAnswer, noteRelayed, type Opening } from './core/enlisted-branches.ts'
+import { type BranchReport, beginCall, noteAnswer, noteDelegated, type Opening } from './core/enlisted-branches.ts'
 import { ClientError } from './core/errors.ts'
 import { budgetOf } from './core/options.ts'
 import { callInBranch, callOperation, type Invocation } from './requests/call.ts'
@@ -51,9 +51,9 @@ export interface QueuedCall {
   readonly here?: InstanceId | undefined
   /** For a call that holds a branch open: resolves when the operation has begun. */
   readonly begun?: Promise<unknown>
-  /** In a relayed call, the participant whose operation has asked for it. */
+  /** In a delegated call, the participant whose operation has asked for it. */
   readonly caller?: ParticipantName | undefined
-  /** In a relayed call, the strict mode of that operation. */
+  /** In a delegated call, the strict mode of that operation. */
   readonly strictHttp?: StrictHttp | undefined
   /** Set if the result is passed on: then the value is not decoded, and this function gets the HTTP response of a refusal. */
   readonly onResponse?: (response: Payload | undefined) => void
@@ -110,7 +110,7 @@ export class CallQueue {
   }
 
   /**
-   * Makes a call whose result is passed on without being decoded: an HTTP request, or a relayed call. It is an ordinary call otherwise, so its failure
+   * Makes a call whose result is passed on without being decoded: an HTTP request, or a delegated call. It is an ordinary call otherwise, so its failure
    * aborts the transaction whatever the receiver of the result does (rule C4). Never rejects.
    */
   async sendEncoded(
@@ -118,7 +118,7 @@ export class CallQueue {
     encoded: Operation,
     caller?: ParticipantName,
     strictHttp?: StrictHttp,
-  ): Promise<RelayResult> {
+  ): Promise<DelegationResult> {
     let response: Payload | undefined
     const onResponse = (bytes: Payload | undefined): void => {
       response = bytes
@@ -228,7 +228,7 @@ export class CallQueue {
       return await outsideOperations(() => this.#callNow(call, operation))
     } catch (error) {
       this.#state.context.instrumentation.metrics.refused(error)
-      if (call.caller !== undefined) this.#state.setRollbackOnly(notRelayed(call, error))
+      if (call.caller !== undefined) this.#state.setRollbackOnly(notDelegated(call, error))
       throw this.#state.fail(error)
     } finally {
       if (edge !== undefined) this.#waits.delete(edge)
@@ -236,7 +236,7 @@ export class CallQueue {
   }
 
   /** @throws TransactionAborted or ClientError `bad-option` if the edge would close a cycle, in which no call could ever run (rule C5) */
-  #addWait(edge: WaitEdge, isRelayed: boolean): void {
+  #addWait(edge: WaitEdge, isDelegated: boolean): void {
     const leadsToWaiter = (from: ParticipantName, visited: readonly ParticipantName[] = []): boolean =>
       from === edge.waiter ||
       [...this.#waits].some(
@@ -244,7 +244,7 @@ export class CallQueue {
           waiter === from && !visited.includes(target) && leadsToWaiter(target, [...visited, from]),
       )
     if (leadsToWaiter(edge.target)) {
-      if (isRelayed) {
+      if (isDelegated) {
         this.#state.setRollbackOnly(cycle(edge))
         this.#state.checkNotAborted()
       }
@@ -260,11 +260,11 @@ export class CallQueue {
     const state = this.#state
     const { participant } = call
     const own = this.own.at(participant)
-    const relay = own === undefined ? this.#relayFor(participant) : this.#relayInOwnBranch(participant)
+    const delegate = own === undefined ? this.#delegateFor(participant) : this.#delegateInOwnBranch(participant)
     const strictHttp = call.strictHttp ?? strictHttpToSend()
-    const origin = { caller: call.caller, metadata: state.plan.metadata, relay, strictHttp }
+    const origin = { caller: call.caller, metadata: state.plan.metadata, delegate, strictHttp }
     const decodes = call.onResponse === undefined
-    if (call.caller !== undefined) noteRelayed(state.branches, call.caller, participant, operation.name)
+    if (call.caller !== undefined) noteDelegated(state.branches, call.caller, participant, operation.name)
     // A savepoint of the callback would undo this call, but not the work of the operation that relies on it.
     if (own !== undefined && call.caller !== undefined) {
       state.callbacks.noteCall(() => {
@@ -301,12 +301,12 @@ export class CallQueue {
   }
 
   /** Returns the function that makes the calls of a participant's operation. */
-  #relayFor(caller: ParticipantName): SendCall {
+  #delegateFor(caller: ParticipantName): SendCall {
     return (called, operation, strictHttp) => this.sendEncoded(called, operation, caller, strictHttp)
   }
 
   /** An operation in the caller's own branch is undone with a savepoint of the callback, but the calls that it makes are not. */
-  #relayInOwnBranch(caller: ParticipantName): SendCall {
+  #delegateInOwnBranch(caller: ParticipantName): SendCall {
     const state = this.#state
     const inCallback = AsyncLocalStorage.snapshot()
     return (called, operation, strictHttp) => {
@@ -426,8 +426,8 @@ function cycle({ waiter, target }: WaitEdge): Reason {
   return { code: reasonCodes.nestedCall, message, retryable: false }
 }
 
-/** Returns the abort reason for a relayed call that the owner could not send, for example because of a limit. */
-function notRelayed({ caller, participant, name }: QueuedCall, error: unknown): Reason {
+/** Returns the abort reason for a delegated call that the owner could not send, for example because of a limit. */
+function notDelegated({ caller, participant, name }: QueuedCall, error: unknown): Reason {
   const message = `${caller} could not call ${participant}.${name}: ${describeError(error)}`
   return cutReason({ ...reasonOf(error), message })
 }

@@ -1,4 +1,10 @@
-export { newRelays, type RelayEffect, type Relays, readRelayReply, relayEnded } from './chain/core/relays.ts'
+export {
+  type DelegationEffect,
+  type Delegations,
+  delegationEnded,
+  newDelegations,
+  readDelegationReply,
+} from './chain/core/delegations.ts'
 export { readDecided, readFound, readLone, type TransactionResult } from './core/answer.ts'
 export {
   beginCall,

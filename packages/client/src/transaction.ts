@@ -118,8 +118,8 @@ async function runPlanned<T>(
     const list = sealOrGiveUp(interactive, listed)
     const leave = acquireWaitLimit(state, interactive)
     const how = { wait, begunAtMs, endsAtMs, signal, about, costs, before }
-    const { lastCall, relayed } = state.branches
-    const sealed = { id, list, ...(logOperations.length > 0 && { logOperations }), lastCall, relayed, ...how }
+    const { lastCall, delegated } = state.branches
+    const sealed = { id, list, ...(logOperations.length > 0 && { logOperations }), lastCall, delegated, ...how }
     const committed = await commitWithinLimit(context, group, sealed, leave).catch(async (error: unknown) => {
       if (wasNeverRequested(error)) throw interactive.giveUp(error)
       if (isCommittedWithHazards(error)) await interactive.committed()

@@ -1,12 +1,12 @@
 import type { ParticipantName, Payload } from '@verdict/protocol'
 import {
   captureContext,
+  type DelegationResult,
   headerOf,
   httpOperation,
   MemorySocket,
   maxHttpBytes,
   type OutgoingCalls,
-  type RelayResult,
   type RequestHead,
   readRequestHead,
   requestLength,
@@ -20,7 +20,7 @@ import {
 export class RequestSocket extends MemorySocket {
   readonly #calls: OutgoingCalls
   readonly #participant: ParticipantName
-  readonly #send: (request: Payload) => Promise<RelayResult>
+  readonly #send: (request: Payload) => Promise<DelegationResult>
   /** Has room for more than the `#length` bytes that were written. */
   #buffer = Buffer.alloc(0)
   #length = 0
@@ -95,7 +95,7 @@ export class RequestSocket extends MemorySocket {
     return this.#buffer.subarray(0, length)
   }
 
-  #deliver(result: RelayResult): void {
+  #deliver(result: DelegationResult): void {
     this.#stage = 'ended'
     if (this.destroyed) return
     const response = result.kind === 'value' ? result.value : result.response

@@ -747,7 +747,7 @@ describe('the socket of a request', () => {
 
 describe('strict mode travels with the transaction (H9)', () => {
   const stockCaller = defineParticipant({
-    name: 'relay',
+    name: 'delegation',
     resource: memoryResource({}),
     callers: ['shop', 'orders'],
     operations: { run: () => last() },
@@ -769,8 +769,8 @@ describe('strict mode travels with the transaction (H9)', () => {
     use(shop)
     return await abortOf(async () => {
       use(middle)
-      const called = currentCalls()?.on('relay')['run']?.(undefined)
-      use({}) // the owner must not add its own mode to the relayed call
+      const called = currentCalls()?.on('delegation')['run']?.(undefined)
+      use({}) // the owner must not add its own mode to the delegated call
       await called
     }, 'a route')
   }

@@ -224,7 +224,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
     })
 
     test.runIf(kind === 'MariaDB')(
-      'with innodb_snapshot_isolation, only the operation starts the snapshot of an attempt',
+      'with innodb_snapshot_isolation, only the operation starts the read view of an attempt',
       async () => {
         await using own = await start()
         await own.pool.query(`insert into entry values ('a', '')`)

@@ -50,8 +50,8 @@ async function forget(on: Postgres, group: GroupId, { id }: BranchNote): Promise
 
 const isolations = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'] as const
 
-/** A branch that first read, which fixed its snapshot, and then took a cent from an account. */
-async function withSnapshot(on: Postgres, isolation: string, account: string): Promise<OpenBranch<PostgresSession>> {
+/** A branch that first read, which fixed its read view, and then took a cent from an account. */
+async function withReadView(on: Postgres, isolation: string, account: string): Promise<OpenBranch<PostgresSession>> {
   const branch = await opened(on)
   // Setting the isolation makes Verdict read the floor elsewhere. The default one is not set.
   if (isolation !== 'READ COMMITTED') await branch.session.sql.query(`set transaction isolation level ${isolation}`)
@@ -60,11 +60,11 @@ async function withSnapshot(on: Postgres, isolation: string, account: string): P
   return branch
 }
 
-describe.each(isolations)('a %s branch whose snapshot is older than the floor', (isolation) => {
-  test('does not run again, when the row of its first copy was deleted after that snapshot', async () => {
+describe.each(isolations)('a %s branch whose read view is older than the floor', (isolation) => {
+  test('does not run again, when the row of its first copy was deleted after that read view', async () => {
     const { group, note } = freshGroup()
     const first = await testDb.prepared(resource, 'a1', note(5))
-    const copy = await withSnapshot(resource, isolation, 'a2')
+    const copy = await withReadView(resource, isolation, 'a2')
     await forgotten(resource, group, first)
     const before = await testDb.cents('a2')
     expect(await copy.prepare({ ...makeNote(), id: first.id })).toEqual({ kind: 'expired' })
@@ -73,12 +73,12 @@ describe.each(isolations)('a %s branch whose snapshot is older than the floor', 
     await (await testDb.debited(resource, 'a2')).rollback() // its lock is gone
   })
 
-  test('does not commit again, when its one-phase row was deleted after that snapshot', async () => {
+  test('does not commit again, when its one-phase row was deleted after that read view', async () => {
     const { group, note } = freshGroup()
     const first = await testDb.debited(resource, 'a8')
     const lone = { ...note(5), rowAlways: false }
     expect(await first.commit(lone)).toEqual({ kind: 'committed' })
-    const copy = await withSnapshot(resource, isolation, 'a8')
+    const copy = await withReadView(resource, isolation, 'a8')
     expect(await resource.raiseFloor(group, 5 as Epoch)).toBe('raised')
     expect(await resource.collect(group, 10)).toMatchObject({ deleted: 1, logged: [] })
     const before = await testDb.cents('a8')
@@ -89,8 +89,8 @@ describe.each(isolations)('a %s branch whose snapshot is older than the floor', 
   test('is prepared when its id is above the floor, and when its group has none', async () => {
     const { group, note } = freshGroup()
     const [above, other] = [
-      await withSnapshot(resource, isolation, 'a3'),
-      await withSnapshot(resource, isolation, 'a4'),
+      await withReadView(resource, isolation, 'a3'),
+      await withReadView(resource, isolation, 'a4'),
     ]
     await resource.raiseFloor(group, 5 as Epoch)
     expect(await above.prepare(note(6))).toEqual({ kind: 'prepared' })
@@ -105,7 +105,7 @@ describe.each(isolations)('a %s branch whose snapshot is older than the floor', 
     const { group, note } = freshGroup()
     const first = await testDb.prepared(resource, 'a5', note(5))
     expect(await resource.finish(first, 'committed')).toBe('done')
-    const copy = await withSnapshot(resource, isolation, 'a6')
+    const copy = await withReadView(resource, isolation, 'a6')
     // Floor and deletion in one transaction, as the contract allows. It commits only once the copy's row waits.
     const deleter = new pg.Client({ connectionString: testDb.server.url })
     await deleter.connect()
@@ -131,7 +131,7 @@ describe.each(isolations)('a %s branch whose snapshot is older than the floor', 
 test.each([
   ['by the default of its database', "alter database postgres set default_transaction_isolation = 'serializable'"],
   ['by its role', "alter role postgres set default_transaction_isolation = 'repeatable read'"],
-])('a branch that keeps its snapshot %s finds the floor, too', async (_, setting) => {
+])('a branch that keeps its read view %s finds the floor, too', async (_, setting) => {
   await using own = await TestDatabase.make()
   await own.sql(setting)
   const on = await own.start()
@@ -156,10 +156,10 @@ test('an isolation that was changed unnoticed ends with its branch: the next one
   expect(await on.finish(note, 'aborted')).toBe('done')
 })
 
-test('a branch that keeps its snapshot is refused, and gone, if the floor cannot be read', async () => {
+test('a branch that keeps its read view is refused, and gone, if the floor cannot be read', async () => {
   await using own = await TestDatabase.make()
   const on = await own.start()
-  const branch = await withSnapshot(on, 'SERIALIZABLE', 'a1')
+  const branch = await withReadView(on, 'SERIALIZABLE', 'a1')
   await debit(branch, 'a1')
   await own.sql('alter table verdict.floor rename to mislaid')
   expect(await branch.prepare(makeNote())).toMatchObject({ kind: 'refused' })

@@ -4,25 +4,25 @@ import { defaultSettings } from '../src/core/leader/settings.ts'
 import type { Progress } from '../src/core/leader/state.ts'
 import { appliedMembershipOf, type Leader } from '../src/core/leader/state.ts'
 import type { LogIndex, ReplicaId } from '../src/core/log/entry.ts'
-import type { SnapshotHeader } from '../src/core/log/snapshot.ts'
 import { maxKeyLength } from '../src/core/log/space.ts'
+import type { StateImageHeader } from '../src/core/log/state-image.ts'
 import { DrivenCore } from './driven-core.ts'
 import { command, Scene } from './scene.ts'
 
 const late = 'n3' as ReplicaId
 const { heartbeatMs, catchUpPatienceMs } = defaultSettings
 
-/** A leader whose follower `n3` has just installed a snapshot up to `index`, and lacks `behind` entries that were written meanwhile. */
-function afterSnapshot(index: number, behind: number): DrivenCore {
+/** A leader whose follower `n3` has just installed a state image up to `index`, and lacks `behind` entries that were written meanwhile. */
+function afterStateImage(index: number, behind: number): DrivenCore {
   const core = new DrivenCore({ voters: ['n1', 'n2', late] }).campaign('n2')
   write(core, index - lastIndexOf(core.state.log))
   core.dispatch({ kind: 'compacted', to: late, prevIndex: 0 as LogIndex })
-  core.dispatch({ kind: 'snapshotRead', to: late, header: headerAt(core, index), after: '', values: [], done: true })
+  core.dispatch({ kind: 'stateImageRead', to: late, header: headerAt(core, index), after: '', values: [], done: true })
   write(core, behind)
   return holds(core, index)
 }
 
-function headerAt({ state, term }: DrivenCore, index: number): SnapshotHeader {
+function headerAt({ state, term }: DrivenCore, index: number): StateImageHeader {
   return { index: index as LogIndex, term, membership: appliedMembershipOf(state) }
 }
 
@@ -49,21 +49,21 @@ function neededIndex(core: DrivenCore): LogIndex | undefined {
   return written.neededIndex
 }
 
-test('the log is retained for a follower with a snapshot, from its acknowledged index on', () => {
-  const core = afterSnapshot(10, 200)
+test('the log is retained for a follower with a state image, from its acknowledged index on', () => {
+  const core = afterStateImage(10, 200)
   expect(neededIndex(core)).toBe(10)
   holds(core, 90)
   expect(neededIndex(core)).toBe(90)
 })
 
-test('no log is retained for followers without a snapshot, however far they are behind', () => {
+test('no log is retained for followers without a state image, however far they are behind', () => {
   const core = new DrivenCore({ voters: ['n1', 'n2', late] }).campaign('n2')
   write(core, 200)
   expect(neededIndex(core)).toBeUndefined()
 })
 
 test('the log is retained while the follower closes a sixteenth of its gap in time, and for a while afterwards', () => {
-  const core = afterSnapshot(10, 160)
+  const core = afterStateImage(10, 160)
   pass(core, catchUpPatienceMs - heartbeatMs)
   holds(core, 10 + 10 + 1)
   pass(core, catchUpPatienceMs)
@@ -73,7 +73,7 @@ test('the log is retained while the follower closes a sixteenth of its gap in ti
 })
 
 test('the leader gives up on a follower that closes only a sixteenth of its gap in that time', () => {
-  const core = afterSnapshot(10, 160)
+  const core = afterStateImage(10, 160)
   pass(core, catchUpPatienceMs - heartbeatMs)
   holds(core, 10 + 10)
   pass(core, heartbeatMs)
@@ -81,7 +81,7 @@ test('the leader gives up on a follower that closes only a sixteenth of its gap 
 })
 
 test('no log is retained for a follower that has caught up', () => {
-  const core = afterSnapshot(10, 160)
+  const core = afterStateImage(10, 160)
   holds(core, lastIndexOf(core.state.log))
   pass(core, catchUpPatienceMs)
   expect(neededIndex(core)).toBe(170)
@@ -90,7 +90,7 @@ test('no log is retained for a follower that has caught up', () => {
 })
 
 test('a follower that falls back and makes up for it has made no progress', () => {
-  const core = afterSnapshot(10, 200)
+  const core = afterStateImage(10, 200)
   for (let index = 60; index < 60 + 4 * 50; index += 50) {
     write(core, 100)
     pass(core, heartbeatMs)
@@ -102,8 +102,8 @@ test('a follower that falls back and makes up for it has made no progress', () =
   expect(neededIndex(core)).toBeUndefined()
 })
 
-test('a follower that needs another snapshot needs nothing of the log', () => {
-  const core = afterSnapshot(10, 200)
+test('a follower that needs another state image needs nothing of the log', () => {
+  const core = afterStateImage(10, 200)
   expect(neededIndex(core)).toBe(10)
   const { nextIndex } = (core.state.role as Leader).followers.get(late) as Progress
   core.dispatch({ kind: 'compacted', to: late, prevIndex: (nextIndex - 1) as LogIndex })
@@ -111,7 +111,7 @@ test('a follower that needs another snapshot needs nothing of the log', () => {
 })
 
 test('a replica that lost the leadership keeps no log for others', () => {
-  const core = afterSnapshot(10, 200)
+  const core = afterStateImage(10, 200)
   core.follow('n2', core.term + 1)
   core.dispatch({ kind: 'received', from: 'n2' as ReplicaId, message: appendTo(core) })
   const written = core.effects.find((effect) => effect.kind === 'persist')
@@ -126,21 +126,21 @@ function appendTo({ state, term }: DrivenCore): Parameters<DrivenCore['receive']
 }
 
 test('if two followers catch up, the log is retained for the one that is further behind', () => {
-  const core = afterSnapshot(10, 200)
+  const core = afterStateImage(10, 200)
   const early = 'n4' as ReplicaId
   core
     .dispatch({ kind: 'changeProposed', proposal: 0, change: { kind: 'addLearner', replica: early } })
     .acknowledge('n2')
   const at = lastIndexOf(core.state.log)
   core.dispatch({ kind: 'compacted', to: early, prevIndex: at })
-  core.dispatch({ kind: 'snapshotRead', to: early, header: headerAt(core, at), after: '', values: [], done: true })
+  core.dispatch({ kind: 'stateImageRead', to: early, header: headerAt(core, at), after: '', values: [], done: true })
   core.receive(early, { kind: 'appendReply', term: core.term, receivedIndex: at, matchIndex: at })
   expect(neededIndex(core)).toBe(10)
   holds(core, at + 1)
   expect(neededIndex(core)).toBe(at)
 })
 
-test('a follower under load needs one snapshot, though more is written meanwhile than the log retains', async () => {
+test('a follower under load needs one state image, though more is written meanwhile than the log retains', async () => {
   const scene = new Scene(3, { retainedEntries: 4, applyFlushEntries: 1, entriesInMemory: 2, maxAppendBytes: 4096 })
   const { id, replica } = await scene.leader()
   const absent = scene.members.find((member) => member !== id) as ReplicaId

@@ -35,7 +35,7 @@ test('a few large entries count as much as many small ones', () => {
   expect((200 - compactTo) * 100_000).toBeLessThan(policy.retainedBytes + 2 * 1024 * 1024)
 })
 
-test('the log after a snapshot is retained while the snapshot is sent', () => {
+test('the log after a state image is retained while the state image is sent', () => {
   const log = logOf(100, 10_000, 100)
   expect(nextCompaction(log, policy, { index: 400 as LogIndex })).toBe(400)
   expect(nextCompaction(log, policy, { index: 100 as LogIndex })).toBeUndefined()
@@ -47,7 +47,7 @@ test('what followers do not need is compacted in steps, not with each acknowledg
   expect(nextCompaction(log, policy, { index: 350 as LogIndex })).toBe(350)
 })
 
-test('at most as much log is retained for followers as a new snapshot has', () => {
+test('at most as much log is retained for followers as a new state image has', () => {
   const entryBytes = 1024 * 1024
   const needs = { index: 0 as LogIndex, bytes: 100 * entryBytes }
   expect(nextCompaction(logOf(0, 100, entryBytes), policy, needs)).toBeUndefined()

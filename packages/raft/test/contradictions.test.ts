@@ -5,7 +5,7 @@ import { encodeMessage } from '../src/core/leader/codec.ts'
 import type { Append, Message } from '../src/core/leader/message.ts'
 import type { RaftEvent } from '../src/core/leader/observer-event.ts'
 import type { ConsensusName, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
-import { checksumAfter } from '../src/core/log/snapshot.ts'
+import { checksumAfter } from '../src/core/log/state-image.ts'
 import { RunningReplica } from '../src/replica/replica.ts'
 import { initSimulatedStore, openSimulatedStore } from '../src/store/simulated-store.ts'
 import { DrivenCore } from './driven-core.ts'
@@ -81,7 +81,7 @@ describe('a message that contradicts certain knowledge is dropped and reported',
     expect(core.state.commitIndex).toBe(0)
   })
 
-  test("a snapshot that contradicts its leader's log", () => {
+  test("a state image that contradicts its leader's log", () => {
     const core = new DrivenCore({ voters: three, term: 1 })
       .receive('n2', append(2, 0, 0, [1, 1], 0))
       .receive('n2', chunk(2, 2))
@@ -90,7 +90,7 @@ describe('a message that contradicts certain knowledge is dropped and reported',
   })
 })
 
-describe('a replica that is installing a snapshot, and so lacks committed entries,', () => {
+describe('a replica that is installing a state image, and so lacks committed entries,', () => {
   const installing = (): DrivenCore => new DrivenCore({ voters: three, term: 1 }).receive('n2', chunk(1, 5))
 
   test('starts no election, even at the request of a leader', () => {
@@ -101,7 +101,7 @@ describe('a replica that is installing a snapshot, and so lacks committed entrie
     expect(core.state.role.kind).toBe('follower')
   })
 
-  test('accepts no other snapshot, not even one that its old log has', () => {
+  test('accepts no other state image, not even one that its old log has', () => {
     const { entries } = append(1, 0, 0, [1, 1, 1], 0)
     const core = new DrivenCore({ voters: three, term: 1, entries })
       .receive('n2', chunk(2, 2))

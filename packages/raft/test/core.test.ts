@@ -7,7 +7,7 @@ import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { entryBytes } from '../src/core/log/entry.ts'
 import { InvariantError } from '../src/core/log/invariant.ts'
 import { encodeMembership } from '../src/core/log/membership.ts'
-import { checksumAfter } from '../src/core/log/snapshot.ts'
+import { checksumAfter } from '../src/core/log/state-image.ts'
 import { raft } from '../src/core/raft/step.ts'
 import { DrivenCore } from './driven-core.ts'
 
@@ -245,7 +245,7 @@ describe('applied changes', () => {
     expect(writes(core.acknowledge('n2').propose('d'))).toEqual([false])
   })
 
-  test('go with the last chunk of a snapshot, so that none is left for the new space', () => {
+  test('go with the last chunk of a state image, so that none is left for the new space', () => {
     const core = leader().follow('n2', 2)
     const { term } = core
     const header = { index: 9 as LogIndex, term, membership: membershipOf(core.state) }

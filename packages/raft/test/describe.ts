@@ -2,7 +2,7 @@ import type { Message } from '../src/core/leader/message.ts'
 import type { RaftEvent } from '../src/core/leader/observer-event.ts'
 import type { Entry } from '../src/core/log/entry.ts'
 import { decodeMembership, type Membership } from '../src/core/log/membership.ts'
-import type { SnapshotHeader, SpaceValues } from '../src/core/log/snapshot.ts'
+import type { SpaceValues, StateImageHeader } from '../src/core/log/state-image.ts'
 import { pingBase } from '../src/core/paxos/promises.ts'
 
 // How transcripts show events: one line each.
@@ -32,8 +32,8 @@ export function describeValues(values: SpaceValues): string {
   return values.map(([key, value]) => `${key}=${Buffer.from(value).toString()}`).join(' ')
 }
 
-export function describeHeader({ index, term, membership }: SnapshotHeader): string {
-  return `snapshot ${index}:${term} of ${describeMembership(membership)}`
+export function describeHeader({ index, term, membership }: StateImageHeader): string {
+  return `state image ${index}:${term} of ${describeMembership(membership)}`
 }
 
 export function describeMessage(message: Message): string {
@@ -44,7 +44,7 @@ export function describeMessage(message: Message): string {
   }
   if (message.kind === 'snapshotReply') {
     const { term, index, snapshotTerm, position } = message
-    return `snapshotReply term ${term} snapshot ${index}:${snapshotTerm} position "${position}"`
+    return `snapshotReply term ${term} state image ${index}:${snapshotTerm} position "${position}"`
   }
   if (message.kind === 'prepare' && message.from > pingBase)
     return `ping term ${message.term} number ${message.from - pingBase}`
@@ -77,9 +77,9 @@ export function describeEvent(event: RaftEvent): string | undefined {
     case 'removed':
       return 'is removed'
     case 'snapshotSent':
-      return `has sent snapshot ${event.index} to ${event.to}`
+      return `has sent state image ${event.index} to ${event.to}`
     case 'snapshotInstalled':
-      return `has installed snapshot ${event.index}:${event.term}`
+      return `has installed state image ${event.index}:${event.term}`
     case 'disbelieved':
       return `does not believe ${event.replica}: ${event.why}`
     default:

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import type { Append, Message } from '../src/core/leader/message.ts'
 import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import { encodeMembership, type Membership } from '../src/core/log/membership.ts'
-import { checksumAfter } from '../src/core/log/snapshot.ts'
+import { checksumAfter } from '../src/core/log/state-image.ts'
 import type { RunningReplica } from '../src/replica/replica.ts'
 
 type Victim = Pick<RunningReplica<string>, 'status' | 'state'>

@@ -1,4 +1,4 @@
-// Stages and installs one snapshot after another in the LMDB store in the given folder, and prints the index of each, until a test kills
+// Stages and installs one state image after another in the LMDB store in the given folder, and prints the index of each, until a test kills
 // it.
 import { writeSync } from 'node:fs'
 import { openLmdbStore } from '../src/store/lmdb/store.ts'

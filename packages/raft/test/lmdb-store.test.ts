@@ -10,7 +10,7 @@ import { addChecksum } from '../src/store/lmdb/engine.ts'
 import { initLmdbStore, openLmdbStore } from '../src/store/lmdb/store.ts'
 import type { LogStore, StoreBatch } from '../src/store/store.ts'
 import { inFolder, onQuickDisk, startWriter, writeAndKill } from './lmdb-folder.ts'
-import { describeSnapshots, spaceOf } from './snapshot-contract.ts'
+import { describeStateImages, spaceOf } from './state-image-contract.ts'
 import { describeStore, type StoreFixture } from './store-contract.ts'
 import { batchOf, chunkAt, entryAt, headerAt, identity } from './store-samples.ts'
 
@@ -30,7 +30,7 @@ describe.each([
       }),
     )
   describeStore(run)
-  describeSnapshots(run)
+  describeStateImages(run)
 })
 
 test('each run of a store has a unique number, which is higher than that of earlier runs', async () => {
@@ -244,7 +244,7 @@ async function countKeys(path: string): Promise<number> {
   return count
 }
 
-test('data that a snapshot replaced are deleted in small parts with later writes, also after a restart', () =>
+test('data that a state image replaced are deleted in small parts with later writes, also after a restart', () =>
   inFolder(async (path) => {
     await initLmdbStore({ ...identity, path })
     let store = await openLmdbStore({ ...identity, path })

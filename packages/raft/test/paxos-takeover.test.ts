@@ -4,7 +4,7 @@ import { lastIndexOf } from '../src/core/leader/log.ts'
 import type { Message } from '../src/core/leader/message.ts'
 import type { RaftSettings } from '../src/core/leader/settings.ts'
 import { type Entry, entryBytes, type LogIndex, type ReplicaId, type Term } from '../src/core/log/entry.ts'
-import { checksumAfter } from '../src/core/log/snapshot.ts'
+import { checksumAfter } from '../src/core/log/state-image.ts'
 import { paxos } from '../src/core/paxos/paxos.ts'
 import { pingBase } from '../src/core/paxos/promises.ts'
 import { openingAfter } from '../src/core/paxos/slots.ts'
@@ -87,7 +87,7 @@ function appendAfter(index: number, origin: number): Message {
   return { kind: 'append', term, prevIndex, prevTerm: origin as Term, entries: [], commitIndex: prevIndex }
 }
 
-function snapshotOf(index: number, origin: number): Message {
+function stateImageOf(index: number, origin: number): Message {
   const header = { index: index as LogIndex, term: origin as Term, membership: { index: none, voters, learners: [] } }
   const values = [['key', Buffer.from('value')] as const]
   return { kind: 'snapshotChunk', term, header, after: '', values, checksum: checksumAfter(0, values), done: true }
@@ -337,12 +337,12 @@ describe('entries that a follower already has', () => {
   })
 })
 
-describe('a late snapshot chunk', () => {
-  /** Restarts a follower that has acknowledged six entries. It then receives a snapshot of four entries and a heartbeat, before any write ends. */
-  function receiveLateSnapshot(entries: readonly Entry[]): { core: DrivenCore; installs: number } {
+describe('a late state image chunk', () => {
+  /** Restarts a follower that has acknowledged six entries. It then receives a state image of four entries and a heartbeat, before any write ends. */
+  function receiveLateStateImage(entries: readonly Entry[]): { core: DrivenCore; installs: number } {
     const core = new DrivenCore({ consensus: paxos, voters, entries, term })
     const from = 'n2' as ReplicaId
-    let events = [snapshotOf(4, term), heartbeat(6)].map((message): Event => ({ kind: 'received', from, message }))
+    let events = [stateImageOf(4, term), heartbeat(6)].map((message): Event => ({ kind: 'received', from, message }))
     let installs = 0
     while (events.length > 0) {
       const effects = paxos.step(core.state, events)
@@ -352,14 +352,14 @@ describe('a late snapshot chunk', () => {
     return { core, installs }
   }
 
-  test('a restarted follower that has the last entry of a late snapshot does not install it', () => {
-    const { core, installs } = receiveLateSnapshot(logOf([5, 5, 5, 5, 5, 5]))
+  test('a restarted follower that has the last entry of a late state image does not install it', () => {
+    const { core, installs } = receiveLateStateImage(logOf([5, 5, 5, 5, 5, 5]))
     expect([installs, core.state.appliedIndex]).toEqual([0, 6])
   })
 
-  test('a follower commits nothing while it installs a late snapshot, and continues afterwards', () => {
+  test('a follower commits nothing while it installs a late state image, and continues afterwards', () => {
     // The first entry is of another leader, so the follower cannot infer from its log that it has entry 4.
-    const { core, installs } = receiveLateSnapshot([...logOf([1]), ...logOf([5, 5, 5, 5, 5, 5]).slice(1)])
+    const { core, installs } = receiveLateStateImage([...logOf([1]), ...logOf([5, 5, 5, 5, 5, 5]).slice(1)])
     expect([installs, core.state.appliedIndex]).toEqual([1, 4])
     expect(core.receive('n2', heartbeat(6)).state.appliedIndex).toBe(6)
   })

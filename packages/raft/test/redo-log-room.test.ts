@@ -81,7 +81,7 @@ test('a store that was closed can be opened on a full disk, because its database
     await store.close()
   }))
 
-test('the snapshot of a killed process is removed before its store needs the space', () =>
+test('the state image of a killed process is removed before its store needs the space', () =>
   inFolder(async (path) => {
     await initLmdbStore({ ...identity, path })
     const store = await openLmdbStore({ ...identity, path })

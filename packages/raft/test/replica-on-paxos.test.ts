@@ -32,7 +32,7 @@ test('a single replica on Paxos has all its commands after a restart', async () 
   expect(scene.replicas.get(id)?.space.get('command/a')).toBeDefined()
 })
 
-test('a follower on Paxos that was away gets a snapshot, and what follows it', async () => {
+test('a follower on Paxos that was away gets a state image, and what follows it', async () => {
   const scene = sceneOnPaxos(3, { retainedEntries: 4, applyFlushEntries: 1, entriesInMemory: 2, maxAppendBytes: 4096 })
   const { id, replica } = await scene.leader()
   const late = scene.members.find((member) => member !== id) as ReplicaId

@@ -2,7 +2,7 @@ import { Simulation } from '@verdict/runtime/simulated'
 import { describe, expect, test } from 'vitest'
 import { MemoryDisk } from '../../testing/src/memory-store.ts'
 import { initSimulatedStore, openSimulatedStore } from '../src/store/simulated-store.ts'
-import { describeSnapshots } from './snapshot-contract.ts'
+import { describeStateImages } from './state-image-contract.ts'
 import { describeStore, type StoreFixture } from './store-contract.ts'
 import { batchOf, identity } from './store-samples.ts'
 
@@ -25,7 +25,7 @@ describe('on a simulated disk', () => {
     await ended
   }
   describeStore(run)
-  describeSnapshots(run)
+  describeStateImages(run)
 })
 
 test('a store waits for a copy that takes longer than a reader may', async () => {

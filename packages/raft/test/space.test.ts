@@ -54,7 +54,7 @@ test('reads return every earlier write: collected, being written, or on disk', (
   )
 })
 
-test('a value is read from the store once, and again when a snapshot has replaced it', () => {
+test('a value is read from the store once, and again when a state image has replaced it', () => {
   const disk = new Map([['a', Uint8Array.of(1)]])
   const read: string[] = []
   const get = (name: string) => {

@@ -10,14 +10,14 @@ import {
   type Term,
 } from '../src/core/log/entry.ts'
 import type { PlacedMembership } from '../src/core/log/membership.ts'
-import type { SnapshotHeader, SpaceValues, StagedSnapshot } from '../src/core/log/snapshot.ts'
+import type { SpaceValues, StagedStateImage, StateImageHeader } from '../src/core/log/state-image.ts'
 import type { LogBase } from '../src/store/store.ts'
 
 type Persist = Effect & { readonly kind: 'persist' }
 type Install = Effect & { readonly kind: 'install' }
 
-interface Snapshot {
-  readonly header: SnapshotHeader
+interface StateImage {
+  readonly header: StateImageHeader
   readonly values: SpaceValues
 }
 
@@ -34,9 +34,9 @@ export class StageDisk {
   #base: LogBase = { index: 0 as LogIndex, term: 0 as Term }
   #entries: readonly Entry[] = []
   #space: SpaceValues = []
-  #staged: (StagedSnapshot & { readonly values: SpaceValues }) | undefined
+  #staged: (StagedStateImage & { readonly values: SpaceValues }) | undefined
   #applied: SpaceValues = []
-  #open = new Map<ReplicaId, Snapshot>()
+  #open = new Map<ReplicaId, StateImage>()
 
   readonly #keepsLaterEntries: boolean
 
@@ -102,22 +102,22 @@ export class StageDisk {
   }
 
   /** Returns two values at a time. */
-  readSnapshot(effect: Effect & { readonly kind: 'readSnapshot' }, state: RaftState): Event {
+  readStateImage(effect: Effect & { readonly kind: 'readStateImage' }, state: RaftState): Event {
     const { to, header } = effect
     const open = header === undefined ? undefined : this.#open.get(to)
-    const snapshot = open ?? { header: this.#headerOf(state), values: this.#applied }
-    this.#open.set(to, snapshot)
+    const stateImage = open ?? { header: this.#headerOf(state), values: this.#applied }
+    this.#open.set(to, stateImage)
     const after = open === undefined ? '' : effect.after
-    const rest = snapshot.values.filter(([key]) => key > after)
+    const rest = stateImage.values.filter(([key]) => key > after)
     const values = rest.slice(0, 2)
-    return { kind: 'snapshotRead', to, header: snapshot.header, after, values, done: values.length === rest.length }
+    return { kind: 'stateImageRead', to, header: stateImage.header, after, values, done: values.length === rest.length }
   }
 
-  releaseSnapshot(to: ReplicaId): void {
+  releaseStateImage(to: ReplicaId): void {
     this.#open.delete(to)
   }
 
-  #headerOf(state: RaftState): SnapshotHeader {
+  #headerOf(state: RaftState): StateImageHeader {
     const { appliedIndex: index } = state
     const last = this.#entries.find((entry) => entry.index === index)
     const term = last === undefined ? this.#base.term : originOf(last)
@@ -137,7 +137,7 @@ export class StageDisk {
     this.#staged = { header, position: values.at(-1)?.[0] ?? after, checksum, values: [...before, ...values] }
   }
 
-  #install({ index, term, membership }: SnapshotHeader): void {
+  #install({ index, term, membership }: StateImageHeader): void {
     this.#base = { index, term }
     this.#entries = this.#entries.filter((entry) => this.#keepsLaterEntries && entry.index > index)
     this.#membership = membership

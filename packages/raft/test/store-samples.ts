@@ -1,7 +1,7 @@
 // Sample data for tests of stores. The programs that tests start import it too, so it must not import vitest, which is slow to load.
 import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import type { PlacedMembership } from '../src/core/log/membership.ts'
-import type { SnapshotHeader, StagedChunk } from '../src/core/log/snapshot.ts'
+import type { StagedChunk, StateImageHeader } from '../src/core/log/state-image.ts'
 import type { StoreBatch, StoreIdentity } from '../src/store/store.ts'
 
 export const identity: StoreIdentity = {
@@ -30,13 +30,13 @@ export function batchOf(batch: Partial<StoreBatch>): StoreBatch {
   }
 }
 
-export function headerAt(index: number, term = 3): SnapshotHeader {
+export function headerAt(index: number, term = 3): StateImageHeader {
   const voters = ['n1', 'n2', 'n4'] as ReplicaId[]
   return { index: index as LogIndex, term: term as Term, membership: { index: 2 as LogIndex, voters, learners: [] } }
 }
 
 /** A chunk of values that name their origin. */
-export function chunkAt(header: SnapshotHeader, after: string, keys: readonly string[]): StagedChunk {
+export function chunkAt(header: StateImageHeader, after: string, keys: readonly string[]): StagedChunk {
   return {
     header,
     after,

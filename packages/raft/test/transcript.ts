@@ -326,13 +326,13 @@ class Stage {
       case 'load':
         this.#step(id, this.#diskOf(id).load(effect))
         return
-      case 'readSnapshot': {
+      case 'readStateImage': {
         const state = this.#replicas.get(id)
-        if (state !== undefined) this.#step(id, this.#diskOf(id).readSnapshot(effect, state))
+        if (state !== undefined) this.#step(id, this.#diskOf(id).readStateImage(effect, state))
         return
       }
-      case 'releaseSnapshot':
-        this.#diskOf(id).releaseSnapshot(effect.to)
+      case 'releaseStateImage':
+        this.#diskOf(id).releaseStateImage(effect.to)
         return
     }
   }

@@ -1,4 +1,4 @@
-/** What relayed calls and HTTP bodies cost: an owner and three services, each with a PostgreSQL server. `npm run bench:chain -- --help`. */
+/** What delegated calls and HTTP bodies cost: an owner and three services, each with a PostgreSQL server. `npm run bench:chain -- --help`. */
 import { randomBytes } from 'node:crypto'
 import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -50,7 +50,7 @@ const goal = 1.3
 const names = ['a', 'b', 'c'] as const
 const sizesKiB = [1, 60, 256, 500] as const
 const loadInFlight = 4
-/** As many relayed calls as an instance sends to the owner at once. */
+/** As many delegated calls as an instance sends to the owner at once. */
 const burstRequests = 32
 const burstKiB = 500
 
@@ -280,7 +280,7 @@ async function measureBurst(chain: Chain, width: number): Promise<void> {
     longestMs = Math.max(longestMs, performance.now() - beganMs)
     memory = Math.max(memory, process.memoryUsage.rss())
   }
-  // A relayed request and its response each cross NATS twice, and those of the owner once.
+  // A delegated request and its response each cross NATS twice, and those of the owner once.
   const neededMiB = (width * (4 * burstRequests + 2) * burstKiB) / 1024
   console.log(
     `${width} x ${burstRequests} requests of ${burstKiB} KiB: ${tally(await burst)} after ${(endedMs - startedMs).toFixed(0)} ms; small transactions ` +

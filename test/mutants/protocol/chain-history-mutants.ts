@@ -12,7 +12,7 @@ function chains(from: number, count = 10, rates: Overrides = []): readonly Catch
 /** Rules of call chains, each taken out. Random call trees catch these mutants. */
 export const chainHistoryMutants: readonly Mutant[] = [
   {
-    fault: 'C2, in call trees: the copy of a first call that has relayed last replaces the pinned one',
+    fault: 'C2, in call trees: the copy of a first call that has delegated last replaces the pinned one',
     package: 'client',
     code: 'const isSameInstance = instance === branch.opening.instance',
     replacement: `if (n === 1 && result.kind === 'relay' && token !== undefined) branch.opening = { instance, token }
@@ -23,7 +23,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     fault: 'C2, in call trees: the owner also makes the calls of a copy that is not pinned',
     package: 'client',
     code: 'const isSameInstance = instance === branch.opening.instance',
-    replacement: `if (result.kind === 'relay') return { meaning: 'underway', effects: takeRelay(relays, result) }
+    replacement: `if (result.kind === 'relay') return { meaning: 'underway', effects: takeDelegation(delegations, result) }
   const isSameInstance = instance === branch.opening.instance`,
     caughtBy: chains(241, 1, manyCopies),
   },
@@ -36,35 +36,35 @@ export const chainHistoryMutants: readonly Mutant[] = [
     caughtBy: chains(1),
   },
   {
-    fault: 'C3, in call trees: a repeated relay is made again while its call is running',
+    fault: 'C3, in call trees: a repeated delegation is made again while its call is running',
     package: 'client',
     code: "return result === undefined ? [] : [{ kind: 'reply', k, result }]",
     replacement: "return result === undefined ? [{ kind: 'call', request }] : [{ kind: 'reply', k, result }]",
     caughtBy: chains(1),
   },
   {
-    fault: 'C3, in call trees: a relay that follows a gap is made, and the missing one never is',
+    fault: 'C3, in call trees: a delegation that follows a gap is made, and the missing one never is',
     package: 'client',
-    code: 'if (k === relays.started + 1) {',
-    replacement: 'if (k > relays.started) {',
+    code: 'if (k === delegations.started + 1) {',
+    replacement: 'if (k > delegations.started) {',
     caughtBy: chains(62, 1),
   },
   {
-    fault: 'C3, in call trees: the owner does not store the result of a relay',
+    fault: 'C3, in call trees: the owner does not store the result of a delegation',
     package: 'client',
-    code: 'relays.results.set(k, result)',
+    code: 'delegations.results.set(k, result)',
     replacement: '',
     caughtBy: chains(18),
   },
   {
-    fault: 'C3, in call trees: a repeated call does not repeat its open relays',
+    fault: 'C3, in call trees: a repeated call does not repeat its open delegations',
     package: 'participant',
-    code: 'return repeatRelays(call, { n, replyTo })',
+    code: 'return repeatDelegations(call, { n, replyTo })',
     replacement: 'return []',
     caughtBy: chains(5),
   },
   {
-    fault: 'C3, in call trees: the result of a relay goes to the call that has waited longest',
+    fault: 'C3, in call trees: the result of a delegation goes to the call that has waited longest',
     package: 'participant',
     code: `this.#waiting.get(k)?.(result)
     this.#waiting.delete(k)`,
@@ -74,7 +74,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     caughtBy: chains(6),
   },
   {
-    fault: 'C4, in call trees: a transaction goes on without the branch of a relayed call that has failed',
+    fault: 'C4, in call trees: a transaction goes on without the branch of a delegated call that has failed',
     package: 'client',
     code: "return { kind: 'refused', reason, ...(response && { response }) }",
     replacement: `this.#state.branches.rollbackReason = undefined
@@ -83,14 +83,14 @@ export const chainHistoryMutants: readonly Mutant[] = [
     caughtBy: chains(10),
   },
   {
-    fault: 'C4, in call trees: a relayed call does not wait for its turn',
+    fault: 'C4, in call trees: a delegated call does not wait for its turn',
     package: 'client',
     code: '(previous) => this.#callAfter(previous, call, waiter)',
     replacement: '(previous) => this.#callAfter(call.caller ? undefined : previous, call, waiter)',
     caughtBy: chains(6),
   },
   {
-    fault: 'C5, in call trees: a cycle of relayed calls waits for the budget',
+    fault: 'C5, in call trees: a cycle of delegated calls waits for the budget',
     package: 'client',
     code: 'const waiter = call.caller ?? local',
     replacement: 'const waiter = local',
@@ -111,15 +111,15 @@ export const chainHistoryMutants: readonly Mutant[] = [
     caughtBy: chains(82, 1),
   },
   {
-    // The state machine of the branch checks this again, so the replacement also hides the relays from it.
-    fault: 'C6, in call trees: an operation may return while one of its relays is open',
+    // The state machine of the branch checks this again, so the replacement also hides the delegations from it.
+    fault: 'C6, in call trees: an operation may return while one of its delegations is open',
     package: 'participant',
     code: "if (open !== undefined) throw new UnawaitedWorkError(open.what, 'had no answer')",
-    replacement: 'if (open !== undefined) for (const call of this.#run.branch.branch.calls) delete call.relays',
+    replacement: 'if (open !== undefined) for (const call of this.#run.branch.branch.calls) delete call.delegations',
     caughtBy: chains(13),
   },
   {
-    fault: 'C6, in call trees: an operation waits forever for a relay of a branch that has ended',
+    fault: 'C6, in call trees: an operation waits forever for a delegation of a branch that has ended',
     package: 'participant',
     code: "for (const k of this.#waiting.keys()) this.resume(k, { kind: 'refused', reason })",
     replacement: '',

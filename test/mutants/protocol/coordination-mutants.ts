@@ -10,7 +10,7 @@ const frozen = attack(
   'R20: a paused holder with all branches prepared commits nothing once another client has its lock',
 )
 
-/** Locks, elections, settings and services (rules R18 to R22). */
+/** Locks, elections, settings and instance lists (rules R18 to R22). */
 export const coordinationMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R18',

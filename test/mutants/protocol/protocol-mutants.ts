@@ -4,13 +4,13 @@ import { callerMutants } from './caller-mutants.ts'
 import { coordinationMutants } from './coordination-mutants.ts'
 import { decisionMutants } from './decision-mutants.ts'
 import { deferredCallMutants } from './deferred-call-mutants.ts'
+import { delegationMutants } from './delegation-mutants.ts'
 import { forgettingMutants } from './forgetting-mutants.ts'
 import { jobQueueMutants } from './job-queue-mutants.ts'
 import { loneMutants } from './lone-mutants.ts'
 import { oneWriterMutants } from './one-writer-mutants.ts'
 import { outcomeMutants } from './outcome-mutants.ts'
 import { passedCallMutants } from './passed-call-mutants.ts'
-import { relayMutants } from './relay-mutants.ts'
 import { requestMutants } from './request-mutants.ts'
 import { resourceMutants } from './resource-mutants.ts'
 import { restoringMutants } from './restoring-mutants.ts'
@@ -36,6 +36,6 @@ export const protocolMutants: readonly ProtocolMutant[] = [
   ...authorityMutants,
   ...restoringMutants,
   ...coordinationMutants,
-  ...relayMutants,
+  ...delegationMutants,
   ...requestMutants,
 ]

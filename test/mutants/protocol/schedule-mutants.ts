@@ -129,7 +129,7 @@ export const scheduleMutants: readonly ProtocolMutant[] = [
     rule: 'R33',
     fault: 'a schedule stops after the clock was ahead',
     package: 'participant',
-    code: 'if (snapshot.store.acceptsAnyName)',
+    code: 'if (reading.store.acceptsAnyName)',
     replacement: 'if (false)',
     caughtBy: [attack('schedules', 'also after a restart, and runs no time twice')],
   },

@@ -221,7 +221,7 @@ export function generate(seed: string, traits: Traits, setup: Setup): Program {
   }
 
   const strands = Array.from({ length: 1 + below(3) }, (_, at) => choose({ ...units, most: at === 0 ? 3 : 2 }))
-  // A stale snapshot needs three steps in the right order, which chance alone would rarely produce.
+  // A stale read view needs three steps in the right order, which chance alone would rarely produce.
   if (hasWriter && oneIn(2))
     strands[0]?.push(make('balance'), make('deposit'), make('transaction', [make('lock', [make('balance')])]))
   // So does code that follows the callback of a savepoint, in a transaction that has no callback.

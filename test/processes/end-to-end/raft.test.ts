@@ -10,7 +10,7 @@ const lanes = 32
 /** Acknowledged before anything happens, and after it. */
 const someProposals = 300
 const crashMs = 8_000
-/** Keeps so little of the log that a replica needs a snapshot when it is new, or after a short downtime. */
+/** Keeps so little of the log that a replica needs a state image when it is new, or after a short downtime. */
 const settings = { retainedEntries: 200, entriesInMemory: 64 }
 const { electionTimeoutMinMs, electionTimeoutMaxMs } = defaultSettings
 
@@ -84,11 +84,11 @@ test('an empty replica catches up under load, and replaces a removed replica', a
   const [newcomer, old] = ['n4' as ReplicaId, otherThan(leader)]
   await group.join(newcomer)
   expect((await group.change('add', newcomer)).voters).toContain(newcomer)
-  // The log is so short that the replica would need one snapshot after another if the leader did not retain entries while it catches up.
+  // The log is so short that the replica would need one state image after another if the leader did not retain entries while it catches up.
   const leaders = 1 + (await group.leader()).term - term
-  const snapshots = (await group.status(newcomer))?.snapshotsInstalled
-  expect(snapshots).toBeGreaterThanOrEqual(1)
-  expect(snapshots).toBeLessThanOrEqual(leaders)
+  const stateImages = (await group.status(newcomer))?.stateImagesInstalled
+  expect(stateImages).toBeGreaterThanOrEqual(1)
+  expect(stateImages).toBeLessThanOrEqual(leaders)
   expect((await group.change('remove', old)).voters).not.toContain(old)
   await group.replica(old).service.stop()
   group.replicas.delete(old)

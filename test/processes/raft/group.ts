@@ -72,20 +72,20 @@ export class Group implements AsyncDisposable {
     return this.#start(id, [], natsUrl)
   }
 
-  /** Bytes of the files in a replica's folder, those of its snapshots apart. */
-  bytesOf(id: ReplicaId): { readonly store: number; readonly snapshots: number } {
+  /** Bytes of the files in a replica's folder, those of its state images apart. */
+  bytesOf(id: ReplicaId): { readonly store: number; readonly stateImages: number } {
     const files = readdirSync(this.#folderOf(id), { recursive: true, withFileTypes: true }).filter((file) =>
       file.isFile(),
     )
-    const sum = (isSnapshot: boolean): number =>
+    const sum = (isStateImage: boolean): number =>
       files
-        .filter(({ parentPath }) => parentPath.includes('snapshot-') === isSnapshot)
+        .filter(({ parentPath }) => parentPath.includes('snapshot-') === isStateImage)
         .reduce(
           (bytes, { parentPath, name }) =>
             bytes + (statSync(join(parentPath, name), { throwIfNoEntry: false })?.size ?? 0),
           0,
         )
-    return { store: sum(false), snapshots: sum(true) }
+    return { store: sum(false), stateImages: sum(true) }
   }
 
   replica(id: ReplicaId): ReplicaProcess {

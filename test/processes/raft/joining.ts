@@ -24,11 +24,11 @@ export interface JoiningOptions {
 
 export interface Joined {
   readonly ms: number
-  /** Snapshots that it installed, and elections that it began. */
-  readonly snapshots: number
+  /** State images that it installed, and elections that it began. */
+  readonly stateImages: number
   readonly elections: number
-  /** Largest snapshot on a disk, and by how much a store grew meanwhile. */
-  readonly snapshotBytes: number
+  /** Largest state image on a disk, and by how much a store grew meanwhile. */
+  readonly stateImageBytes: number
   readonly grownBytes: number
 }
 
@@ -48,7 +48,7 @@ async function join(group: Group, load: Load, url: string, options: JoiningOptio
   const members = [...group.replicas.keys()]
   const before = new Map(members.map((id) => [id, group.bytesOf(id).store]))
   const beganMs = performance.now()
-  const state = { isOver: false, snapshotBytes: 0, grownBytes: 0 }
+  const state = { isOver: false, stateImageBytes: 0, grownBytes: 0 }
   const writing = write(load, options.load, state)
   const watching = watch(group, before, state, (text) =>
     options.onProgress?.(
@@ -70,9 +70,9 @@ async function join(group: Group, load: Load, url: string, options: JoiningOptio
     await Promise.all([writing, watching])
   }
   const ms = performance.now() - beganMs
-  const { snapshotsInstalled, electionsStarted } = await group.until('it answers', () => group.status(newcomer))
-  const { snapshotBytes, grownBytes } = state
-  return { ms, snapshots: snapshotsInstalled, elections: electionsStarted, snapshotBytes, grownBytes }
+  const { stateImagesInstalled, electionsStarted } = await group.until('it answers', () => group.status(newcomer))
+  const { stateImageBytes, grownBytes } = state
+  return { ms, stateImages: stateImagesInstalled, elections: electionsStarted, stateImageBytes, grownBytes }
 }
 
 async function write(load: Load, perSecond: number, state: { readonly isOver: boolean }): Promise<void> {
@@ -85,13 +85,13 @@ async function write(load: Load, perSecond: number, state: { readonly isOver: bo
 async function watch(
   group: Group,
   before: ReadonlyMap<ReplicaId, number>,
-  state: { readonly isOver: boolean; snapshotBytes: number; grownBytes: number },
+  state: { readonly isOver: boolean; stateImageBytes: number; grownBytes: number },
   report: (text: string) => void,
 ): Promise<void> {
   for (let look = 0; !state.isOver; look++) {
     const sizes = [...before].map(([id, bytes]) => ({ id, ...group.bytesOf(id), bytes }))
-    for (const { store, snapshots, bytes } of sizes) {
-      state.snapshotBytes = Math.max(state.snapshotBytes, snapshots)
+    for (const { store, stateImages, bytes } of sizes) {
+      state.stateImageBytes = Math.max(state.stateImageBytes, stateImages)
       state.grownBytes = Math.max(state.grownBytes, store - bytes)
     }
     if (look % 50 === 0) {

@@ -33,7 +33,7 @@ const exitDelayMs = 200
 const { REPLICA = '', MEMBERS = '', FOLDER = '', NATS_URL = '', MACHINE = '', SETTINGS = '{}' } = process.env
 const id = REPLICA as ReplicaId
 const members = MEMBERS.split(',').filter((member) => member !== '') as ReplicaId[]
-const counts = { snapshotsInstalled: 0, electionsStarted: 0 }
+const counts = { stateImagesInstalled: 0, electionsStarted: 0 }
 let listening: Subscription | undefined
 
 const bus = await connectNats({ servers: NATS_URL, name: id })
@@ -59,7 +59,7 @@ process.once('SIGTERM', () => {
 function notice(event: RaftEvent): void {
   if (event.kind === 'becameLeader') listening = bus.subscribe(proposeSubject, propose, { queue: leaderQueue })
   if (event.kind === 'lostLeadership') listening?.unsubscribe()
-  if (event.kind === 'snapshotInstalled') counts.snapshotsInstalled += 1
+  if (event.kind === 'snapshotInstalled') counts.stateImagesInstalled += 1
   if (event.kind === 'electionStarted') counts.electionsStarted += 1
   if (event.kind === 'failed') giveUp(event.error)
   else if (event.kind !== 'appended' && event.kind !== 'applied')

@@ -23,8 +23,8 @@ export type Question =
 
 export interface Status extends RaftStatus {
   readonly membership: Membership
-  /** Snapshots that were installed since the process began, elections it began, entries it has compacted up to. */
-  readonly snapshotsInstalled: number
+  /** State images that were installed since the process began, elections it began, entries it has compacted up to. */
+  readonly stateImagesInstalled: number
   readonly electionsStarted: number
 }
 

@@ -204,19 +204,19 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
     })
   })
 
-  test('only the owner of a transaction can send the result of a relayed call', async () => {
+  test('only the owner of a transaction can send the result of a delegated call', async () => {
     // The owner's login shows the test the token of the branch, so that only the sender of the results below is wrong.
     await using observer = await connectNats({ servers: login('orders'), name: 'observer' })
-    const relay = Promise.withResolvers<CallResult>()
+    const delegation = Promise.withResolvers<CallResult>()
     observer.subscribe('verdict.v1.ans.orders.>', ({ payload }) => {
       const { message } = decodePacket(payload)
-      if (message.type === 'result' && message.result.kind === 'relay') relay.resolve(message)
+      if (message.type === 'result' && message.result.kind === 'relay') delegation.resolve(message)
     })
     await observer.flush()
     const hold = Promise.withResolvers<void>()
     held = hold.promise
     const running = chains.operations(clients.orders, 'relayed')
-    const { id, n, instance, token = expect.unreachable() } = await relay.promise
+    const { id, n, instance, token = expect.unreachable() } = await delegation.promise
     const result = { kind: 'value', value: encodePayload('not from ledger', 'The value') } as const
     const packet = encodePacket({ request: 0, message: { type: 'relayed', id, token, n, k: 1, result } })
 

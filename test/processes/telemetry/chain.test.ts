@@ -57,7 +57,7 @@ async function traceChain({ inStock = (call) => call(), isStockUntraced = false,
   return { calls: picture(calls.map(seenOf)).replace(/ {2}mode=.*/, ''), recorded: recorded.spans }
 }
 
-test('a relayed call is a child of the span of the calling operation, and its server span names the caller', async () => {
+test('a delegated call is a child of the span of the calling operation, and its server span names the caller', async () => {
   expect((await traceChain({})).calls).toBe(`trace 1
 └─ transaction  INTERNAL of client
    └─ stock/sell  CLIENT of client
@@ -67,7 +67,7 @@ test('a relayed call is a child of the span of the calling operation, and its se
 `)
 })
 
-test('a relayed call is a child of a span that the operation has started', async () => {
+test('a delegated call is a child of a span that the operation has started', async () => {
   const { calls } = await traceChain({
     inStock: (call) => trace.getTracer('stock').startActiveSpan('own', (span) => call().finally(() => span.end())),
   })
@@ -78,7 +78,7 @@ test('a relayed call is a child of a span that the operation has started', async
 `)
 })
 
-test('a relayed call of a service without an SDK is a child of the call to that service', async () => {
+test('a delegated call of a service without an SDK is a child of the call to that service', async () => {
   // Without an SDK there is no context manager either, so no span is ever active.
   const { calls } = await traceChain({ isStockUntraced: true, inStock: (call) => context.with(ROOT_CONTEXT, call) })
   expect(calls).toBe(`trace 1
@@ -89,7 +89,7 @@ test('a relayed call of a service without an SDK is a child of the call to that 
 `)
 })
 
-test('a relayed call stays in the trace of its transaction if the operation has started another trace', async () => {
+test('a delegated call stays in the trace of its transaction if the operation has started another trace', async () => {
   const { calls } = await traceChain({
     inStock: (call) =>
       trace.getTracer('stock').startActiveSpan('own', { root: true }, (span) => call().finally(() => span.end())),
@@ -103,7 +103,7 @@ trace 2
 `)
 })
 
-test('a repeated relay adds no span to the relayed call, and leaves none open', async () => {
+test('a repeated delegation adds no span to the delegated call, and leaves none open', async () => {
   const { recorded } = await traceChain({ lostResults: 1 })
   const eventsOf = (name: string) =>
     recorded.filter((span) => span.name === name).map(({ events }) => [...new Set(events.map((event) => event.name))])

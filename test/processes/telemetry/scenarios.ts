@@ -99,7 +99,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       })
     },
   },
-  'relayed call': {
+  'delegated call': {
     happen: async ({ client }) => {
       await client.transaction((tx) => tx.on<Inventory>('inventory').sell({ cents: 70 }))
     },

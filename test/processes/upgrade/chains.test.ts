@@ -95,11 +95,11 @@ describe.skipIf(!hasCommit(commit))('beside release 0.3.0', () => {
 
   const large = 100 * 1024
   const calls: Readonly<Record<string, (tx: Transaction, key: string) => Promise<unknown>>> = {
-    'a relayed call': (tx, key) => tx.on<Stock>('stock').reserve(key),
+    'a delegated call': (tx, key) => tx.on<Stock>('stock').reserve(key),
     'an HTTP request': () => post(10),
-    'a relayed HTTP request': (tx) => tx.on<Stock>('stock').post(10),
+    'a delegated HTTP request': (tx) => tx.on<Stock>('stock').post(10),
     'an HTTP request over 64 KiB': () => post(large),
-    'a relayed HTTP request over 64 KiB': (tx) => tx.on<Stock>('stock').post(large),
+    'a delegated HTTP request over 64 KiB': (tx) => tx.on<Stock>('stock').post(large),
   }
 
   describe.each(['first', 'second'])('as the %s call of an earlier participant', (position) => {

@@ -1,7 +1,7 @@
 import type { Message } from '../../../packages/raft/src/core/leader/message.ts'
 import type { LogIndex, ReplicaId, Term } from '../../../packages/raft/src/core/log/entry.ts'
 import { encodeMembership } from '../../../packages/raft/src/core/log/membership.ts'
-import { checksumAfter } from '../../../packages/raft/src/core/log/snapshot.ts'
+import { checksumAfter } from '../../../packages/raft/src/core/log/state-image.ts'
 
 const term = 7 as Term
 const [four, nine] = [4 as LogIndex, 9 as LogIndex]

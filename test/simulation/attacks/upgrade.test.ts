@@ -160,7 +160,7 @@ test('a format that is raised too early stops only the replica that cannot read 
   await load.end()
 })
 
-test('a replica that was away meanwhile takes a snapshot, finds that it cannot read it, and applies nothing to it', async () => {
+test('a replica that was away meanwhile takes a state image, finds that it cannot read it, and applies nothing to it', async () => {
   const stage = await Stage.set()
   stage.group.raft = { retainedEntries: 4, entriesInMemory: 2 }
   const [n1, n2, n3] = stage.group.replicas as [SimulatedProcess, SimulatedProcess, SimulatedProcess]

@@ -15,7 +15,7 @@ export interface PlannedCall extends Caller {
   /** The name that the operation must get as `caller`. */
   readonly from: string
   readonly writes: boolean
-  /** Whether it locks its rows before its calls. Then a second copy waits for the first one. Otherwise both copies relay. */
+  /** Whether it locks its rows before its calls. Then a second copy waits for the first one. Otherwise both copies delegate. */
   readonly locksFirst: boolean
   readonly usesSharedRow: boolean
   readonly pauseMs: number
@@ -45,7 +45,7 @@ export interface TreeMix {
   readonly sharedRow: number
   readonly pausing: number
   readonly deferring: number
-  /** Trees in which one operation makes more parallel calls than an instance relays at once. */
+  /** Trees in which one operation makes more parallel calls than an instance delegates at once. */
   readonly wide: number
   /** Calls to any service. The others go to a later service in a fixed order, and so never close a cycle. */
   readonly anywhere: number
@@ -56,8 +56,8 @@ export interface TreeMix {
   readonly http: number
 }
 
-/** How many relays an instance sends at once (`relayWindow`). */
-export const relayWindow = 32
+/** How many delegations an instance sends at once (`delegationWindow`). */
+export const delegationWindow = 32
 
 /** Longer than the pause before the owner repeats a call. */
 export const maxPauseMs = 700
@@ -120,7 +120,7 @@ export function drawTree(
     const isWide = isWideLeft && depth === 1 && at.later.length > 0
     if (isWide) isWideLeft = false
     const usual = depth === maxDepth || at.later.length === 0 ? 0 : random.integer(depth < 2 ? 1 : 0, 2)
-    const calls = Array.from({ length: isWide ? relayWindow + random.integer(1, 6) : usual }, (_, index) => {
+    const calls = Array.from({ length: isWide ? delegationWindow + random.integer(1, 6) : usual }, (_, index) => {
       const later = depth === 0 && random.chance(mix.reversed) ? at.later.toReversed() : at.later
       const isAnywhere = depth > 0 && !isWide && random.chance(mix.anywhere)
       const to = random.pick(isAnywhere ? services : later.slice(0, 2))

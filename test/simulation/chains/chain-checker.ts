@@ -59,7 +59,7 @@ export class ChainChecker {
   banks: readonly Bank[] = []
   readonly #simulation: Simulation
   readonly #promptWithinMs: number | undefined
-  readonly #losesRelays: boolean
+  readonly #losesDelegations: boolean
   readonly #runs: Run[] = []
   readonly #plans = new Map<string, { readonly tree: CallTree; readonly call: PlannedCall }>()
   /** The run that each call was made for. */
@@ -68,8 +68,8 @@ export class ChainChecker {
   #failure: InvariantError | undefined
 
   /** @param promptWithinMs given if no fault of the history may abort a tree. Then a tree must also abort within this time, unless it waits for locks. */
-  constructor(simulation: Simulation, promptWithinMs: number | undefined, losesRelays: boolean) {
-    this.#losesRelays = losesRelays
+  constructor(simulation: Simulation, promptWithinMs: number | undefined, losesDelegations: boolean) {
+    this.#losesDelegations = losesDelegations
     this.#simulation = simulation
     this.#promptWithinMs = promptWithinMs
   }
@@ -137,8 +137,8 @@ export class ChainChecker {
     }
     if (callsOf(tree).some(({ usesSharedRow }) => usesSharedRow)) return
     if (result.afterMs > this.#promptWithinMs) this.#fail(`${tree.key} needed ${result.afterMs} ms to be ${how}`)
-    // If the first relay of a branch is lost, the owner does not know the branch, which then ends with the budget (rule R7).
-    if (this.#losesRelays) return
+    // If the first delegation of a branch is lost, the owner does not know the branch, which then ends with the budget (rule R7).
+    if (this.#losesDelegations) return
     this.#simulation.plan(releasedWithinMs, () => {
       for (const { name, database } of this.banks)
         if (database.locks().some(({ key }) => key.endsWith(tallyRow(tree.key))))

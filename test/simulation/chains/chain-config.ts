@@ -1,12 +1,12 @@
 import type { SeededRandom } from '@verdict/runtime/simulated'
-import { drawFaultRates, type FaultRates, lossless, type RelayFaultRates } from '../fault-rates.ts'
+import { type DelegationFaultRates, drawFaultRates, type FaultRates, lossless } from '../fault-rates.ts'
 import type { Overrides } from '../history-config.ts'
 import { drawRoleSettings, type RoleSettings } from '../role-settings.ts'
 import type { Size } from '../system.ts'
 import { drawTreeMix } from './call-tree.ts'
 import type { ChainWorkloadOptions } from './chain-workload.ts'
 
-type Rates = FaultRates & RelayFaultRates
+type Rates = FaultRates & DelegationFaultRates
 
 /** What the seed decides about one history of call chains. */
 export interface ChainConfig {
@@ -14,9 +14,9 @@ export interface ChainConfig {
   readonly workload: ChainWorkloadOptions
   readonly roles: RoleSettings
   readonly rates: Rates
-  /** Whether the faults are so mild that every valid tree must commit: there are none, or messages are doubled and a few relays or results are lost. */
+  /** Whether the faults are so mild that every valid tree must commit: there are none, or messages are doubled and a few delegations or results are lost. */
   readonly isMild: boolean
-  /** How many relays and results `relayLost` may lose. */
+  /** How many delegations and results `delegationLost` may lose. */
   readonly maxLosses: number
   /** Faults stop after this time, or when the owners are done. */
   readonly faultPeriodMs: number
@@ -121,9 +121,9 @@ function drawRates(random: SeededRandom, isMild: boolean): Rates {
     instanceMoves: some(1, 0.2),
     maxDownMs: random.pick([300, 2_000]),
     slowInstance: random.pick([0, 0.5, 1]),
-    relayLost: some(0.3, 0.4),
-    relayLate: some(0.3, 0.4),
-    instanceDiesAtRelay: some(0.2, 0.3),
+    delegationLost: some(0.3, 0.4),
+    delegationLate: some(0.3, 0.4),
+    instanceDiesAtDelegation: some(0.2, 0.3),
     ownerDiesAtResult: some(0.2, 0.15),
     requestLost: 0,
     requestLate: 0,
@@ -136,8 +136,8 @@ function drawRates(random: SeededRandom, isMild: boolean): Rates {
     maxDelayMs: 1,
     maxDownMs: stormy.maxDownMs,
   }
-  if (isMild) return random.chance(0.5) ? none : { ...none, relayLost: 0.3, duplication: random.pick([0, 0.3]) }
+  if (isMild) return random.chance(0.5) ? none : { ...none, delegationLost: 0.3, duplication: random.pick([0, 0.3]) }
   if (random.chance(stormyShare)) return stormy
-  const { loss, duplication, reordering, maxDelayMs, echo, slowInstance, relayLost, relayLate } = stormy
-  return { ...none, loss, duplication, reordering, maxDelayMs, echo, slowInstance, relayLost, relayLate }
+  const { loss, duplication, reordering, maxDelayMs, echo, slowInstance, delegationLost, delegationLate } = stormy
+  return { ...none, loss, duplication, reordering, maxDelayMs, echo, slowInstance, delegationLost, delegationLate }
 }

@@ -22,17 +22,17 @@ describe('random call trees, under lost, doubled and late messages and dying pro
   }
 
   test.each([
-    ['a relay follows a gap', 62, []],
+    ['a delegation follows a gap', 62, []],
     ['a call reverses the direction of one that has ended', 82, []],
-    ['a copy that is not pinned sends the next relay first', 241, manyCopies],
-    ['the owner aborts without knowing a branch whose only relay was lost', 7_101_620, []],
+    ['a copy that is not pinned sends the next delegation first', 241, manyCopies],
+    ['the owner aborts without knowing a branch whose only delegation was lost', 7_101_620, []],
   ])('keep every promise if %s', async (_, seed, given) => {
     const history = await runChainHistory(seed, { given })
-    expect(history.reached.get('C1 first call relayed')).toBeGreaterThan(1)
+    expect(history.reached.get('C1 first call delegated')).toBeGreaterThan(1)
     addReached(reached, history.reached)
   })
 
-  test('reach every counted state of the relay', async () => {
+  test('reach every counted state of the delegation', async () => {
     // Any new message changes the history of each seed, so further seeds run while a state is missing.
     for (let seed = seeds + 1; seed <= 4 * seeds && unreached(reached, chainStates).length > 0; seed += 1)
       addReached(reached, (await runChainHistory(seed, { given: seed % 2 === 0 ? manyCopies : [] })).reached)

@@ -10,9 +10,9 @@ import { ChainChecker, releasedWithinMs } from './chain-checker.ts'
 import { drawChainConfig, drawHttpConfig } from './chain-config.ts'
 import { ChainCoverage } from './chain-coverage.ts'
 import { ChainWorkload } from './chain-workload.ts'
+import { injectDelegationFaults, lateMs } from './delegation-faults.ts'
 import { HttpCoverage } from './http-coverage.ts'
 import { injectHttpFaults } from './http-faults.ts'
-import { injectRelayFaults, lateMs } from './relay-faults.ts'
 
 /** How long an idle system runs on, so that late messages arrive and the checks that follow an abort run. */
 const afterglowMs = Math.max(lateMs[1], releasedWithinMs)
@@ -40,7 +40,7 @@ export async function runChainHistory(
   const simulation = new Simulation({ seed, trace })
   const config = (options.hasHttp ? drawHttpConfig : drawChainConfig)(simulation.random.fork('chains'), options.given)
   const { size, workload, roles, rates, isMild } = config
-  const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined, rates.relayLost > 0)
+  const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined, rates.delegationLost > 0)
   const system = new System(simulation, size, new ChainWorkload(simulation, checker, workload), roles)
   checker.banks = system.banks
   const coverage = options.hasHttp ? new HttpCoverage(system) : new ChainCoverage(system)
@@ -54,7 +54,7 @@ export async function runChainHistory(
   // Faults begin with the first tree, because those before it would only delay the start.
   await simulation.runUntil(() => checker.trees.size > 0, { withinMs: restWithinMs })
   nemesis.start()
-  injectRelayFaults(system, nemesis, rates, config.maxLosses)
+  injectDelegationFaults(system, nemesis, rates, config.maxLosses)
   if (options.hasHttp) injectHttpFaults(system, nemesis, rates)
   const isDone = (): boolean => system.clients.every((client) => client.isDone)
   let isOver = false

@@ -10,7 +10,7 @@ export const httpStates = [
   'trees committed',
   'trees aborted',
   'H11 request sent by the owner',
-  'H11 request relayed',
+  'H11 request delegated',
   'H11 committed after a reminder',
   'H11 committed after a lost request was sent again',
   'H11 committed after another instance was chosen',
@@ -57,7 +57,7 @@ export class HttpCoverage {
     const key = `${id} ${/Host: (\S+)/.exec(Buffer.from(args).toString())?.[1]}`
     const before = this.#subjects.get(key)
     this.#subjects.set(key, departing.subject)
-    if (before === undefined) this.#reach(via === undefined ? 'H11 request sent by the owner' : 'H11 request relayed')
+    if (before === undefined) this.#reach(via === undefined ? 'H11 request sent by the owner' : 'H11 request delegated')
     else if (before === departing.subject)
       this.#onCommit.push({ id, state: 'H11 committed after a lost request was sent again' })
     else this.#onCommit.push({ id, state: 'H11 committed after another instance was chosen' })

@@ -2,12 +2,12 @@ import type { Call } from '@verdict/protocol'
 import { httpOperation, isWithoutArguments, offerOperation } from '@verdict/protocol/internal'
 import type { DepartingMessage, Fate } from '@verdict/runtime/simulated'
 import type { Bank } from '../bank.ts'
-import type { RelayFaultRates } from '../fault-rates.ts'
+import type { DelegationFaultRates } from '../fault-rates.ts'
 import type { Nemesis } from '../nemesis.ts'
 import { isRaftMessage, readMessage } from '../read-message.ts'
 import { replayerName } from '../replayer.ts'
 import type { System } from '../system.ts'
-import { lateMs } from './relay-faults.ts'
+import { lateMs } from './delegation-faults.ts'
 
 /** The instance may fail before its route has begun, while it runs, or after it has responded. */
 const maxFailureDelayMs = 10
@@ -24,10 +24,10 @@ export function readOpeningRequest(departing: DepartingMessage): Call | undefine
 }
 
 /** Injects the faults that are aimed at HTTP requests, until the system is calm. */
-export function injectHttpFaults(system: System, nemesis: Nemesis, rates: RelayFaultRates): void {
+export function injectHttpFaults(system: System, nemesis: Nemesis, rates: DelegationFaultRates): void {
   const { simulation } = system
   const random = simulation.random.fork('HTTP faults')
-  const happens = (name: keyof RelayFaultRates): boolean => nemesis.happens(name, rates[name])
+  const happens = (name: keyof DelegationFaultRates): boolean => nemesis.happens(name, rates[name])
   simulation.network.intercept((departing): Fate => {
     if (readOpeningRequest(departing) === undefined) return 'pass'
     if (happens('requestLost')) return 'lose'

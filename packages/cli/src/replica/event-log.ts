@@ -96,13 +96,13 @@ const raftLines: Lines<Exclude<RaftEvent, Dropped>> = {
   transferred: ({ term, leader }) => ['info', { term, leader }, 'transferred leadership'],
   membershipChanged: ({ voters, learners }) => ['info', { voters, learners }, 'membership changed'],
   removed: () => ['warn', {}, 'this replica was removed from its group and can be stopped permanently'],
-  snapshotSent: ({ to, index }) => ['info', { peer: to, index }, 'sent a snapshot to a lagging replica'],
+  snapshotSent: ({ to, index }) => ['info', { peer: to, index }, 'sent a state image to a lagging replica'],
   snapshotFailed: ({ error }) => [
     'error',
     { err: loggableError(error) },
-    'could not write a snapshot, so a lagging replica cannot catch up yet',
+    'could not write a state image, so a lagging replica cannot catch up yet',
   ],
-  snapshotInstalled: ({ index }) => ['info', { index }, 'installed a snapshot'],
+  snapshotInstalled: ({ index }) => ['info', { index }, 'installed a state image'],
   outdatedPeer: ({ replica }) => [
     'warn',
     { peer: replica },

@@ -3,9 +3,9 @@ import {
   type After,
   calledInSavepoint,
   callsTo,
+  type DelegationResult,
   type On,
   type OutgoingCalls,
-  type RelayResult,
   surviveRejectionsOf,
   type TransactionScope,
   warnOnce,
@@ -54,7 +54,7 @@ export class CallbackCalls implements OutgoingCalls {
     this.#queue = queue
   }
 
-  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<RelayResult> {
+  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<DelegationResult> {
     if (this.#transaction.hasReturned) {
       throw this.fail(
         `The transaction callback had already ended, so ${what} was not made. Await it inside the callback, or start it in afterCommit.`,

@@ -9,7 +9,7 @@ import {
   type Reason,
   type Token,
 } from '@verdict/protocol'
-import { maxRelayedInCommit, type RelayedCalls } from '@verdict/protocol/internal'
+import { type DelegatedCalls, maxDelegatedInCommit } from '@verdict/protocol/internal'
 import { ClientError, tooManyBranches } from './errors.ts'
 
 /** The instance that holds a branch, and the token of the opening. Known once the first call has a reply. */
@@ -51,8 +51,8 @@ export interface EnlistedBranches {
   lastCall: Operation | undefined
   /** No call may follow: the list is sealed, or the transaction has ended. */
   sealed: boolean
-  /** The relayed calls, for the picture of the transaction. Absent until there is one. */
-  relayed?: RelayedCalls[]
+  /** The delegated calls, for the picture of the transaction. Absent until there is one. */
+  delegated?: DelegatedCalls[]
 }
 
 export function newEnlistedBranches(): EnlistedBranches {
@@ -102,18 +102,18 @@ function newBranch(participant: ParticipantName, here: InstanceId | undefined): 
   return { participant, opening: undefined, here, sent: 0, answered: 0, ...report }
 }
 
-/** Counts a relayed call. Beyond the limit of a commit request, further operations are left out. */
-export function noteRelayed(
+/** Counts a delegated call. Beyond the limit of a commit request, further operations are left out. */
+export function noteDelegated(
   branches: EnlistedBranches,
   caller: ParticipantName,
   called: ParticipantName,
   operation: string,
 ): void {
-  branches.relayed ??= []
-  const { relayed } = branches
-  const known = relayed.find((one) => one.caller === caller && one.called === called && one.operation === operation)
-  if (known !== undefined) relayed[relayed.indexOf(known)] = { ...known, count: known.count + 1 }
-  else if (relayed.length < maxRelayedInCommit) relayed.push({ caller, called, operation, count: 1 })
+  branches.delegated ??= []
+  const { delegated } = branches
+  const known = delegated.find((one) => one.caller === caller && one.called === called && one.operation === operation)
+  if (known !== undefined) delegated[delegated.indexOf(known)] = { ...known, count: known.count + 1 }
+  else if (delegated.length < maxDelegatedInCommit) delegated.push({ caller, called, operation, count: 1 })
 }
 
 /** Records that a call took effect. */

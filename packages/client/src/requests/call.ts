@@ -27,7 +27,7 @@ import {
   viaOperation,
   withoutArguments,
 } from '@verdict/protocol/internal'
-import { RelayListener } from '../chain/relay-listener.ts'
+import { DelegationListener } from '../chain/delegation-listener.ts'
 import type { CallOutcome, LocalOutcome } from '../core/answer.ts'
 import type { CostCounter } from '../core/cost.ts'
 import { lacksOperationBefore04 } from '../core/earlier-reasons.ts'
@@ -42,7 +42,7 @@ import { requestOnce } from './single-request.ts'
 /** An operation to run, and where its call comes from. */
 export interface Invocation {
   readonly operation: Operation
-  readonly origin: CallOrigin & { readonly relay: SendCall }
+  readonly origin: CallOrigin & { readonly delegate: SendCall }
   /** Whether to decode the value. Otherwise it stays a payload. */
   readonly decodes: boolean
 }
@@ -65,7 +65,7 @@ export interface CallRequest extends Invocation {
    * that turn, and would be released as an unknown opening.
    */
   readonly onOpening: (opening: Opening, report: BranchReport) => void
-  /** Called with the opening of the branch when a first call relays, and so before its value (rule C2). */
+  /** Called with the opening of the branch when a first call delegates, and so before its value (rule C2). */
   readonly onPinned: (opening: Opening) => void
   /** Called during a first call with whether NATS has reported no responders for the last attempt: then no instance is running. */
   readonly onResponderStatus: (hasNoResponders: boolean) => void
@@ -83,7 +83,7 @@ export interface CallRequest extends Invocation {
  */
 export async function callOperation(context: ClientContext, call: CallRequest): Promise<CallOutcome> {
   const { id, branch, operation } = call
-  const site = { service: branch.participant, method: operation.name, id }
+  const site = { callee: branch.participant, method: operation.name, id }
   const leave = context.waitLimit.acquire(branch.participant)
   const { capacity, giveUp } = call
   const leaveSilent = capacity && giveUp && context.silentLimit.enter(branch.participant, capacity, giveUp)
@@ -115,8 +115,8 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
   const { world, inbox, subjects, owner } = context
   const { id, nonce, branch, n, operation, begunAtMs, endsAtMs, signal, costs } = call
   const { participant, opening, here } = branch
-  const { caller, metadata, relay, strictHttp } = call.origin
-  const relays = new RelayListener(context, { ...call, relay })
+  const { caller, metadata, delegate, strictHttp } = call.origin
+  const delegations = new DelegationListener(context, { ...call, delegate })
   const message = (args: Payload, nowMs: number): Call => ({
     type: 'call',
     id,
@@ -133,7 +133,7 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
     ...(strictHttp && { strictHttp }),
   })
   const read = (answer: Answer): ReplyMeaning<CallOutcome> => {
-    const taken = relays.read(answer) ?? readResult(answer, call)
+    const taken = delegations.read(answer) ?? readResult(answer, call)
     if (taken !== undefined) context.silentLimit.noteReply(participant)
     if (taken?.kind === 'answer' && taken.value.kind === 'value')
       call.onOpening(taken.value.opening, taken.value.report)
@@ -141,7 +141,7 @@ async function requestResult(context: ClientContext, call: CallRequest): Promise
   }
   if (n === 1 && operation.name === httpOperation) return await requestOnce(context, call, { message, read })
   const { copies, subject } = copiedRequest(context, participant, endsAtMs)
-  // A first call gets a holder when it relays.
+  // A first call gets a holder when it delegates.
   const holder = (): InstanceId | undefined => branch.opening?.instance ?? here
   const isAsking = (): boolean => copies.isAsking && holder() === undefined
   return await request(world, inbox, {
@@ -205,7 +205,7 @@ function readResult(
     case 'free':
       return { kind: 'noted' }
     case 'relay':
-      return undefined // `RelayListener` has taken those of this opening
+      return undefined // `DelegationListener` has taken those of this opening
   }
 }
 
@@ -216,7 +216,7 @@ function withCopyAdvice(reason: Reason, { id, branch }: Pick<CallRequest, 'id' |
   return { ...reason, message, retryable: true }
 }
 
-/** Explains how a participant before 0.4 refuses a relayed call or an HTTP request: it does not know the reserved name, or the message is too large for it. */
+/** Explains how a participant before 0.4 refuses a delegated call or an HTTP request: it does not know the reserved name, or the message is too large for it. */
 function withUpgradeAdvice(
   reason: Reason,
   { branch: { participant }, operation, origin }: Pick<CallRequest, 'branch' | keyof Invocation>,
@@ -269,7 +269,7 @@ export function callInBranch(
   invocation: Invocation,
 ): Promise<LocalOutcome & Pick<BranchReport, 'conflict'>> {
   const { operation, origin } = invocation
-  return instrumentation.call({ service: participant, method: operation.name, id }, async () => {
+  return instrumentation.call({ callee: participant, method: operation.name, id }, async () => {
     const result = await branch.run(operation, origin)
     return result.kind === 'value'
       ? { ...readPayload(result.value, participant, invocation), ...(result.conflict && { conflict: result.conflict }) }

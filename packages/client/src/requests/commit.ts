@@ -68,7 +68,7 @@ export interface SealedTransaction {
   readonly signal: AbortSignal | undefined
   /** What the caller calls the transaction. */
   readonly about?: string | undefined
-  readonly relayed?: Commit['relayed'] | undefined
+  readonly delegated?: Commit['relayed'] | undefined
   readonly costs: CostCounter
   /** Requests an abort for this reason, instead of the commit. An outcome that is recorded already stands, and is returned. */
   readonly abort?: Reason
@@ -288,7 +288,7 @@ function commitAtGroup(
   sealed: SealedTransaction & { readonly digest: Digest },
 ): Promise<TransactionResult> {
   const method = sealed.abort === undefined ? methods.commit : methods.abort
-  const site = { service: coordinatorService, method, id: sealed.id }
+  const site = { callee: coordinatorService, method, id: sealed.id }
   return context.instrumentation.call(site, () => requestCommit(context, group, sealed))
 }
 
@@ -301,7 +301,7 @@ function commitAtParticipant(
   branch: ListedBranch,
   sealed: OnePhaseRequest,
 ): Promise<TransactionResult> {
-  const site = { service: branch.participant, method: methods.alone, id: sealed.id }
+  const site = { callee: branch.participant, method: methods.alone, id: sealed.id }
   return context.instrumentation.call(site, () => commitOnePhase(context, branch, sealed))
 }
 
@@ -326,7 +326,7 @@ async function requestCommit(
     costs,
     abort,
     about,
-    relayed,
+    delegated,
   } = sealed
   let partial: TransactionResult | undefined
   // With `visible` one reply usually says `applied`. If the branches are slow, or the leader is older than 0.5, a second request waits for them.
@@ -352,7 +352,7 @@ async function requestCommit(
             ...(ordered && { ordered }),
             ...(isolation && { isolation }),
             ...(about && { about }),
-            ...(relayed && { relayed }),
+            ...(delegated && { relayed: delegated }),
             // Missing results arrive with acknowledgements. Once the budget is spent, the client asks for the outcome alone.
             wait: nowMs >= endsAtMs ? 'decided' : partial === undefined ? first : 'applied',
             ...(wait === 'visible' && {

@@ -70,7 +70,7 @@ async function endReader(
     const budgetMs = transaction.endsAtMs - transaction.begunAtMs
     return { kind: 'refused', reason: whyUnanswered(result, participant, budgetMs) }
   }
-  const site = { service: participant, method: methods.finish, id: transaction.id }
+  const site = { callee: participant, method: methods.finish, id: transaction.id }
   const end =
     here === undefined
       ? await context.instrumentation.call(site, () => answer(requestEnd(context, transaction, branch, opening)))

@@ -45,7 +45,7 @@ const epochTimeoutMs = 2_000
 /** Retries soon, since a leader that is being elected replies a moment later. */
 const helloTiming = persistentTiming(200)
 
-/** First format of a group that has locks, elections, settings and services. */
+/** First format of a group that has locks, elections, settings and instance lists. */
 const coordinatingFormat = 3
 
 /** The first leader of a new group raises its format right after its election. */
@@ -178,14 +178,14 @@ export class Group {
   }
 
   /**
-   * Checks that the group has locks, elections, settings and services.
+   * Checks that the group has locks, elections, settings and instance lists.
    * @throws ClientError `needs-upgrade`
    */
   async requireFormat(): Promise<void> {
     for (let looks = 0; this.#format < coordinatingFormat; looks += 1) {
       if (looks === raisingLooks) {
         const { name } = parseGroupId(this.id)
-        const message = `The group ${name} has format ${this.#format}, and locks, elections, settings and services need format ${coordinatingFormat}. Once all its replicas run this release or a later one, run: verdict group upgrade --group ${name}`
+        const message = `The group ${name} has format ${this.#format}, and locks, elections, settings and instance lists need format ${coordinatingFormat}. Once all its replicas run this release or a later one, run: verdict group upgrade --group ${name}`
         throw new ClientError('needs-upgrade', message)
       }
       if (looks > 0) await pause(this.#context.world.clock, raisingPauseMs, undefined)

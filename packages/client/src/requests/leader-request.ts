@@ -23,7 +23,7 @@ export interface LeaderRequest<T> {
 }
 
 /**
- * Sends a request about locks, elections, settings or services to the leader.
+ * Sends a request about locks, elections, settings or instance lists to the leader.
  * @throws ClientError if the group refuses it, or the client has too many open requests
  */
 export async function requestFromLeader<T extends object>(

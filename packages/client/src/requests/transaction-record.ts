@@ -35,7 +35,7 @@ export interface RecordReply extends Pick<Looked, 'epoch' | 'keptSince'> {
  * @throws InDoubt if there was no reply in time
  */
 export function readRecord(context: ClientContext, request: RecordRequest): Promise<RecordReply> {
-  const site = { service: coordinatorService, method: methods.look, id: request.id }
+  const site = { callee: coordinatorService, method: methods.look, id: request.id }
   return context.instrumentation.call(site, () => requestRecord(context, request))
 }
 

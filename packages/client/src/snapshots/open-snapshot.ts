@@ -31,7 +31,7 @@ function stepsEndAtMs({ context, plan }: Pick<Attempt, 'context' | 'plan'>): num
   return context.world.clock.nowMs() + 3 * plan.maxPauseMs
 }
 
-/** The local snapshots of an attempt are not known to be consistent. Another attempt may succeed. */
+/** The read views of an attempt are not known to be consistent. Another attempt may succeed. */
 export class Spoiled extends Error {
   readonly code: string = reasonCodes.snapshotSpoiled
 }

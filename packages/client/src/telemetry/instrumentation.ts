@@ -26,7 +26,7 @@ import { version } from './version.ts'
 
 /** Service, operation and transaction of a call. */
 export interface CallSite {
-  readonly service: string
+  readonly callee: string
   readonly method: string
   readonly id: TransactionId
 }
@@ -124,8 +124,8 @@ export class Instrumentation {
   }
 
   /** Makes a call in a span, a child of the active one. The request that the call opens in this event-loop turn belongs to it. */
-  call<T extends Answered>({ service, method, id }: CallSite, run: () => Promise<T>): Promise<T> {
-    const name = methodName(service, method)
+  call<T extends Answered>({ callee, method, id }: CallSite, run: () => Promise<T>): Promise<T> {
+    const name = methodName(callee, method)
     const span = startChildSpan(this.#tracer, name, context.active(), () => ({
       kind: SpanKind.CLIENT,
       attributes: {
@@ -158,7 +158,7 @@ export class Instrumentation {
   }
 
   /**
-   * Returns a function that later makes the relayed calls of the call that begins in this event-loop turn, as children of the participant's span. If the
+   * Returns a function that later makes the delegated calls of the call that begins in this event-loop turn, as children of the participant's span. If the
    * participant has no span, or one in another trace, they are children of the call itself, so that the transaction stays in one trace.
    */
   continuation(): <T>(parent: TraceContext | undefined, run: () => T) => T {

@@ -60,7 +60,7 @@ interface Reachability {
 }
 
 /**
- * The leader's part in locks, elections, settings and services (rules R18, R19). What it has in memory may be lost at any time: clients repeat their
+ * The leader's part in locks, elections, settings and instance lists (rules R18, R19). What it has in memory may be lost at any time: clients repeat their
  * requests, and the silence of sessions is measured anew.
  *
  * A lock passes through it in this order:
@@ -349,7 +349,7 @@ export class Coordination {
     const { space, publisher, afterLeadershipCheck } = this.#context
     const isTooOld = (): boolean => formatOf(space) < coordinatingFormat
     if (!isTooOld()) return false
-    const message = `Locks, elections, settings and services need a group of format ${coordinatingFormat}: once all its replicas run this release, run verdict group upgrade.`
+    const message = `Locks, elections, settings and instance lists need a group of format ${coordinatingFormat}: once all its replicas run this release, run verdict group upgrade.`
     afterLeadershipCheck(() => {
       if (isTooOld()) publisher.reply(replyTo, { type: 'failure', code: 'needs-upgrade', message })
     })

@@ -19,7 +19,7 @@ import type { LeaderContext } from '../leader/leader-context.ts'
 import { type BarrierEffect, BarrierQueue, maxQueuedPerOwner } from './core/barrier-queue.ts'
 
 /**
- * The leader's part of snapshots. It holds commits back while a client pins its snapshots. A commit that has not been proposed has no record, so no
+ * The leader's part of snapshots. It holds commits back while a client pins its read views. A commit that has not been proposed has no record, so no
  * delivery, inquiry or look can reveal it. A barrier exists only in memory and may end at any time, so the reply to `lift` states whether it has held.
  */
 export class Barriers {

@@ -8,7 +8,7 @@ import type {
   TransactionId,
   TransactionNotes,
 } from '@verdict/protocol'
-import type { RelayedCalls } from '@verdict/protocol/internal'
+import type { DelegatedCalls } from '@verdict/protocol/internal'
 import { type SpanStarter, spanEvents, tracerOf } from '@verdict/protocol/telemetry'
 import type { ReplicaId } from '@verdict/raft'
 import type { Clock } from '@verdict/runtime'
@@ -48,8 +48,8 @@ export class Instrumentation {
   /** The outcomes that are being delivered. */
   readonly #deliveries = new Map<TransactionId, DeliveryTracing>()
   readonly #notes: NoteStore | undefined
-  /** The relayed calls that the latest request has reported. */
-  #relayed: readonly RelayedCalls[] | undefined
+  /** The delegated calls that the latest request has reported. */
+  #delegated: readonly DelegatedCalls[] | undefined
 
   /** @param notesEvery as in the settings; without it no notes are made */
   constructor(replica: ReplicaId, clock: Clock, gauges: CoordinatorGauges, notesEvery = 0) {
@@ -66,7 +66,7 @@ export class Instrumentation {
     existing?.span.addEvent(spanEvents.repeated)
     const call = existing ?? startRequestSpan(this.#tracer, requestKey, request)
     this.#latest = call
-    this.#relayed = request.type === 'commit' ? request.relayed : undefined
+    this.#delegated = request.type === 'commit' ? request.relayed : undefined
     this.#callsByReplyTo.set(replyTo, call)
     if (requestKey !== undefined) this.#calls.set(requestKey, call)
   }
@@ -116,7 +116,7 @@ export class Instrumentation {
 
   /** The core of a commit has processed an event. Its effects are not carried out yet. */
   commitStepped(commit: Commit, event: CommitEvent, effects: readonly CommitEffect[]): void {
-    this.#notes?.stepped(commit.id, event, effects, this.#relayed)
+    this.#notes?.stepped(commit.id, event, effects, this.#delegated)
     const tracing = this.#commitOf(commit, event)
     if (tracing === undefined) return
     if (event.kind === 'voted') {

@@ -7,7 +7,7 @@ import {
   type TransactionNote,
   type TransactionNotes,
 } from '@verdict/protocol'
-import type { RelayedCalls } from '@verdict/protocol/internal'
+import type { DelegatedCalls } from '@verdict/protocol/internal'
 import type { Clock } from '@verdict/runtime'
 import { BoundedMap } from '@verdict/runtime/internal'
 import type { CommitEffect, CommitEvent } from '../core/commit.ts'
@@ -56,14 +56,14 @@ export class NoteStore {
     if (noted.notes.length < maxNotes) noted.notes.push({ atMs: this.#clock.nowMs(), ...note })
   }
 
-  /** The core of a commit has processed an event. The first one begins the notes. `relayed` comes with a commit request. */
+  /** The core of a commit has processed an event. The first one begins the notes. `delegated` comes with a commit request. */
   stepped(
     id: TransactionId,
     event: CommitEvent,
     effects: readonly CommitEffect[],
-    relayed?: readonly RelayedCalls[],
+    delegated?: readonly DelegatedCalls[],
   ): void {
-    if (event.kind === 'commitRequested') this.#begin(id, { what: 'commit' }, false, relayed)
+    if (event.kind === 'commitRequested') this.#begin(id, { what: 'commit' }, false, delegated)
     else if (event.kind === 'abortRequested') this.#begin(id, { what: 'abort' })
     else if (event.kind === 'inquired') this.#begin(id, { what: 'resume', participant: event.holder.participant }, true)
     if (effects.some(({ kind }) => kind === 'readOnly')) this.end(id)
@@ -136,17 +136,17 @@ export class NoteStore {
     id: TransactionId,
     note: Omit<TransactionNote, 'atMs'>,
     isUnusual = false,
-    relayed?: readonly RelayedCalls[],
+    delegated?: readonly DelegatedCalls[],
   ): void {
     if (!this.#open.has(id)) this.#open.set(id, { id, sinceMs: Math.round(this.#clock.wallMs()), notes: [], isUnusual })
-    if (relayed !== undefined) this.#addRelayed(id, relayed)
+    if (delegated !== undefined) this.#addDelegated(id, delegated)
     this.add(id, note, isUnusual)
   }
 
-  /** Notes the relayed calls once, although every repetition of the commit request has them. */
-  #addRelayed(id: TransactionId, relayed: readonly RelayedCalls[]): void {
+  /** Notes the delegated calls once, although every repetition of the commit request has them. */
+  #addDelegated(id: TransactionId, delegated: readonly DelegatedCalls[]): void {
     if (this.#find(id)?.notes.some(({ what }) => what === 'relayed')) return
-    for (const { caller, called, operation, count } of relayed) {
+    for (const { caller, called, operation, count } of delegated) {
       const detail = `${called}.${operation}${count > 1 ? ` ×${count}` : ''}`
       this.add(id, { what: 'relayed', participant: caller, called, detail })
     }

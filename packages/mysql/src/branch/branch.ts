@@ -81,7 +81,7 @@ export interface BranchContext extends SnapshotContext {
   /** Whether a branch of this id is prepared, or has ended. */
   exists(id: TransactionId): Promise<boolean>
   /**
-   * Whether the id is at or below the floor, read outside the branch's own snapshot.
+   * Whether the id is at or below the floor, read outside the branch's own read view.
    * @throws what the database throws
    */
   isExpired(id: TransactionId): Promise<boolean>
@@ -334,7 +334,7 @@ export class MysqlBranch implements OpenBranch<MysqlSession>, CallBranch {
   }
 
   /**
-   * Writes the row, and rolls the branch back if it must not end well. The floor is read after the row was written, in a newer snapshot: it may have allowed an
+   * Writes the row, and rolls the branch back if it must not end well. The floor is read after the row was written, in a newer read view: it may have allowed an
    * earlier row of the id to be deleted (rule R12). A failed statement does not keep the transaction from being prepared, so each reply is awaited.
    */
   async #writeRow(note: BranchNote, mode: Mode): Promise<Ended<never> | undefined> {

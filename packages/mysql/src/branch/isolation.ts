@@ -19,7 +19,7 @@ export const useReadCommitted: string = `Let the pool use READ COMMITTED: ${setP
 
 const oldView: PoolDifference = {
   problem:
-    'A transaction of the database library read without a lock after a statement that may have taken one, or asked for a consistent snapshot. At REPEATABLE READ it gets the snapshot from the first read of the branch, which is older than the lock, so it may miss what the previous holder of the lock has written.',
+    'A transaction of the database library read without a lock after a statement that may have taken one, or asked for a consistent snapshot. At REPEATABLE READ it gets the read view from the first read of the branch, which is older than the lock, so it may miss what the previous holder of the lock has written.',
   remedy: `${useReadCommitted} Or read with FOR UPDATE.`,
 }
 
@@ -120,11 +120,11 @@ export class Isolation {
    */
   async begin(client: object, modes: Modes): Promise<readonly string[]> {
     if (this.#mayHaveNewDefaults) await this.#readDefaults()
-    const { level, isReadOnly, hasSnapshot } = { ...this.#defaults, ...this.#nextModes.get(client), ...modes }
+    const { level, isReadOnly, hasReadView } = { ...this.#defaults, ...this.#nextModes.get(client), ...modes }
     this.#nextModes.delete(client)
     await this.#fixLevel(level)
     const keepsView = rank(level) >= rank('repeatable read')
-    const hasView = hasSnapshot === true && keepsView && this.#level === 'repeatable read'
+    const hasView = hasReadView === true && keepsView && this.#level === 'repeatable read'
     if (hasView && this.#hasView && !(await this.#restart(this.#level))) this.#host.shared.check(oldView)
     this.#transactions.set(client, { isReadOnly, keepsView, hasView, hasRead: false, isAheadOfView: false })
     this.#hasView ||= hasView

@@ -21,7 +21,7 @@ export function changesOnlyRows(text: string): boolean {
 export interface Modes {
   readonly level?: string
   readonly isReadOnly?: boolean
-  readonly hasSnapshot?: true
+  readonly hasReadView?: true
 }
 
 /** A command about the transaction of its connection. */
@@ -68,7 +68,7 @@ export function transactionCommand(text: string): TransactionCommand | undefined
   if (kind !== 'begin' && kind !== 'set next modes' && kind !== 'set default modes')
     return { kind, rest, modes: {}, hasUnknownMode: rest !== '' && (kind === 'commit' || kind === 'roll back') }
   const modes = [...rest.matchAll(mode)].map(([, level, access]): Modes => {
-    return level ? { level } : access ? { isReadOnly: access === 'only' } : { hasSnapshot: true }
+    return level ? { level } : access ? { isReadOnly: access === 'only' } : { hasReadView: true }
   })
   return { kind, rest, modes: Object.assign({}, ...modes), hasUnknownMode: /[^ ,]/.test(rest.replaceAll(mode, '')) }
 }

@@ -13,7 +13,7 @@ export const errorNumbers = {
   rolledBackByDeadlock: 1614,
   /** What follows a lock time-out in the same branch, on a server with `innodb_rollback_on_timeout`. */
   rolledBackByTimeout: 1613,
-  /** MariaDB: a row is newer than the snapshot (`innodb_snapshot_isolation`). The transaction is gone, as after a deadlock. */
+  /** MariaDB: a row is newer than the read view (`innodb_snapshot_isolation`). The transaction is gone, as after a deadlock. */
   changedSince: 1020,
   interrupted: 1317,
   queryTimeout: 3024,
@@ -31,7 +31,7 @@ export const errorNumbers = {
   unknownTable: 1146,
   unknownIndex: 1176,
   unknownPartition: 1735,
-  /** The table was created, truncated or rebuilt after the transaction took its snapshot. */
+  /** The table was created, truncated or rebuilt after the transaction took its read view. */
   newerTable: 1412,
   globalVariable: 1229,
   readOnlyVariable: 1238,

@@ -171,7 +171,7 @@ export async function deleteCall(
     of,
     'cast(operation as binary) as operation, input, trace, group_id as `group`, otherwise as `undo`',
   )
-  // With `innodb_snapshot_isolation`, MariaDB would take the transaction's snapshot here. The operation's first write would then fail if its row had changed since,
+  // With `innodb_snapshot_isolation`, MariaDB would take the transaction's read view here. The operation's first write would then fail if its row had changed since,
   // although the operation has read nothing yet. The setting stays in force for the statements of the operation.
   const prefix = connection.knowsSnapshotIsolation ? 'set statement innodb_snapshot_isolation = off for ' : ''
   if (guard !== undefined) await connection.query(`${prefix}${insertGapGuard}`, [guard.key, guard.participant])

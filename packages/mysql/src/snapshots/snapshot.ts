@@ -1,4 +1,4 @@
-// A snapshot in the session of a branch. The gate is a lock of the session, so it outlasts the restart of the XA transaction that takes the snapshot. Each step
+// A snapshot in the session of a branch. The gate is a lock of the session, so it outlasts the restart of the XA transaction that takes the read view. Each step
 // checks that the branch has not ended before it sends statements, so none can follow the branch's rollback. The reset after that rollback opens the gate, too.
 
 import { type BranchSnapshot, ResourceRefusal, type SnapshotFacts } from '@verdict/participant'
@@ -34,7 +34,7 @@ export interface SnapshotContext {
 
 const pollMs = 2 // about as long as a commit takes
 
-/** After these the server may have rolled the transaction back, so that a later read would get a new snapshot. */
+/** After these the server may have rolled the transaction back, so that a later read would get a new read view. */
 const endingErrors: ReadonlySet<number | undefined> = new Set([
   errorNumbers.deadlock,
   errorNumbers.changedSince,
@@ -65,7 +65,7 @@ export class MysqlSnapshot implements BranchSnapshot {
   async join(): Promise<void> {
     guardForSnapshots()
     const connection = this.#use()
-    // MariaDB's query cache could answer the read that takes the snapshot, and its timeouts for idle transactions would replace `wait_timeout`.
+    // MariaDB's query cache could answer the read that takes the read view, and its timeouts for idle transactions would replace `wait_timeout`.
     const ofMariaDb = ['query_cache_type', 'idle_transaction_timeout', 'idle_readonly_transaction_timeout']
     const settings = [
       '@verdict_silence = @@wait_timeout',
@@ -125,7 +125,7 @@ export class MysqlSnapshot implements BranchSnapshot {
       },
       verify: (answer) => this.#verify(answer),
     })
-    // Neither server reports the position in the binary log at which an XA transaction has taken its snapshot.
+    // Neither server reports the position in the binary log at which an XA transaction has taken its read view.
     return { groups: await this.#findGroups(), marks: {} }
   }
 

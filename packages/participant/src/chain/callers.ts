@@ -15,7 +15,7 @@ import { Refusal } from '../contract/refusal.ts'
 import type { Run } from '../contract/run.ts'
 import { ParticipantError } from '../core/errors.ts'
 
-/** The services that may call a participant. Undefined if it has no list: then any client may call it directly, and no relayed call is accepted. */
+/** The services that may call a participant. Undefined if it has no list: then any client may call it directly, and no delegated call is accepted. */
 export type Callers = readonly ParticipantName[] | undefined
 
 /** @throws ParticipantError `bad-definition`, ProtocolError `bad-name` */
@@ -43,7 +43,7 @@ export function describeOrigin({ id, origin, job }: Run): Omit<CallContext, 'on'
 const needsNoListing: readonly string[] = [localName, callsOperation, snapshotOperation]
 
 /**
- * Checks that the participant accepts a call. NATS proves the owner of a transaction, and the caller of a relayed call is the owner's word. So both must
+ * Checks that the participant accepts a call. NATS proves the owner of a transaction, and the caller of a delegated call is the owner's word. So both must
  * be listed (rule C7).
  * @throws Refusal `call-not-allowed`
  */

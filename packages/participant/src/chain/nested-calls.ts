@@ -16,11 +16,11 @@ import {
   type After,
   calledInSavepoint,
   callsTo,
+  type DelegationResult,
   guardRequests,
-  maxRelaysPerCall,
+  maxDelegationsPerCall,
   type On,
   type OutgoingCalls,
-  type RelayResult,
   type StrictHttp,
   strictHttpToSend,
   surviveRejectionsOf,
@@ -40,8 +40,8 @@ const inJob = 'A deferred call belongs to no transaction. Defer this call too, w
 
 const afterReturn = 'It has already returned. Await every call, or defer it with the `after` of the context.'
 
-const withoutRelay =
-  'The operation was called by submit, or by a client older than Verdict 0.4, and neither relays calls. Call the operation in verdict.transaction, upgrade the service that begins the transaction, or defer the call with `after`.'
+const withoutDelegation =
+  'The operation was called by submit, or by a client older than Verdict 0.4, and neither makes calls on behalf of an operation. Call the operation in verdict.transaction, upgrade the service that begins the transaction, or defer the call with `after`.'
 
 /** The calls that one run of an operation makes to other participants. If one cannot be made, the branch ends even if the error is caught (rule C6). */
 export class NestedCalls implements OutgoingCalls {
@@ -70,20 +70,22 @@ export class NestedCalls implements OutgoingCalls {
   readonly on: On = (participant) =>
     callsTo((name, input) => withHandledRejection(this.#call(participant, name, input)))
 
-  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<RelayResult> {
+  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<DelegationResult> {
     const { origin, job, branch } = this.#run
-    const relay = origin?.relay
+    const delegate = origin?.delegate
     const refuse = (why: string): Error => this.fail(`${this.#name} cannot make ${what}. ${why}`)
     if (this.failure !== undefined) throw this.failure
     if (this.#scope.hasEnded) throw refuse('It has already returned. Await every call, or start it in afterCommit.')
-    if (relay === undefined) throw refuse(job === undefined ? withoutRelay : inJob)
-    if (this.#made >= maxRelaysPerCall)
-      throw refuse(`An operation can make at most ${maxRelaysPerCall} calls (not configurable). Combine several calls.`)
+    if (delegate === undefined) throw refuse(job === undefined ? withoutDelegation : inJob)
+    if (this.#made >= maxDelegationsPerCall)
+      throw refuse(
+        `An operation can make at most ${maxDelegationsPerCall} calls (not configurable). Combine several calls.`,
+      )
     this.#made += 1
     const end = this.track(what)
     branch.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
     return async (operation) => {
-      const result = await relay(called, operation, strictHttpToSend(this.strictHttp))
+      const result = await delegate(called, operation, strictHttpToSend(this.strictHttp))
       end()
       // The transaction reports the failure, whose cause may be in another service. It must not end this process if no code handles it.
       if (result.kind === 'refused' && result.response === undefined) surviveRejectionsOf(this.#scope)

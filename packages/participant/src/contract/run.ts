@@ -1,5 +1,5 @@
 import type { CallKey, CallRefusal, GroupId, Operation, Reason, TransactionId } from '@verdict/protocol'
-import type { CallOrigin, CommitCallbacks, LocalBranch, RelayResult, UnitOfWork } from '@verdict/protocol/internal'
+import type { CallOrigin, CommitCallbacks, DelegationResult, LocalBranch, UnitOfWork } from '@verdict/protocol/internal'
 import type { NewCall } from './deferred-call-store.ts'
 
 /** One run of an operation in its branch. */
@@ -65,4 +65,4 @@ export interface OperationResult {
   readonly caught?: readonly Reason[]
 }
 
-export type RunResult = RelayResult
+export type RunResult = DelegationResult

@@ -22,13 +22,13 @@ import {
 } from '@verdict/protocol'
 import {
   type CallOrigin,
-  type Relayed,
-  type RelayRequest,
-  type RelayResult,
+  type DelegationReply,
+  type DelegationRequest,
+  type DelegationResult,
   snapshotOperation,
   snapshotSteps,
 } from '@verdict/protocol/internal'
-import { closeRelay, type OpenRelay, relaysToSend } from '../chain/core/open-relays.ts'
+import { closeDelegation, delegationsToSend, type OpenDelegation } from '../chain/core/open-delegations.ts'
 import { expired } from './reasons.ts'
 import type { CommitResult, PrepareResult, ReadOnlyResult, Row } from './row.ts'
 import {
@@ -42,10 +42,10 @@ import {
 
 // The state machine of one branch. `advanceBranch` takes an event and returns effects, which `instance/branches.ts` performs.
 
-export type CallOutcome = Exclude<CallResult['result'], RelayRequest>
+export type CallOutcome = Exclude<CallResult['result'], DelegationRequest>
 
-/** An operation, with what its message says about the chain of calls. `relays`: whether the owner relays the calls that the operation makes. */
-export type CalledOperation = Operation & Omit<CallOrigin, 'relay'> & { readonly relays?: boolean }
+/** An operation, with what its message says about the chain of calls. `relays`: whether the owner makes the calls that the operation delegates. */
+export type CalledOperation = Operation & Omit<CallOrigin, 'delegate'> & { readonly relays?: boolean }
 
 export type OnePhaseAnswer = LoneDecided['answer']
 
@@ -63,7 +63,7 @@ export interface BranchCall {
   result: CallOutcome | 'dropped' | undefined
   waiters: ReplyAddress[]
   /** The calls that its operation has made to other participants, and that have no result yet. Absent until it makes one. */
-  relays?: OpenRelay[]
+  delegations?: OpenDelegation[]
 }
 
 /**
@@ -170,9 +170,9 @@ export type BranchEvent =
       readonly n: number
       readonly result: Exclude<CallOutcome, { kind: 'busy' | 'underway' | 'free' }>
     }
-  /** The operation of call `n` calls another participant. Relays are numbered from 1, without gaps. */
-  | { readonly kind: 'relay-requested'; readonly n: number; readonly relay: OpenRelay }
-  | ({ readonly kind: 'relay-answered' } & Pick<Relayed, 'token' | 'n' | 'k' | 'result'>)
+  /** The operation of call `n` calls another participant. Delegations are numbered from 1, without gaps. */
+  | { readonly kind: 'delegation-requested'; readonly n: number; readonly delegation: OpenDelegation }
+  | ({ readonly kind: 'delegation-answered' } & Pick<DelegationReply, 'token' | 'n' | 'k' | 'result'>)
   /** The client wants the branch to end if it has only read, before another branch commits (rule R9). */
   | {
       readonly kind: 'end-read-only-requested'
@@ -220,9 +220,9 @@ export type BranchEffect =
   | { readonly kind: 'open'; readonly endsAtMs: number }
   | { readonly kind: 'run'; readonly n: number; readonly operation: CalledOperation; readonly leftMs: number }
   /** Ask the owner to make a call, in an interim reply to call `n`. */
-  | { readonly kind: 'relay'; readonly replyTo: ReplyAddress; readonly n: number; readonly request: RelayRequest }
-  /** Give the running operation the result of its relay. */
-  | { readonly kind: 'resume'; readonly k: number; readonly result: RelayResult }
+  | { readonly kind: 'relay'; readonly replyTo: ReplyAddress; readonly n: number; readonly request: DelegationRequest }
+  /** Give the running operation the result of its delegation. */
+  | { readonly kind: 'resume'; readonly k: number; readonly result: DelegationResult }
   /** End the branch if it has only read. */
   | { readonly kind: 'end-read-only' }
   /** Reply to a request to end the branch if it has only read. */
@@ -342,7 +342,7 @@ export function advanceBranch(branch: Branch, event: BranchEvent, nowMs: number,
     case 'locate-requested':
       if (defersToOthers(branch)) return []
       return branch.calls[0]?.result === undefined && mayBeDropped(branch)
-        ? [answer(event.call, { kind: 'underway' }), ...repeatRelays(branch.calls[0], event.call)]
+        ? [answer(event.call, { kind: 'underway' }), ...repeatDelegations(branch.calls[0], event.call)]
         : repeatedCall(branch, event.call)
     case 'called':
       return called(branch, event, nowMs, limits)
@@ -356,10 +356,10 @@ export function advanceBranch(branch: Branch, event: BranchEvent, nowMs: number,
       return branch.stage === 'opening' ? foundExistingRow(branch) : []
     case 'ran':
       return ran(branch, event, nowMs, limits)
-    case 'relay-requested':
-      return relayRequested(branch, event)
-    case 'relay-answered':
-      return relayAnswered(branch, event)
+    case 'delegation-requested':
+      return delegationRequested(branch, event)
+    case 'delegation-answered':
+      return delegationAnswered(branch, event)
     case 'end-read-only-requested':
       return endReadOnlyRequested(branch, event)
     case 'end-read-only-completed':
@@ -513,18 +513,22 @@ function repeatedCall(branch: Branch, { n, replyTo }: ArrivedCall): BranchEffect
   if (call.result !== undefined) return [{ kind: 'answer', replyTo, n, result: call.result }]
   // A client waits for one reply. Its newest request replaces the earlier ones.
   call.waiters = [replyTo]
-  return repeatRelays(call, { n, replyTo })
+  return repeatDelegations(call, { n, replyTo })
 }
 
-/** Repeats the open relays of a call, because they or their results may have been lost (rule C3). */
-function repeatRelays(
+/** Repeats the open delegations of a call, because they or their results may have been lost (rule C3). */
+function repeatDelegations(
   call: BranchCall | undefined,
   { n, replyTo }: Pick<ArrivedCall, 'n' | 'replyTo'>,
 ): BranchEffect[] {
-  return relayEffects(n, [replyTo], relaysToSend(call?.relays ?? []))
+  return delegationEffects(n, [replyTo], delegationsToSend(call?.delegations ?? []))
 }
 
-function relayEffects(n: number, waiters: readonly ReplyAddress[], requests: readonly RelayRequest[]): BranchEffect[] {
+function delegationEffects(
+  n: number,
+  waiters: readonly ReplyAddress[],
+  requests: readonly DelegationRequest[],
+): BranchEffect[] {
   return waiters.flatMap((replyTo) => requests.map((request): BranchEffect => ({ kind: 'relay', replyTo, n, request })))
 }
 
@@ -535,30 +539,30 @@ function runningCall({ stage, calls, started, running }: Branch, n: number): Bra
 }
 
 /** Handles a call that the running operation makes. It travels as an interim reply to the operation's own call (rule C1). */
-function relayRequested(
+function delegationRequested(
   branch: Branch,
-  { n, relay }: Extract<BranchEvent, { kind: 'relay-requested' }>,
+  { n, delegation }: Extract<BranchEvent, { kind: 'delegation-requested' }>,
 ): BranchEffect[] {
   const call = runningCall(branch, n)
   if (call === undefined)
-    return [{ kind: 'resume', k: relay.k, result: { kind: 'refused', reason: branch.reason ?? unknownBranch } }]
-  call.relays ??= []
-  call.relays.push(relay)
-  return relayEffects(n, call.waiters, relaysToSend(call.relays, relay.k))
+    return [{ kind: 'resume', k: delegation.k, result: { kind: 'refused', reason: branch.reason ?? unknownBranch } }]
+  call.delegations ??= []
+  call.delegations.push(delegation)
+  return delegationEffects(n, call.waiters, delegationsToSend(call.delegations, delegation.k))
 }
 
-/** Handles the result of a relay. Only the opening and the call that have asked for it take it, and only once (rules C2, C3). */
-function relayAnswered(
+/** Handles the result of a delegation. Only the opening and the call that have asked for it take it, and only once (rules C2, C3). */
+function delegationAnswered(
   branch: Branch,
-  { token, n, k, result }: Extract<BranchEvent, { kind: 'relay-answered' }>,
+  { token, n, k, result }: Extract<BranchEvent, { kind: 'delegation-answered' }>,
 ): BranchEffect[] {
   const call = token === branch.token ? runningCall(branch, n) : undefined
-  const next = call?.relays && closeRelay(call.relays, k)
+  const next = call?.delegations && closeDelegation(call.delegations, k)
   if (call === undefined || next === undefined) return []
-  return [{ kind: 'resume', k, result }, ...relayEffects(n, call.waiters, next)]
+  return [{ kind: 'resume', k, result }, ...delegationEffects(n, call.waiters, next)]
 }
 
-const unawaitedRelay: Reason = {
+const unawaitedDelegation: Reason = {
   code: reasonCodes.nestedCall,
   message: 'The operation returned while one of its calls to another participant was still running. Await every call.',
   retryable: false,
@@ -582,8 +586,8 @@ function ran(
     return [...fail(branch, result.reason), ...responses]
   }
   if (result.kind === 'refused') return fail(branch, result.reason)
-  // The owner may never have received an open relay, and would commit without that call (rule C6).
-  if (call.relays !== undefined && call.relays.length > 0) return fail(branch, unawaitedRelay)
+  // The owner may never have received an open delegation, and would commit without that call (rule C6).
+  if (call.delegations !== undefined && call.delegations.length > 0) return fail(branch, unawaitedDelegation)
   call.result = result
   const answers = takeWaiters(call).map((replyTo): BranchEffect => ({ kind: 'answer', replyTo, n, result }))
   if (branch.nonce !== undefined) cacheResult(branch, result.value.length, limits)

@@ -29,7 +29,7 @@ import {
   type TransactionId,
   WireError,
 } from '@verdict/protocol'
-import type { Relayed, Victim } from '@verdict/protocol/internal'
+import type { DelegationReply, Victim } from '@verdict/protocol/internal'
 import type { BusMessage } from '@verdict/runtime'
 
 /** The instance that a message was received by. */
@@ -57,7 +57,7 @@ export type Inbound =
       readonly message: Prepare
       readonly listed: ListedBranch
     }
-  | { readonly kind: 'relayed'; readonly message: Relayed }
+  | { readonly kind: 'relayed'; readonly message: DelegationReply }
   | { readonly kind: 'present'; readonly inbox: string }
   | { readonly kind: 'release'; readonly message: Release }
   | { readonly kind: 'end-read-only'; readonly message: EndReadOnly; readonly replyTo: ReplyAddress }

@@ -105,8 +105,8 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
     throw refuse(
       `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option of defineParticipant, or set http in VerdictModule.`,
     )
-  // Their senders expect an encoded value, and cannot relay the requests of the route (rule H7).
-  if (origin?.relay === undefined) throw refuse('HTTP requests cannot be made by submit or as deferred calls.')
+  // Their senders expect an encoded value, and cannot make the requests that the route delegates (rule H7).
+  if (origin?.delegate === undefined) throw refuse('HTTP requests cannot be made by submit or as deferred calls.')
   const bytes = Buffer.from(operation.args.buffer, operation.args.byteOffset, operation.args.length)
   const head = readRequestHead(bytes)
   // A second request in the same bytes would not be checked.

@@ -206,9 +206,9 @@ export class Branches {
     }
   }
 
-  relayed({ message: { id, token, n, k, result } }: Arrived<'relayed'>): void {
+  delegationReply({ message: { id, token, n, k, result } }: Arrived<'relayed'>): void {
     const runner = this.#table.live(id)
-    if (runner !== undefined) this.#apply(runner, { kind: 'relay-answered', token, n, k, result })
+    if (runner !== undefined) this.#apply(runner, { kind: 'delegation-answered', token, n, k, result })
   }
 
   release({ id, token, outcome }: Release): void {
@@ -538,7 +538,7 @@ export class Branches {
         instrumentation.answering(id, effect.n, () => void runner.run(effect).then(next))
         return
       case 'relay':
-        publisher.relay(effect.replyTo, { id, n: effect.n, token: branch.token, result: effect.request })
+        publisher.delegation(effect.replyTo, { id, n: effect.n, token: branch.token, result: effect.request })
         return
       case 'resume':
         runner.resume(effect)

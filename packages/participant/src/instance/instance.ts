@@ -495,7 +495,7 @@ export class Instance {
         this.#contain(inbound.message.id, () => this.#branches.locatePrepare(inbound))
         return
       case 'relayed':
-        this.#contain(inbound.message.id, () => this.#branches.relayed(inbound))
+        this.#contain(inbound.message.id, () => this.#branches.delegationReply(inbound))
         return
       case 'present':
         this.#branches.callers.heard(inbound.inbox)

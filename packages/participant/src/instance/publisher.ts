@@ -72,7 +72,7 @@ export class Publisher {
   }
 
   /** Sends an interim reply, which asks the owner to make a call. Unlike other replies, it does not end the span of the request. */
-  relay({ inbox, request }: ReplyAddress, reply: Omit<CallResult, 'type' | 'instance'>): void {
+  delegation({ inbox, request }: ReplyAddress, reply: Omit<CallResult, 'type' | 'instance'>): void {
     const { participant, instance } = this.#sender
     const message: CallResult = { type: 'result', instance, ...reply }
     this.#publish(answerSubject(inbox, { kind: 'participant', participant }), { request, message })

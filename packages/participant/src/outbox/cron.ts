@@ -50,7 +50,7 @@ interface Entry {
 }
 
 /** What one check of the schedules has read. */
-interface Snapshot {
+interface ScheduleReading {
   readonly store: ScheduleStore
   readonly group: GroupId
   readonly stored: StoredSchedules
@@ -135,23 +135,23 @@ export class Cron {
     const stored = await store.read(group)
     const readAtMs = clock.nowMs()
     const clocks = [stored.nowMs, clock.wallMs()]
-    const snapshot = { store, group, stored, nowMs: Math.min(...clocks), laterMs: Math.max(...clocks) }
+    const reading = { store, group, stored, nowMs: Math.min(...clocks), laterMs: Math.max(...clocks) }
     let isComplete = true
     for (const entry of this.#entries) {
       if (this.#isStopped) return undefined
       // An error in one schedule must not stop the others.
-      const isDone = await this.#check(entry, snapshot).catch((error: unknown) => this.#reportError(error))
+      const isDone = await this.#check(entry, reading).catch((error: unknown) => this.#reportError(error))
       if (!isDone) isComplete = false
     }
     if (!isComplete) return undefined
     const schedules = this.#entries.map(({ schedule }) => schedule)
-    return Math.max(0, pauseMs(schedules, snapshot.nowMs) - (clock.nowMs() - readAtMs))
+    return Math.max(0, pauseMs(schedules, reading.nowMs) - (clock.nowMs() - readAtMs))
   }
 
   /** Stores the run that is due, if any. Returns false if another instance has changed the row first. */
-  async #check(entry: Entry, snapshot: Snapshot): Promise<boolean> {
+  async #check(entry: Entry, reading: ScheduleReading): Promise<boolean> {
     const { name, schedule, comparedWith } = entry
-    const { group, stored, nowMs, laterMs } = snapshot
+    const { group, stored, nowMs, laterMs } = reading
     const row = stored.rows.get(name)
     const check: ScheduleCheck = {
       nowMs,
@@ -168,7 +168,7 @@ export class Cron {
     const skippedMove = isAhead
       ? planSkippedMove(schedule, skippedRow, nowMs, stored.doneMs.get(skippedName))
       : undefined
-    const problems = findTimeProblems(entry, snapshot, lastMs)
+    const problems = findTimeProblems(entry, reading, lastMs)
     const backlog = await this.#findBacklog(name, group)
     if (backlog !== undefined) problems.push(backlog)
 
@@ -177,17 +177,17 @@ export class Cron {
     const isTextKnown = check.compared === 'of-this-group' || row?.text === schedule.text
     let isDone = true
     if (move !== undefined && !(isHeld && isTextKnown && move.dueMs !== undefined)) {
-      const isMoved = await this.#move(snapshot, name, name, move)
+      const isMoved = await this.#move(reading, name, name, move)
       // A text alone can wait for the next check: instances of two releases write theirs in turn.
       isDone = isMoved || (move.dueMs === undefined && check.compared === 'of-this-group')
       if (isMoved && move.skipped !== undefined) {
         problems.push({ kind: 'times skipped', period: move.skipped })
         const to = addPeriod(skippedRow, move.skipped)
-        if (snapshot.store.acceptsAnyName)
-          await this.#move(snapshot, skippedName, name, { to }).catch((error: unknown) => this.#reportError(error))
+        if (reading.store.acceptsAnyName)
+          await this.#move(reading, skippedName, name, { to }).catch((error: unknown) => this.#reportError(error))
       }
     }
-    if (skippedMove !== undefined && !isHeld && !(await this.#move(snapshot, skippedName, name, skippedMove)))
+    if (skippedMove !== undefined && !isHeld && !(await this.#move(reading, skippedName, name, skippedMove)))
       isDone = false
 
     entry.failedMoves = isDone ? 0 : entry.failedMoves + 1
@@ -209,7 +209,7 @@ export class Cron {
 
   /** Changes a row, and writes the job for the due time with it. Returns false if another instance has changed the row first. */
   async #move(
-    { store, group, stored }: Snapshot,
+    { store, group, stored }: ScheduleReading,
     name: string,
     operation: string,
     { to, dueMs }: ScheduleMove,
@@ -231,7 +231,7 @@ export class Cron {
  */
 function findTimeProblems(
   { name, schedule }: Entry,
-  { stored, nowMs, laterMs }: Snapshot,
+  { stored, nowMs, laterMs }: ScheduleReading,
   lastMs: number,
 ): CronProblem[] {
   if (lastMs >= pausedFromMs) return [{ kind: 'paused' }]

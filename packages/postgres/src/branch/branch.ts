@@ -84,7 +84,7 @@ export interface BranchContext extends BranchStart {
   /** Whether a branch of this id is in the list of prepared transactions. */
   isPrepared(id: TransactionId): Promise<boolean>
   /**
-   * Whether the id is at or below the floor, read outside the branch's own snapshot.
+   * Whether the id is at or below the floor, read outside the branch's own read view.
    * @throws what the database throws
    */
   isExpired(id: TransactionId): Promise<boolean>
@@ -195,7 +195,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
    * @throws what the database throws
    */
   async takeCalls(of: TakeOptions): Promise<readonly PassedCall[]> {
-    if (this.#connection.keepsSnapshot && !this.#sql.hasSnapshot)
+    if (this.#connection.keepsReadView && !this.#sql.hasReadView)
       await this.#connection.command('set transaction isolation level read committed')
     const taken = await takeCalls(this.#connection, this.#context.participant, of)
     if (taken.length > 0) this.#sql.noteWritten()
@@ -321,7 +321,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
       lockTimeoutMs,
     })
     const inserting = attempt(this.#connection.run(written, operations.insertRow))
-    const expired = this.#connection.keepsSnapshot ? await this.#endIfExpired(inserting, note.id) : undefined
+    const expired = this.#connection.keepsReadView ? await this.#endIfExpired(inserting, note.id) : undefined
     if (expired !== undefined) return expired
     const [row, ended] = await Promise.all([inserting, attempt(end())])
     if (ended === 'PREPARE' || ended === 'COMMIT') {
@@ -348,7 +348,7 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
   }
 
   /**
-   * Ends the transaction if the id is at or below the floor. The branch's own snapshot may be older than the floor that allowed an earlier
+   * Ends the transaction if the id is at or below the floor. The branch's own read view may be older than the floor that allowed an earlier
    * row to be deleted. So another session reads the floor, after the row was written (rule R12).
    */
   async #endIfExpired(inserting: Promise<unknown>, id: TransactionId): Promise<Ended<never> | undefined> {

@@ -29,7 +29,7 @@ const watched = ['transaction_isolation', 'default_transaction_isolation', 'defa
 
 const staleAfterLock: PoolDifference = {
   problem:
-    'An advisory lock was taken in a branch above READ COMMITTED. Later reads use a snapshot that is older than the lock, so they may miss what its previous holder has written.',
+    'An advisory lock was taken in a branch above READ COMMITTED. Later reads use a read view that is older than the lock, so they may miss what its previous holder has written.',
   remedy: 'Use READ COMMITTED for the whole branch.',
 }
 

@@ -114,7 +114,7 @@ export class BranchSession implements Sql, ClientSession {
   #running = 0
   #wrote = false
   #hasEffects = false
-  #hasSnapshot = false
+  #hasReadView = false
   #failure: Error | undefined
   #cause: Error | undefined
   /** Set if the branch is a snapshot. */
@@ -139,7 +139,7 @@ export class BranchSession implements Sql, ClientSession {
     this.#savepoints = new Savepoints(this.#shared)
     this.#inner = new Subtransactions(
       {
-        isFresh: () => !this.#hasSnapshot,
+        isFresh: () => !this.#hasReadView,
         isIntact: () => this.#failure === undefined && this.#running === 0,
         send: async (text) => {
           this.#refuseIfEnded(text) // the connection may serve another branch by now
@@ -167,19 +167,19 @@ export class BranchSession implements Sql, ClientSession {
     this.#wrote = true
   }
 
-  /** Whether a statement may have taken a snapshot, after which the isolation level cannot change. */
-  get hasSnapshot(): boolean {
-    return this.#hasSnapshot
+  /** Whether a statement may have taken a read view, after which the isolation level cannot change. */
+  get hasReadView(): boolean {
+    return this.#hasReadView
   }
 
   /** Verdict itself has read in the transaction, which fixes the isolation level. */
   noteRead(): void {
-    this.#hasSnapshot = true
+    this.#hasReadView = true
   }
 
   /** The transaction has become a snapshot across participants. Each result now has to pass `verify`. */
   enterSnapshot(verify: VerifyResult): void {
-    this.#hasSnapshot = true
+    this.#hasReadView = true
     this.#state.isSnapshot = true
     this.#verify = verify
   }
@@ -378,7 +378,7 @@ export class BranchSession implements Sql, ClientSession {
     return this.#work.ask(`«${labelOf(text)}»`, () => this.#shared.run(client, run, beginsTransaction(text)))
   }
 
-  /** Parsing a statement takes a snapshot and can fail, as running it does. */
+  /** Parsing a statement takes a read view and can fail, as running it does. */
   #describe(statement: ExtendedQuery, client: object): Promise<QueryResult<object>> {
     const { text } = statement
     if (!readsNothing(text) && transactionCommand(text) === undefined) this.#inner.applyModes(client, text)
@@ -516,7 +516,7 @@ export class BranchSession implements Sql, ClientSession {
 
   /** @param isContained whether a savepoint keeps its failure from failing the transaction */
   async #send(statement: Statement | ExtendedQuery, text: string, isContained = false): Promise<QueryResult<object>> {
-    this.#hasSnapshot ||= !readsNothing(text)
+    this.#hasReadView ||= !readsNothing(text)
     const sentAtMs = timers.nowMs()
     this.#running += 1
     this.#lockMonitor.begin()
@@ -546,7 +546,7 @@ export class BranchSession implements Sql, ClientSession {
 
   #rest(): void {
     this.#lockMonitor.end()
-    if (this.#hasSnapshot && !this.#ended) this.#tag?.rest()
+    if (this.#hasReadView && !this.#ended) this.#tag?.rest()
   }
 
   #note<Row>(result: QueryResult<Row>, text: string): QueryResult<Row> {

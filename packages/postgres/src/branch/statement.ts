@@ -164,7 +164,7 @@ const commandWords: ReadonlySet<string | undefined> = new Set(
   'set reset show lock savepoint release rollback'.split(' '),
 )
 
-/** Whether a statement takes no snapshot, so that the isolation level can still be chosen after it. */
+/** Whether a statement takes no read view, so that the isolation level can still be chosen after it. */
 export function readsNothing(text: string): boolean {
   const { words, isAll } = beginningOf(text)
   return words.length === 0 ? isAll : commandWords.has(words[0])

@@ -162,19 +162,19 @@ export class Subtransactions {
 
   /** The commands that forbid writes until the current savepoint ends. */
   readOnlyCommands(): readonly string[] {
-    return [...this.#takeSnapshot(), 'set transaction read only']
+    return [...this.#takeReadView(), 'set transaction read only']
   }
 
   /** A statement that reads nothing is about to be sent. It may set the access mode by the name of its setting. */
   beforeCommand(text: string): void {
-    if (/\btransaction_read_only\b/i.test(text)) this.#sendUnawaited(this.#takeSnapshot())
+    if (/\btransaction_read_only\b/i.test(text)) this.#sendUnawaited(this.#takeReadView())
   }
 
   /**
    * If a serializable transaction is read-only at its first query, the server assumes that it never writes, and may not track its reads at all. A branch can
-   * write after its read-only part, so it takes its snapshot before that part.
+   * write after its read-only part, so it takes its read view before that part.
    */
-  #takeSnapshot(): readonly string[] {
+  #takeReadView(): readonly string[] {
     return this.#state.level === 'serializable' && this.#outer.isFresh() ? ['select'] : []
   }
 

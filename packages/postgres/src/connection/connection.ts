@@ -183,7 +183,7 @@ export class Connection implements PooledConnection {
   #unconfirmed = false
   #running = 0
   #corked = false
-  #keepsSnapshot = false
+  #keepsReadView = false
   #isUnusable = false
   /** Whether the proxy has sent a branch to another server process. */
   #hasMoved = false
@@ -328,13 +328,13 @@ export class Connection implements PooledConnection {
   }
 
   /** Whether a transaction may see the database as it was at its begin (REPEATABLE READ and above). */
-  get keepsSnapshot(): boolean {
-    return this.#keepsSnapshot
+  get keepsReadView(): boolean {
+    return this.#keepsReadView
   }
 
   /** Begins a transaction with the default isolation. It does not wait for the result: if that fails, the next statement cannot write. */
   begin(commands: readonly string[]): void {
-    this.#keepsSnapshot = this.isolation === 'repeatable read' || this.isolation === 'serializable'
+    this.#keepsReadView = this.isolation === 'repeatable read' || this.isolation === 'serializable'
     // A reset that is still on its way may fail, and then leaves the setting as the server has reported it last.
     if (this.parameters.get('default_transaction_read_only') !== 'on')
       this.#restore(() => this.#send({ text: this.#inOwnProcess(guard) }))
@@ -360,7 +360,7 @@ export class Connection implements PooledConnection {
 
   /** The transaction has got another isolation level. */
   noteIsolation(level: string): void {
-    this.#keepsSnapshot ||= !level.startsWith('read ')
+    this.#keepsReadView ||= !level.startsWith('read ')
   }
 
   /** A statement left something that `reset` does not remove, as PREPARE and DEALLOCATE do. The session is not reused. */

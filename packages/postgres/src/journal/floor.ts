@@ -5,7 +5,7 @@ import { gateLock, passGate } from '../snapshots/gate.ts'
 
 // Floors, and the deletion of rows below them (rule R12).
 // A trigger checks the floor after a row is in its index, so that no version of Verdict can write a row without the check. The trigger
-// needs a snapshot that is newer than the row. Each statement of a volatile function has one at READ COMMITTED. At REPEATABLE READ and
+// needs a read view that is newer than the row. Each statement of a volatile function has one at READ COMMITTED. At REPEATABLE READ and
 // above there is none, so the trigger refuses the row, unless the session announces that it reads the floor elsewhere.
 
 /** SQL: the floor that an id is at or below. */

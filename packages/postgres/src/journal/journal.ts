@@ -101,7 +101,7 @@ export function rowOf(
   connection: Connection,
   options: RowOptions,
 ): Statement {
-  const { synchronousCommit, keepsSnapshot, needsFlush } = connection
+  const { synchronousCommit, keepsReadView, needsFlush } = connection
   const { id, digest, token, results, trace, calls = [] } = note
   const isReadOnly = options.overridesReadOnly && calls.length === 0 ? false : connection.readOnlyOfPool
   const values = [
@@ -116,7 +116,7 @@ export function rowOf(
     `${options.lockTimeoutMs}ms`,
     options.kind.mode, // $10
     options.kind.writes,
-    keepsSnapshot ? 'elsewhere' : '',
+    keepsReadView ? 'elsewhere' : '',
     needsFlush,
     expectedJournal(connection, id) ?? null,
     options.wrote || calls.length > 0, // $15

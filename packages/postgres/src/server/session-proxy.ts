@@ -52,7 +52,7 @@ export async function readProxiedSession(client: pg.Client): Promise<ProxiedSess
 }
 
 /**
- * The commands that precede the BEGIN of a branch, in the same message. They have a separate transaction, so that the branch has no snapshot yet. If
+ * The commands that precede the BEGIN of a branch, in the same message. They have a separate transaction, so that the branch has no read view yet. If
  * the check fails, that transaction stays open and aborted, and the server rejects every statement of the branch.
  */
 export function claimSession({ check, tag }: ProxiedSession): readonly string[] {

@@ -1,4 +1,4 @@
-// PostgreSQL keeps versions of rows, but finds a table's name, file and partitions in the latest catalog. After TRUNCATE, a rewrite or a swap, an older snapshot
+// PostgreSQL keeps versions of rows, but finds a table's name, file and partitions in the latest catalog. After TRUNCATE, a rewrite or a swap, an older read view
 // therefore reads wrong rows without an error. A query on the catalog's tables shows them as of the snapshot, and the catalog's functions show them as they are
 // now. The queries here compare the two.
 

@@ -1,4 +1,4 @@
-import type { RelayResult } from '../messages/relay.ts'
+import type { DelegationResult } from '../messages/delegation.ts'
 import type { Operation } from '../model/branch-list.ts'
 import type { ParticipantName } from '../model/names.ts'
 import type { Payload } from '../model/payload.ts'
@@ -7,7 +7,11 @@ import type { After } from '../outbox/after.ts'
 import type { On } from './calls.ts'
 
 /** Makes a call in the transaction, without decoding its arguments or its value. Never rejects. */
-export type SendCall = (called: ParticipantName, operation: Operation, strictHttp?: StrictHttp) => Promise<RelayResult>
+export type SendCall = (
+  called: ParticipantName,
+  operation: Operation,
+  strictHttp?: StrictHttp,
+) => Promise<DelegationResult>
 
 /** Where a call comes from. */
 export interface CallOrigin {
@@ -15,8 +19,8 @@ export interface CallOrigin {
   readonly caller?: ParticipantName | undefined
   readonly metadata?: Payload | undefined
   readonly strictHttp?: StrictHttp | undefined
-  /** Sends the calls that the operation makes to other participants. Undefined if the owner does not relay them. */
-  readonly relay?: SendCall | undefined
+  /** Sends the calls that the operation makes to other participants. Undefined if the owner accepts no delegations. */
+  readonly delegate?: SendCall | undefined
 }
 
 /** The calls of an operation or a transaction callback, for code that finds them through the asynchronous context: HTTP clients and `verdict.join`. */
@@ -31,7 +35,7 @@ export interface OutgoingCalls {
    * @param what names the call in messages, such as `a request to stock`
    * @throws the error of `fail` if the code cannot make calls
    */
-  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<RelayResult>
+  begin(called: ParticipantName, what: string): (operation: Operation) => Promise<DelegationResult>
   /** Counts some work as not awaited, until the returned function is called. */
   track(what: string): () => void
   /** Aborts the transaction with this message, even if the returned error is caught. */

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { isPromise } from 'node:util/types'
 
-type Snapshot = ReturnType<typeof AsyncLocalStorage.snapshot>
+type InContext = ReturnType<typeof AsyncLocalStorage.snapshot>
 
 type Method = (...args: readonly unknown[]) => unknown
 
@@ -25,7 +25,7 @@ function mayBeLazy(value: unknown): value is PromiseLike<unknown> {
   return Object(value) === value && typeof (value as Partial<PromiseLike<unknown>>).then === 'function'
 }
 
-function bound(query: PromiseLike<unknown>, inContext: Snapshot): PromiseLike<unknown> {
+function bound(query: PromiseLike<unknown>, inContext: InContext): PromiseLike<unknown> {
   const start = (): Promise<unknown> =>
     new Promise((resolve, reject) => void inContext(() => query.then(resolve, reject)))
   if (Object.isFrozen(query)) return start() // a proxy cannot replace the methods of a frozen object

@@ -1,6 +1,6 @@
 import type { CallOrigin } from '../chain/outgoing-calls.ts'
+import type { DelegationResult } from '../messages/delegation.ts'
 import type { EndReadOnly, ReadOnlyEnded } from '../messages/end-read-only.ts'
-import type { RelayResult } from '../messages/relay.ts'
 import type { Operation } from '../model/branch-list.ts'
 import type { ParticipantName } from '../model/names.ts'
 import type { Reason } from '../model/reason.ts'
@@ -33,7 +33,7 @@ export interface LocalBranch {
 }
 
 /** What an operation in a local branch led to. `conflict` is that of a call's reply. */
-export type LocalResult = RelayResult & { readonly conflict?: Reason }
+export type LocalResult = DelegationResult & { readonly conflict?: Reason }
 
 /** A deferred call, and the participant that it calls. */
 export interface OutboxCall {

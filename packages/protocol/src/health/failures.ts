@@ -1,4 +1,4 @@
-import { localOperation } from '../messages/relay.ts'
+import { localOperation } from '../messages/delegation.ts'
 import { protocolErrors } from '../model/protocol-error.ts'
 import { cutText, type Reason, reasonCodes } from '../model/reason.ts'
 import type { FailureCause } from './failure-window.ts'

@@ -1,7 +1,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { sharedValue } from '../context/copies.ts'
 import { currentContext, runsInSnapshot } from '../context/current.ts'
-import { httpOperation } from '../messages/relay.ts'
+import { httpOperation } from '../messages/delegation.ts'
 import { warnOnce } from '../warning.ts'
 
 /** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */

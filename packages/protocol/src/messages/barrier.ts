@@ -78,7 +78,7 @@ export interface Lift {
   readonly type: 'lift'
   readonly id: TransactionId
   readonly token?: Token
-  /** The prepared branches that the participants listed after `held` and before they pinned their snapshots. */
+  /** The prepared branches that the participants listed after `held` and before they pinned their read views. */
   readonly prepared: readonly TransactionId[]
 }
 

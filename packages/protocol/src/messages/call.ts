@@ -27,7 +27,7 @@ import {
 } from '../model/schema.ts'
 import { type StrictHttp, strictHttp } from '../model/strict-http.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
-import { checkArguments, type RelayRequest, relayRequest } from './relay.ts'
+import { checkArguments, type DelegationRequest, delegationRequest } from './delegation.ts'
 
 /** Runs one operation inside a branch. The first call (n = 1) opens the branch and has no token; later ones go to the instance that holds it. */
 export interface Call {
@@ -52,12 +52,12 @@ export interface Call {
   readonly otherBranches?: number
   readonly trace?: TraceContext
   /**
-   * Whether the owner relays the calls that the operation makes to other participants (rule C6).
+   * Whether the owner makes the calls to other participants that the operation delegates (rule C6).
    * @since 0.4
    */
   readonly relays?: boolean
   /**
-   * In a relayed call, whose `operation` is `(via)`: the participant that has asked for the call, and the name of the operation to run (rule C7).
+   * In a delegated call, whose `operation` is `(via)`: the participant that has asked for the call, and the name of the operation to run (rule C7).
    * @since 0.4
    */
   readonly via?: { readonly caller: ParticipantName; readonly operation: string }
@@ -145,7 +145,7 @@ export interface CallResult {
     | { readonly kind: 'underway' }
     /** A reply to a request that was sent to all instances. This instance has no copy of the call, and could run it. */
     | { readonly kind: 'free' }
-    | RelayRequest
+    | DelegationRequest
 }
 
 export const callResult: MessageSchema<CallResult> = objectOf<CallResult>()({
@@ -171,7 +171,7 @@ export const callResult: MessageSchema<CallResult> = objectOf<CallResult>()({
     objectOf<Kind<CallResult['result'], 'busy'>>()({ kind: z.literal('busy') }),
     objectOf<Kind<CallResult['result'], 'underway'>>()({ kind: z.literal('underway') }),
     objectOf<Kind<CallResult['result'], 'free'>>()({ kind: z.literal('free') }),
-    relayRequest,
+    delegationRequest,
   ]),
 })
 

@@ -37,7 +37,7 @@ import { type TraceContext, trace } from '../model/trace.ts'
 const results = z.union([listOf(branchResults, 0, maxBranches), z.literal('pending')])
 
 /** How often the operations of one participant have called an operation of another. */
-export interface RelayedCalls {
+export interface DelegatedCalls {
   readonly caller: ParticipantName
   readonly called: ParticipantName
   readonly operation: string
@@ -45,9 +45,9 @@ export interface RelayedCalls {
 }
 
 /** Entries in `relayed` of a commit. Each is a row of the transaction's picture, which the leader keeps in memory. */
-export const maxRelayedInCommit = 32
+export const maxDelegatedInCommit = 32
 
-const relayedCalls = objectOf<RelayedCalls>()({
+const delegatedCalls = objectOf<DelegatedCalls>()({
   caller: participant,
   called: participant,
   operation: label(),
@@ -88,10 +88,10 @@ export interface Commit {
   /** The client's label for the transaction. It is shown next to the id. */
   readonly about?: string
   /**
-   * The calls that the owner has relayed, for the picture of the transaction. It decides nothing, and is not stored. Absent if there were none.
+   * The delegated calls that the owner has made, for the picture of the transaction. It decides nothing, and is not stored. Absent if there were none.
    * @since 0.4
    */
-  readonly relayed?: readonly RelayedCalls[]
+  readonly relayed?: readonly DelegatedCalls[]
 }
 
 export const commit: MessageSchema<Commit> = objectOf<Commit>()({
@@ -110,7 +110,7 @@ export const commit: MessageSchema<Commit> = objectOf<Commit>()({
   holdMs: z.exactOptional(leftMs),
   trace: z.exactOptional(trace),
   about,
-  relayed: z.exactOptional(listOf(relayedCalls, 1, maxRelayedInCommit)),
+  relayed: z.exactOptional(listOf(delegatedCalls, 1, maxDelegatedInCommit)),
 }).superRefine((message, context) => {
   checkForGroup(message, context)
   if (message.list.length === 0 && parseId(message.id).mark !== 'kept')

@@ -35,7 +35,7 @@ export const endCall: MessageSchema<EndCall> = objectOf<EndCall>()({
   passed: z.exactOptional(objectOf<Required<EndCall>['passed']>()({ as: owner, n: wholeNumber(1) })),
 })
 
-/** The reply to `endCall`, relayed by the leader. */
+/** The reply to `endCall`, passed on by the leader. */
 export interface CallEnded {
   readonly type: 'callEnded'
   readonly n: number

@@ -4,6 +4,7 @@ import { boundedText, label, type Members, type MessageSchema, objectOf } from '
 import { type Held, type Hold, held, hold, type Lift, type Lifted, lift, lifted } from './barrier.ts'
 import { type Call, type CallResult, call, callResult, type Present, present, type Release, release } from './call.ts'
 import { type Abort, abort, type Commit, commit, type Decided, decided } from './commit.ts'
+import { type DelegationReply, relayed } from './delegation.ts'
 import { type CallEnded, callEnded, type EndCall, endCall } from './end-call.ts'
 import { type EndReadOnly, endReadOnly, type ReadOnlyEnded, readOnlyEnded } from './end-read-only.ts'
 import { type Inquiry, type InquiryAnswer, inquiry, inquiryAnswer } from './inquiry.ts'
@@ -55,7 +56,6 @@ import {
 } from './outcome.ts'
 import { type Recall, type Recalled, recall, recalled, type Standing, standing } from './participant-store.ts'
 import { type Prepare, prepare, type VoteMessage, voteMessage } from './prepare.ts'
-import { type Relayed, relayed } from './relay.ts'
 import { type Search, type Searched, search, searched } from './search.ts'
 import {
   type Act,
@@ -211,7 +211,7 @@ export type Message = Request | Answer | GroupMessage | ParticipantMessage | Sta
 export type Request =
   | Hello
   | Call
-  | Relayed
+  | DelegationReply
   | Release
   | Present
   | EndReadOnly

@@ -25,7 +25,7 @@ export interface TransactionNote {
   readonly participant?: ParticipantName
   readonly instance?: InstanceId
   /**
-   * For relayed calls, the participant that `participant` has called.
+   * For delegated calls, the participant that `participant` has called.
    * @since 0.4
    */
   readonly called?: ParticipantName

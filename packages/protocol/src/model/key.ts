@@ -4,7 +4,7 @@ import { maxKeyNameLength } from './limits.ts'
 import { ProtocolError } from './protocol-error.ts'
 import { parsed, wholeNumber } from './schema.ts'
 
-/** What a key names. A lock, an election, a service and a setting may have the same name. */
+/** What a key names. A lock, an election, an instance list and a setting may have the same name. */
 export type KeyKind = 'lock' | 'election' | 'service' | 'setting'
 
 /** A kind and a name: `lock/stock/recount`. */

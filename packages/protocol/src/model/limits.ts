@@ -24,7 +24,7 @@ export const maxOperationsPerBranch = 64
 export const maxCallsPerBranch = 1024
 
 /** Calls that one run of an operation makes to other participants. Each is in memory until it has a result. */
-export const maxRelaysPerCall = 1024
+export const maxDelegationsPerCall = 1024
 
 /** Bytes of one HTTP request or response in a transaction, headers included. It travels in one message, like the operations of a one-shot. */
 export const maxHttpBytes: number = 512 * 1024
@@ -47,10 +47,10 @@ export const maxWhatLength = 128
 /** Budgets in the retention of a group: a transaction must be decided, and its outcome received, before its record may be deleted (rule R11). */
 export const budgetsPerRetention = 3
 
-/** Characters in the name of a lock, election, service or setting. Names are case-sensitive ASCII without spaces. */
+/** Characters in the name of a lock, election, instance list or setting. Names are case-sensitive ASCII without spaces. */
 export const maxKeyNameLength = 128
 
-/** The encoded value of a setting, an election or a service instance. The value and its key must fit into one operation. */
+/** The encoded value of a setting, an election or an instance list instance. The value and its key must fit into one operation. */
 export const maxSettingBytes: number = 60 * 1024
 
 /** The values that a transaction or session adds to the log at once. They must fit into one log entry together with the branches. */

@@ -3,7 +3,7 @@ import { shareInstanceOf } from '../context/copies.ts'
 export const protocolErrors = {
   /**
    * A name is invalid. Names of participants, owners, groups and namespaces may contain only `a-z`, `0-9` and `-`, and have a maximum length. Names of
-   * locks, elections, settings and services may have up to 128 characters and no spaces.
+   * locks, elections, settings and instance lists may have up to 128 characters and no spaces.
    */
   'bad-name': { retryable: false },
   /** The string is not a transaction id. Store ids exactly as `newId()` returned them. */

@@ -55,7 +55,7 @@ export const spanAttributes = {
   group: 'verdict.group',
   /** Token of the instance. */
   instance: 'verdict.instance',
-  /** In a relayed call, the participant whose operation or route has made it. It is absent if the owner of the transaction has made the call. */
+  /** In a delegated call, the participant whose operation or route has made it. It is absent if the owner of the transaction has made the call. */
   caller: 'verdict.caller',
   /** The number of the attempt or resend. It is set from the second attempt on. */
   attempt: 'verdict.attempt',

@@ -8,7 +8,7 @@ import { type LogIndex, plus } from '../core/log/entry.ts'
 import { invariant } from '../core/log/invariant.ts'
 import { type LogStore, maxCompactedPerWrite, type StoreBatch } from '../store/store.ts'
 import { OverlaySpace } from './overlay-space.ts'
-import { SnapshotSender } from './snapshot-sender.ts'
+import { StateImageSender } from './state-image-sender.ts'
 
 /** Writes of more entries are never synchronous: under such load the thread has more to do than to wait for the disk. */
 const maxSynchronousEntries = 4
@@ -17,7 +17,7 @@ const noChanges: StoreBatch['changes'] = new Map()
 
 export type DiskEffect = Extract<
   Effect,
-  { readonly kind: 'persist' | 'install' | 'load' | 'readSnapshot' | 'releaseSnapshot' }
+  { readonly kind: 'persist' | 'install' | 'load' | 'readStateImage' | 'releaseStateImage' }
 >
 
 /** Receives the results of the disk. */
@@ -26,7 +26,7 @@ export interface DiskListener {
   emit(event: RaftEvent): void
   /** Ends the measurement of a flush, and returns its duration in milliseconds. */
   flushed(): number
-  /** Checks the state that a snapshot brought. If it throws, the replica stops. */
+  /** Checks the state that a state image brought. If it throws, the replica stops. */
   installed(): void
   /** Whether other replicas wait for messages of this turn, which leave only after it. */
   isAwaited(): boolean
@@ -42,7 +42,7 @@ export class ReplicaDisk {
   readonly #store: LogStore
   readonly #settings: RaftSettings
   readonly #listener: DiskListener
-  readonly #snapshots: SnapshotSender
+  readonly #stateImages: StateImageSender
   #isClosed = false
 
   constructor(store: LogStore, settings: RaftSettings, clock: Pick<Clock, 'nowMs'>, listener: DiskListener) {
@@ -52,7 +52,7 @@ export class ReplicaDisk {
     this.space = new OverlaySpace(store)
     this.appliedIndex = store.state.appliedIndex
     const maxChunkBytes = settings.maxAppendBytes - maxChunkHeaderBytes - maxHeaderBytes
-    this.#snapshots = new SnapshotSender(store, maxChunkBytes, clock, {
+    this.#stateImages = new StateImageSender(store, maxChunkBytes, clock, {
       enqueue: (event) => listener.enqueue(event),
       emit: (event) => {
         if (!this.#isClosed) listener.emit(event)
@@ -72,11 +72,11 @@ export class ReplicaDisk {
       case 'load':
         this.#load(effect)
         return
-      case 'readSnapshot':
-        this.#snapshots.read(effect)
+      case 'readStateImage':
+        this.#stateImages.read(effect)
         return
-      case 'releaseSnapshot':
-        this.#snapshots.release(effect.to)
+      case 'releaseStateImage':
+        this.#stateImages.release(effect.to)
         return
     }
   }
@@ -90,7 +90,7 @@ export class ReplicaDisk {
     const { write, hardState, entries, membership, chunk, neededIndex } = effect
     const { space } = this
     const store = this.#store
-    const { oldestIndex = Infinity, lastBytes } = this.#snapshots
+    const { oldestIndex = Infinity, lastBytes } = this.#stateImages
     const needed = Math.min(neededIndex ?? Infinity, oldestIndex) as LogIndex
     const bytes = Math.max(lastBytes, this.#settings.retainedBytes)
     const compactTo = nextCompaction(store, this.#settings, { index: needed, bytes })
@@ -149,20 +149,20 @@ export class ReplicaDisk {
 /** The log is compacted by so many entries at a time, or by a quarter of what is retained, since each time costs a record. */
 const compactionStep = 256
 
-/** The part of the log that followers need while they receive a snapshot or catch up. */
+/** The part of the log that followers need while they receive a state image or catch up. */
 interface Needs {
   /** They need the log after this index. */
   readonly index?: LogIndex | undefined
   /**
-   * They get at most so many bytes, the size of a new snapshot. If more is written meanwhile, their link is slower than the load, and they
-   * need another snapshot anyway.
+   * They get at most so many bytes, the size of a new state image. If more is written meanwhile, their link is slower than the load, and they
+   * need another state image anyway.
    */
   readonly bytes?: number
 }
 
 /**
  * Returns the index up to which the next write compacts the log, if it does (Raft paper, section 7). Only followers need entries that are
- * applied on disk, and only while they are cheaper than a snapshot.
+ * applied on disk, and only while they are cheaper than a state image.
  */
 export function nextCompaction(
   { base, state, sizes }: Pick<LogStore, 'base' | 'state' | 'sizes'>,

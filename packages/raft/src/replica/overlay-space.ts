@@ -74,11 +74,11 @@ export class OverlaySpace implements StateSpace {
     this.#cached.clear()
   }
 
-  /** Drops all changes, because a snapshot has replaced the space that they belong to. */
+  /** Drops all changes, because a state image has replaced the space that they belong to. */
   replaced(): void {
     invariant(
       this.#underWay.size === 0 && this.#gathered.size === 0,
-      'nothing is applied while a snapshot is installed',
+      'nothing is applied while a state image is installed',
     )
     this.#cached.clear()
   }

@@ -434,8 +434,8 @@ export class RunningReplica<Result> implements Replica<Result> {
       case 'persist':
       case 'install':
       case 'load':
-      case 'readSnapshot':
-      case 'releaseSnapshot':
+      case 'readStateImage':
+      case 'releaseStateImage':
         this.#disk.perform(effect)
         return
       case 'apply':

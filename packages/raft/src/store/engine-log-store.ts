@@ -10,7 +10,7 @@ import {
   type Term,
 } from '../core/log/entry.ts'
 import { invariant } from '../core/log/invariant.ts'
-import { isSameSnapshot, type SnapshotHeader, type StagedChunk } from '../core/log/snapshot.ts'
+import { isSameStateImage, type StagedChunk, type StateImageHeader } from '../core/log/state-image.ts'
 import { blocksOf, encodeBlock, entriesIn, headOf, tailOf } from './log-blocks.ts'
 import { LogSizes } from './log-sizes.ts'
 import { ObsoleteData } from './obsolete-data.ts'
@@ -32,12 +32,12 @@ import {
   type StoredRuns,
   type StoredStaged,
 } from './record.ts'
-import { type SnapshotOptions, Snapshots } from './snapshots.ts'
+import { type StateImageOptions, StateImages } from './state-images.ts'
 import type { EngineCopy, EngineWriter, StorageEngine } from './storage-engine.ts'
 import {
   type LogStore,
   maxCompactedPerWrite,
-  type SnapshotReader,
+  type StateImageReader,
   type StoreBatch,
   type StoredState,
   type StoreIdentity,
@@ -79,13 +79,13 @@ export class EngineLogStore implements LogStore {
   readonly #engine: StorageEngine
   readonly #identity: StoreIdentity
   readonly #obsolete: ObsoleteData
-  readonly #snapshots: Snapshots
+  readonly #stateImages: StateImages
   #runs: StoredRuns
   #hasWritten = false
   #failure: unknown
 
   /** @throws StoreError when the engine has no store, another replica's, one of a later version, or a damaged one. */
-  constructor(engine: StorageEngine, identity: StoreIdentity, reading?: SnapshotOptions) {
+  constructor(engine: StorageEngine, identity: StoreIdentity, reading?: StateImageOptions) {
     const { path } = engine
     const found = checkIdentity(engine.record('identity'), identity, path)
     const state = engine.record('state')
@@ -101,7 +101,7 @@ export class EngineLogStore implements LogStore {
     this.#runs = decodeRuns(engine.record('runs'), path)
     this.lastIndex = this.#checkLog()
     this.#obsolete = new ObsoleteData(engine, this.base, this.staged)
-    this.#snapshots = new Snapshots(engine, identity.members, reading)
+    this.#stateImages = new StateImages(engine, identity.members, reading)
   }
 
   get run(): number | undefined {
@@ -117,7 +117,7 @@ export class EngineLogStore implements LogStore {
   }
 
   /**
-   * Whether a write replaces only the entries that it brings, and a snapshot only those that it contains. With Raft a replaced entry makes
+   * Whether a write replaces only the entries that it brings, and a state image only those that it contains. With Raft a replaced entry makes
    * all later ones invalid. With Paxos they may be committed, and their terms may be lower.
    */
   get #keepsLaterEntries(): boolean {
@@ -188,13 +188,13 @@ export class EngineLogStore implements LogStore {
     this.staged = staged
   }
 
-  async install(hardState: HardState, header: SnapshotHeader): Promise<void> {
+  async install(hardState: HardState, header: StateImageHeader): Promise<void> {
     const { staged, base, lastIndex } = this
-    invariant(staged !== undefined && isSameSnapshot(staged.header, header), `snapshot ${header.index} is staged`)
+    invariant(staged !== undefined && isSameStateImage(staged.header, header), `state image ${header.index} is staged`)
     const { index, term, membership } = header
     invariant(
       index > this.state.appliedIndex,
-      `snapshot ${index} is newer than ${this.state.appliedIndex}, applied here`,
+      `state image ${index} is newer than ${this.state.appliedIndex}, applied here`,
     )
     const state: StoredState = { hardState, appliedIndex: index, membership }
     const nextBase: StoredBase = { index, term, generation: staged.generation }
@@ -202,7 +202,7 @@ export class EngineLogStore implements LogStore {
       writer.putRecord('state', encodeStoredState(state))
       writer.putRecord('base', encodeBase(nextBase))
       writer.removeRecord('staged')
-      // Blocks before the snapshot are deleted later. Those after it must be deleted now, because they would count as entries of the log.
+      // Blocks before the state image are deleted later. Those after it must be deleted now, because they would count as entries of the log.
       if (!this.#keepsLaterEntries) {
         this.#removeBlocks(writer, plus(index, 1), lastIndex)
       }
@@ -220,17 +220,17 @@ export class EngineLogStore implements LogStore {
     this.#obsolete.addEntries(index)
   }
 
-  openSnapshot(): SnapshotReader {
-    return this.#snapshots.open()
+  openSnapshot(): StateImageReader {
+    return this.#stateImages.open()
   }
 
-  writeSnapshot(): Promise<SnapshotReader> {
-    return this.#snapshots.write(this.sizes.total)
+  writeSnapshot(): Promise<StateImageReader> {
+    return this.#stateImages.write(this.sizes.total)
   }
 
   /** Copies the whole store. The caller removes the copy. */
   copy(): Promise<EngineCopy> {
-    return this.#snapshots.copy()
+    return this.#stateImages.copy()
   }
 
   /** Closes the store. It then has the format of the version before, which can open it again. */
@@ -239,12 +239,12 @@ export class EngineLogStore implements LogStore {
     const closing = this.#engine.close(
       isWhole ? (writer) => writer.putRecord('identity', encodeIdentity(this.#identity)) : undefined,
     )
-    await Promise.all([closing, this.#snapshots.close()])
+    await Promise.all([closing, this.#stateImages.close()])
   }
 
   /** Commits changes. The first write also records this version and run. After a failed write no other is accepted. */
   async #commit(write: (writer: EngineWriter) => void, { ages, peerStarts, isSynchronous }: Commit): Promise<void> {
-    if (this.#snapshots.overdue !== undefined) await this.#snapshots.overdue
+    if (this.#stateImages.overdue !== undefined) await this.#stateImages.overdue
     if (this.#failure !== undefined) throw this.#failure
     const hasWritten = this.#hasWritten
     const runs = this.#runs
@@ -317,14 +317,14 @@ export class EngineLogStore implements LogStore {
     return { index, term, generation: base.generation }
   }
 
-  /** Returns what is staged after a write. A snapshot that the log has overtaken is dropped. */
+  /** Returns what is staged after a write. A state image that the log has overtaken is dropped. */
   #stagedAfter(chunk: StagedChunk | undefined, appliedIndex: LogIndex): StoredStaged | undefined {
     const { staged } = this
     if (chunk === undefined) return staged !== undefined && staged.header.index <= appliedIndex ? undefined : staged
     const { header, after, values, checksum } = chunk
     const position = values.at(-1)?.[0] ?? after
     if (after === '') return { header, position, checksum, generation: this.#obsolete.newGeneration() }
-    const continues = staged !== undefined && isSameSnapshot(staged.header, header) && staged.position === after
+    const continues = staged !== undefined && isSameStateImage(staged.header, header) && staged.position === after
     invariant(continues, `the chunk after ${after} continues what is staged, up to ${staged?.position}`)
     return { header, position, checksum, generation: staged.generation }
   }

@@ -2,7 +2,7 @@ import { type LogIndex, plus } from '../core/log/entry.ts'
 import type { StoredBase, StoredStaged } from './record.ts'
 import type { EngineWriter, StorageEngine } from './storage-engine.ts'
 
-/** Data that a snapshot has replaced. It is deleted in small parts along with other writes, so that no write takes long. */
+/** Data that a state image has replaced. It is deleted in small parts along with other writes, so that no write takes long. */
 export class ObsoleteData {
   readonly #engine: StorageEngine
   /** Generations of the space that are not used any more. */

@@ -1,7 +1,7 @@
 import type { ConsensusName, LogIndex, ReplicaId, Term } from '../core/log/entry.ts'
 import { ConfigurationError, StoreError } from '../core/log/errors.ts'
 import { foundingMembership, type PlacedMembership } from '../core/log/membership.ts'
-import type { StagedSnapshot } from '../core/log/snapshot.ts'
+import type { StagedStateImage } from '../core/log/state-image.ts'
 import type { LogBase, StoredState, StoreIdentity } from './store.ts'
 
 /**
@@ -24,8 +24,8 @@ export interface StoredBase extends LogBase {
   readonly generation: number
 }
 
-export interface StoredStaged extends StagedSnapshot {
-  /** The generation of the space that the snapshot's values are written to. */
+export interface StoredStaged extends StagedStateImage {
+  /** The generation of the space that the state image's values are written to. */
   readonly generation: number
 }
 

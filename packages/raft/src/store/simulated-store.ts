@@ -4,7 +4,7 @@ import { StoreError } from '../core/log/errors.ts'
 import { EngineLogStore, putFirstRecords } from './engine-log-store.ts'
 import { refuseInitialised } from './record.ts'
 import { makeRestoredStore, type SuccessorStore } from './restored-store.ts'
-import type { SnapshotOptions } from './snapshots.ts'
+import type { StateImageOptions } from './state-images.ts'
 import type { EngineCopy, EngineView, EngineWriter, PinnedView, RecordName, StorageEngine } from './storage-engine.ts'
 import type { LogStore, StoreIdentity } from './store.ts'
 
@@ -16,7 +16,7 @@ export interface SimulatedStoreOptions extends StoreIdentity {
   readonly disk: Disk
   /** Identifies this run, as a real store does by itself. Without it the replica does not look for others on copies of its store. */
   readonly run?: number
-  readonly reading?: SnapshotOptions
+  readonly reading?: StateImageOptions
 }
 
 /** Makes the store of a new replica on a disk, before its process starts. @throws StoreError when there is one. */

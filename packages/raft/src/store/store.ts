@@ -1,6 +1,6 @@
 import type { ConsensusName, Entry, HardState, LogIndex, ReplicaId, Term } from '../core/log/entry.ts'
 import type { PlacedMembership } from '../core/log/membership.ts'
-import type { SnapshotHeader, SpaceValues, StagedChunk, StagedSnapshot } from '../core/log/snapshot.ts'
+import type { SpaceValues, StagedChunk, StagedStateImage, StateImageHeader } from '../core/log/state-image.ts'
 import type { LogSizes } from './log-sizes.ts'
 
 /** The group and replica that a store belongs to. It is written when the store is created, and checked each time the store is opened. */
@@ -27,7 +27,7 @@ export interface StoredState {
   readonly membership: PlacedMembership
 }
 
-/** The position directly before the log's first entry. The log was compacted up to here, or replaced by a snapshot. */
+/** The position directly before the log's first entry. The log was compacted up to here, or replaced by a state image. */
 export interface LogBase {
   readonly index: LogIndex
   readonly term: Term
@@ -68,7 +68,7 @@ export interface LogStore {
   /** Index of the last entry on disk, or of the base when there is none. */
   readonly lastIndex: LogIndex
   readonly sizes: LogSizes
-  readonly staged: StagedSnapshot | undefined
+  readonly staged: StagedStateImage | undefined
   /**
    * The age of the store. It grows with each start that writes, and with each write of term, vote, applied entries, or entries that replace
    * others. It exposes older copies: a store has every promise on disk that was sent with its age.
@@ -95,25 +95,25 @@ export interface LogStore {
    */
   write(batch: StoreBatch, isSynchronous?: boolean): Promise<void>
   /**
-   * Replaces the space by the staged snapshot, and the log by an empty one after it, in one atomic write. The snapshot must be complete.
+   * Replaces the space by the staged state image, and the log by an empty one after it, in one atomic write. The state image must be complete.
    * Otherwise as `write`. Replaced data are deleted later in small parts, along with other writes.
    */
-  install(hardState: HardState, header: SnapshotHeader): Promise<void>
+  install(hardState: HardState, header: StateImageHeader): Promise<void>
   /** Reads the present space on disk. The store may end a reader after a long time, because it cannot reuse pages that the reader sees. */
-  openSnapshot(): SnapshotReader
+  openSnapshot(): StateImageReader
   /**
    * Writes the space to a file, which can be read for as long as followers need, and is removed when the reader is released. Without this
    * method, followers get what `openSnapshot` reads.
    * @throws StoreError by rejection, when the file cannot be written, or would take space that the store needs. The store continues.
    */
-  writeSnapshot?(): Promise<SnapshotReader>
-  /** Waits for writes in progress, then closes the files. Open snapshots end, too. Idempotent. */
+  writeSnapshot?(): Promise<StateImageReader>
+  /** Waits for writes in progress, then closes the files. Open state images end, too. Idempotent. */
   close(): Promise<void>
 }
 
 /** A state of the space that later writes do not change. The caller has to release it. */
-export interface SnapshotReader {
-  readonly header: SnapshotHeader
+export interface StateImageReader {
+  readonly header: StateImageHeader
   /** Size of all values, if the store knows it. */
   readonly bytes?: number
   /** Returns values after a position, as many as fit into `maxBytes`, but at least one if there is one. */

@@ -254,11 +254,11 @@ export const coreMutants: readonly Mutant[] = [
     caughtBy: [test('raft/transcripts', 'read-index.txt'), histories],
   },
   {
-    fault: 'a heartbeat for each leadership check, on a link that carries a snapshot',
+    fault: 'a heartbeat for each leadership check, on a link that carries a state image',
     package: 'raft',
-    code: "[...role.followers].filter(([, { mode }]) => mode !== 'snapshot')",
+    code: "[...role.followers].filter(([, { mode }]) => mode !== 'state-image')",
     replacement: '[...role.followers]',
-    caughtBy: [test('raft/transcripts', 'read-during-snapshot.txt')],
+    caughtBy: [test('raft/transcripts', 'read-during-state-image.txt')],
   },
   {
     fault: 'a read before an entry of the own term is committed',
@@ -376,19 +376,19 @@ export const coreMutants: readonly Mutant[] = [
     caughtBy: [test('raft/transcripts', 'leader-counts-itself-last.txt'), histories],
   },
   {
-    fault: 'entries are taken into a log that a snapshot is about to replace',
+    fault: 'entries are taken into a log that a state image is about to replace',
     package: 'raft',
     code: 'if (role === undefined || isInstalling(state)) return',
     replacement: 'if (role === undefined) return',
-    caughtBy: [test('raft/snapshot', 'between the last chunk and the installation no entry is accepted or applied')],
+    caughtBy: [test('raft/state-image', 'between the last chunk and the installation no entry is accepted or applied')],
   },
   {
     fault: 'a chunk that lands in a later term is forgotten',
     package: 'raft',
-    code: `  snapshotPersisted(state, effects)
+    code: `  stateImagePersisted(state, effects)
   if (!isHardStateDurable(state)) return`,
     replacement: `  if (!isHardStateDurable(state)) return
-  snapshotPersisted(state, effects)`,
-    caughtBy: [test('raft/snapshot', 'a chunk that is written while a new term begins is staged')],
+  stateImagePersisted(state, effects)`,
+    caughtBy: [test('raft/state-image', 'a chunk that is written while a new term begins is staged')],
   },
 ]

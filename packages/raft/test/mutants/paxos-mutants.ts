@@ -183,11 +183,11 @@ export const paxosMutants: readonly Mutant[] = [
     caughtBy: [scene('forgotten')],
   },
   {
-    fault: 'Paxos: a snapshot takes away entries that follow it in memory',
+    fault: 'Paxos: a state image takes away entries that follow it in memory',
     package: 'raft',
     code: 'if (state.log !== log) keepEntriesAfter(state, log)',
     replacement: '',
-    caughtBy: [scene('snapshot')],
+    caughtBy: [scene('state-image')],
   },
   {
     fault: 'Paxos: a restarted follower does not learn what it has acknowledged',
@@ -229,7 +229,7 @@ export const paxosMutants: readonly Mutant[] = [
     replacement: 'return false',
     caughtBy: [
       test('raft/simulated-store', 'with Paxos new entries replace only those at their indexes, and terms may go back'),
-      test('raft/simulated-store', 'with Paxos an installed snapshot replaces only the entries that it contains'),
+      test('raft/simulated-store', 'with Paxos an installed state image replaces only the entries that it contains'),
     ],
   },
   {
@@ -615,18 +615,18 @@ export const paxosMutants: readonly Mutant[] = [
     caughtBy: [takeover('a follower with a shorter log requests only the entries that it lacks')],
   },
   {
-    fault: 'Paxos: a follower installs a snapshot whose entries it has',
+    fault: 'Paxos: a follower installs a state image whose entries it has',
     package: 'raft',
     code: 'if (!isInstalling(state)) acceptOwnEntries(state, role, index, origin)',
     replacement: '',
-    caughtBy: [takeover('a restarted follower that has the last entry of a late snapshot does not install it')],
+    caughtBy: [takeover('a restarted follower that has the last entry of a late state image does not install it')],
   },
   {
-    fault: 'Paxos: a heartbeat commits entries while a snapshot is being installed',
+    fault: 'Paxos: a heartbeat commits entries while a state image is being installed',
     package: 'raft',
     code: '!isInstalling(state) && matchIndex > role.receivedIndex',
     replacement: 'matchIndex > role.receivedIndex',
-    caughtBy: [takeover('a follower commits nothing while it installs a late snapshot, and continues afterwards')],
+    caughtBy: [takeover('a follower commits nothing while it installs a late state image, and continues afterwards')],
   },
   {
     fault: 'Paxos: a proposer does not request entries that a newer leader may have replaced',

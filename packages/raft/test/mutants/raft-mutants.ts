@@ -4,7 +4,7 @@ import { membershipMutants } from './membership-mutants.ts'
 import { missingEntriesMutants } from './missing-entries-mutants.ts'
 import { paxosMutants } from './paxos-mutants.ts'
 import { quiescenceMutants } from './quiescence-mutants.ts'
-import { snapshotMutants } from './snapshot-mutants.ts'
+import { stateImageMutants } from './state-image-mutants.ts'
 import { storeMutants } from './store-mutants.ts'
 
 /** Rules of the consensus log, each taken out. */
@@ -12,7 +12,7 @@ export const raftMutants: readonly Mutant[] = [
   ...coreMutants,
   ...missingEntriesMutants,
   ...membershipMutants,
-  ...snapshotMutants,
+  ...stateImageMutants,
   ...quiescenceMutants,
   ...storeMutants,
   ...paxosMutants,

@@ -20,11 +20,11 @@ export const storeMutants: readonly Mutant[] = [
     caughtBy: [test('raft/space', 'reads return every earlier write: collected, being written, or on disk')],
   },
   {
-    fault: 'a cached value is read after a snapshot has replaced it',
+    fault: 'a cached value is read after a state image has replaced it',
     package: 'raft',
     code: ')\n    this.#cached.clear()\n  }\n}',
     replacement: ')\n  }\n}',
-    caughtBy: [test('raft/space', 'a value is read from the store once, and again when a snapshot has replaced it')],
+    caughtBy: [test('raft/space', 'a value is read from the store once, and again when a state image has replaced it')],
   },
   {
     fault: `a redo log of another time is taken for the store's own`,
@@ -165,35 +165,38 @@ export const storeMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: `values of an earlier snapshot are taken for the new one's`,
+    fault: `values of an earlier state image are taken for the new one's`,
     package: 'raft',
     code: 'generation: this.#obsolete.newGeneration() }',
     replacement: 'generation: this.base.generation + 1 }',
     caughtBy: [
-      test('raft/lmdb-store', 'a snapshot that starts again has no values of the one before, nor of an installed one'),
+      test(
+        'raft/lmdb-store',
+        'a state image that starts again has no values of the one before, nor of an installed one',
+      ),
     ],
   },
   {
-    fault: 'an installed snapshot leaves the log behind it',
+    fault: 'an installed state image leaves the log behind it',
     package: 'raft',
     code: 'this.#removeBlocks(writer, plus(index, 1), lastIndex)',
     replacement: '',
     caughtBy: [
       test(
         'raft/lmdb-store',
-        'an installed snapshot provides the space, the base and the membership, and replaces the log',
+        'an installed state image provides the space, the base and the membership, and replaces the log',
       ),
     ],
   },
   {
-    fault: 'a snapshot forgets the membership, on disk',
+    fault: 'a state image forgets the membership, on disk',
     package: 'raft',
     code: 'const state: StoredState = { hardState, appliedIndex: index, membership }',
     replacement: 'const state: StoredState = { hardState, appliedIndex: index, membership: this.state.membership }',
     caughtBy: [
       test(
         'raft/simulated-store',
-        'an installed snapshot provides the space, the base and the membership, and replaces the log',
+        'an installed state image provides the space, the base and the membership, and replaces the log',
       ),
     ],
   },
@@ -210,7 +213,7 @@ export const storeMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'an installed snapshot leaves the old space',
+    fault: 'an installed state image leaves the old space',
     package: 'raft',
     code: 'const nextBase: StoredBase = { index, term, generation: staged.generation }',
     replacement: 'const nextBase: StoredBase = { index, term, generation: base.generation }',
@@ -220,21 +223,21 @@ export const storeMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'a snapshot older than the space is installed',
+    fault: 'a state image older than the space is installed',
     package: 'raft',
-    code: 'index > this.state.appliedIndex,\n      `snapshot',
-    replacement: 'index >= 0,\n      `snapshot',
+    code: 'index > this.state.appliedIndex,\n      `state image',
+    replacement: 'index >= 0,\n      `state image',
     caughtBy: [
-      test('raft/simulated-store', 'a snapshot that is not staged, or older than the space, is not installed'),
+      test('raft/simulated-store', 'a state image that is not staged, or older than the space, is not installed'),
     ],
   },
   {
-    fault: 'another snapshot than the staged one is installed',
+    fault: 'another state image than the staged one is installed',
     package: 'raft',
-    code: 'invariant(staged !== undefined && isSameSnapshot(staged.header, header),',
+    code: 'invariant(staged !== undefined && isSameStateImage(staged.header, header),',
     replacement: 'invariant(staged !== undefined,',
     caughtBy: [
-      test('raft/simulated-store', 'a snapshot that is not staged, or older than the space, is not installed'),
+      test('raft/simulated-store', 'a state image that is not staged, or older than the space, is not installed'),
     ],
   },
   {
@@ -345,7 +348,7 @@ export const storeMutants: readonly Mutant[] = [
     caughtBy: [test('raft/lmdb-store', 'a corrupted entry is detected, and the error explains what to do')],
   },
   {
-    fault: 'a snapshot is read while it changes',
+    fault: 'a state image is read while it changes',
     package: 'raft',
     code: 'return { transaction: this.#transaction }',
     replacement: 'return {} as never',
@@ -365,16 +368,16 @@ export const storeMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'return pageSize * (treeBranchPageCount + treeLeafPageCount + overflowPages)',
     replacement: 'return pageSize * (database.getStats() as { lastPageNumber: number }).lastPageNumber',
-    caughtBy: [test('raft/snapshot-file', "the size of the store's contents is limited, not that of its file")],
+    caughtBy: [test('raft/state-image-file', "the size of the store's contents is limited, not that of its file")],
   },
   {
-    fault: 'a restart leaves the snapshots of the process before',
+    fault: 'a restart leaves the state images of the process before',
     package: 'raft',
-    code: 'removeBeside(path, snapshotPrefix)',
+    code: 'removeBeside(path, stateImagePrefix)',
     replacement: '',
     caughtBy: [
-      test('raft/snapshot-file', 'snapshots of a process that was killed are removed at the next start'),
-      test('raft/redo-log-room', 'the snapshot of a killed process is removed before its store needs the space'),
+      test('raft/state-image-file', 'state images of a process that was killed are removed at the next start'),
+      test('raft/redo-log-room', 'the state image of a killed process is removed before its store needs the space'),
     ],
   },
   {
@@ -383,7 +386,7 @@ export const storeMutants: readonly Mutant[] = [
     code: 'if (this.#closing !== undefined) return Promise.reject(isClosed(this.path))',
     replacement: '',
     caughtBy: [
-      test('raft/snapshot-file', 'a store that is closed waits for the copy in progress, and begins no other'),
+      test('raft/state-image-file', 'a store that is closed waits for the copy in progress, and begins no other'),
     ],
   },
   {
@@ -391,7 +394,7 @@ export const storeMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'release() // it is damaged',
     replacement: '',
-    caughtBy: [test('raft/snapshot-file', 'a copy that cannot be read is removed at once')],
+    caughtBy: [test('raft/state-image-file', 'a copy that cannot be read is removed at once')],
   },
   {
     fault: 'the copy for a process that was killed stays',
@@ -400,7 +403,7 @@ export const storeMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [
       test(
-        'raft/snapshot-file',
+        'raft/state-image-file',
         'is removed when that process is killed, and keeps no page of the store while its disk hangs',
       ),
     ],
@@ -415,11 +418,13 @@ export const storeMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: `a restart takes the values of an earlier snapshot for the next one's`,
+    fault: `a restart takes the values of an earlier state image for the next one's`,
     package: 'raft',
     code: 'this.#lastGeneration = Math.max(base.generation, staged?.generation ?? 0, ...found)',
     replacement: 'this.#lastGeneration = base.generation',
-    caughtBy: [test('raft/lmdb-store', 'a snapshot that starts again after a restart has no values of the one before')],
+    caughtBy: [
+      test('raft/lmdb-store', 'a state image that starts again after a restart has no values of the one before'),
+    ],
   },
   {
     fault: 'a store of a later version is opened',
@@ -503,11 +508,11 @@ export const storeMutants: readonly Mutant[] = [
     ],
   },
   {
-    fault: 'the last chunk of a snapshot leaves behind what was applied: it would get into the space that comes',
+    fault: 'the last chunk of a state image leaves behind what was applied: it would get into the space that comes',
     package: 'raft',
     code: ' || chunk !== undefined\n  if (takesApplied)',
     replacement: '\n  if (takesApplied)',
-    caughtBy: [test('raft/core', 'go with the last chunk of a snapshot, so that none is left for the new space')],
+    caughtBy: [test('raft/core', 'go with the last chunk of a state image, so that none is left for the new space')],
   },
   {
     fault: 'what was applied counts as written with a write that has nothing of it',

@@ -62,7 +62,7 @@ export class PaxosInvariants extends Invariants {
 
   protected override checkCommit(id: ReplicaId, { log }: RaftState, index: number): void {
     const entry = log.entries[index - log.baseIndex - 1]
-    if (entry === undefined) return // trimmed in the same turn, or part of a snapshot; `apply` compares the results
+    if (entry === undefined) return // trimmed in the same turn, or part of a state image; `apply` compares the results
     const chosen = this.#chosen.get(index)
     check(chosen !== undefined, () => `${id} commits ${index}, which is on no majority of the disks`)
     check(chosen?.value === textOf(entry), () => `${id} commits ${textOf(entry)} at ${index}, not ${chosen?.value}`)

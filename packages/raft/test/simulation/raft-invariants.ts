@@ -37,7 +37,7 @@ export class RaftInvariants extends Invariants {
 
   protected override checkCommit(id: ReplicaId, state: RaftState, index: number): void {
     const term = termAt(state.log, index as LogIndex)
-    if (term === undefined) return // trimmed in the same turn, or part of a snapshot; `apply` compares the results
+    if (term === undefined) return // trimmed in the same turn, or part of a state image; `apply` compares the results
     const first = this.#committed.get(index)
     if (first === undefined) {
       if (state.role.kind === 'leader') this.#onMajority(id, state, index, term)

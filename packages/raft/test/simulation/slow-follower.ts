@@ -1,5 +1,5 @@
 import { isVoter } from '../../src/core/log/membership.ts'
-import { valuesBytes } from '../../src/core/log/snapshot.ts'
+import { valuesBytes } from '../../src/core/log/state-image.ts'
 import type { Group, Member } from './group.ts'
 import { makeThin } from './links.ts'
 
@@ -10,15 +10,15 @@ const share = 0.3
  * never do.
  */
 const forgettingTimeouts = 30
-/** How many times longer a snapshot may take than its bytes need on the link. */
+/** How many times longer a state image may take than its bytes need on the link. */
 const patience = 3
-/** Size that a state soon has which has just begun: it grows while the snapshot is sent. */
+/** Size that a state soon has which has just begun: it grows while the state image is sent. */
 const leastBytes = 8_192
 
 /**
- * Restarts a follower whose next entries are compacted, while clients write. Its link is so slow that a chunk of the snapshot takes longer
+ * Restarts a follower whose next entries are compacted, while clients write. Its link is so slow that a chunk of the state image takes longer
  * than any usual pause. Returns whether this could be tried.
- * @throws SimulationError when the follower does not get the snapshot
+ * @throws SimulationError when the follower does not get the state image
  */
 export async function joinOverThinLink(group: Group): Promise<boolean> {
   const { simulation, config } = group
@@ -56,7 +56,7 @@ export async function joinOverThinLink(group: Group): Promise<boolean> {
     bytesPerMs + (2 * otherBytes) / Math.max(timeoutMs, simulation.nowMs - beganMs),
   )
   follower.process.start()
-  // The leader may have in memory what its disk has forgotten: the follower then gets entries, and needs no snapshot.
+  // The leader may have in memory what its disk has forgotten: the follower then gets entries, and needs no state image.
   const isServed = (): boolean => follower.retired || baseOf(follower) > lastIndex || lastIndexOf(follower) > lastIndex
   await simulation.runUntil(isServed, { withinMs: patience * (bytes / bytesPerMs) + 10 * timeoutMs })
   widen()

@@ -71,9 +71,9 @@ export class SimulatedDisk {
     return new Map(this.#contents)
   }
 
-  restore(snapshot: ReadonlyMap<string, Uint8Array>): void {
+  restore(contents: ReadonlyMap<string, Uint8Array>): void {
     this.crash()
-    this.#contents = new Map(snapshot)
+    this.#contents = new Map(contents)
     this.#revision += 1
   }
 

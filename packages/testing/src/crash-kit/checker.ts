@@ -50,7 +50,7 @@ function checkNetwork({ runs }: Observation, { subject }: Pick<Baseline, 'subjec
 
 function checkState(point: CrashPoint, seen: Observation, baseline: Baseline): Fault | undefined {
   const { subject, before, after } = baseline
-  const early = seen.early.filter((snapshot) => !isDeepStrictEqual(snapshot, before))
+  const early = seen.early.filter((copy) => !isDeepStrictEqual(copy, before))
   const isEarly = early.length > 0
   if (point.kind === 'at-once') return checkRace(seen, baseline)
   if (seen.outcome !== 'committed') {

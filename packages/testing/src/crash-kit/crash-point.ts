@@ -103,7 +103,7 @@ export function pointsOf(statements: readonly string[]): readonly CrashPoint[] {
 }
 
 /** Returns the crash points around the calls that an operation makes to other services. Like statements, only the first ones get their own. */
-export function relayPointsOf(calls: OperationRun['calls']): readonly CrashPoint[] {
+export function delegationPointsOf(calls: OperationRun['calls']): readonly CrashPoint[] {
   const crashes = calls.slice(0, maxStatements).flatMap(({ called, operation }, index) =>
     (['before', 'after'] as const).map((side) => ({
       ...trial,

@@ -5,10 +5,10 @@ import {
   type CrashPoint,
   deferredPointsOf,
   deferredTrial,
+  delegationPointsOf,
   maxStatements,
   passedPoints,
   pointsOf,
-  relayPointsOf,
   trial,
 } from './crash-point.ts'
 import type { CrashTest, Example, TestedParticipant } from './example.ts'
@@ -81,8 +81,8 @@ async function runAll(environment: TestEnvironment, trials: Trials, test: Exampl
   const calls = seen.runs[0]?.calls ?? []
   const points = isDeferred(test)
     ? [...deferredPointsOf(statements), ...passedPoints()]
-    : [...pointsOf(statements), ...relayPointsOf(calls)]
-  // A one-shot relays no calls, and has neither metadata nor a caller other than its owner.
+    : [...pointsOf(statements), ...delegationPointsOf(calls)]
+  // A one-shot accepts no delegations, and has neither metadata nor a caller other than its owner.
   const needsOwner = calls.length > 0 || test.metadata !== undefined || test.caller !== undefined
   for (const point of points) {
     if (needsOwner && 'path' in point && point.path === 'one-shot') continue

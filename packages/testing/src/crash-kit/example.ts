@@ -30,7 +30,7 @@ export interface Example {
   /** Restores the data to its state before the call. No instance is running at that time. */
   readonly reset: () => unknown
   /**
-   * Returns a snapshot of the relevant data as other connections see it, such as rows or entries. Snapshots are
+   * Returns a copy of the relevant data as other connections see it, such as rows or entries. The copies are
    * compared with `isDeepStrictEqual`, so sort the data and omit timestamps. An instance is running at that time.
    */
   readonly state: () => unknown

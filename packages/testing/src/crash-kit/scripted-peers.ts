@@ -83,7 +83,7 @@ export class ScriptedPeers {
       participant: this.#participant,
       operation: this.#operationFor(callKind),
       chain: callKind === 'call' ? chain : {},
-      relay: async (request) =>
+      delegate: async (request) =>
         request.called === refusing
           ? { kind: 'refused', reason: injectedRefusal }
           : await callStandIn(standIns, request),

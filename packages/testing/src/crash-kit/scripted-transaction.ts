@@ -29,7 +29,7 @@ import {
   type TransactionId,
   type VoteMessage,
 } from '@verdict/protocol'
-import type { RelayRequest, RelayResult } from '@verdict/protocol/internal'
+import type { DelegationRequest, DelegationResult } from '@verdict/protocol/internal'
 import { systemRandom } from '@verdict/runtime'
 import type { Path } from './crash-point.ts'
 import type { Mailbox } from './mailbox.ts'
@@ -49,7 +49,7 @@ export interface ScriptContext {
   readonly operation: Operation
   /** The fields of a call that describe its chain. */
   readonly chain: Partial<Pick<Call, 'operation' | 'relays' | 'via' | 'metadata'>>
-  readonly relay: (request: RelayRequest) => Promise<RelayResult>
+  readonly delegate: (request: DelegationRequest) => Promise<DelegationResult>
   readonly clientInbox: Mailbox<Message>
   readonly groupInbox: Mailbox<Message>
   readonly sendAsClient: (subject: string, message: Message) => void
@@ -64,9 +64,9 @@ export class ScriptedTransaction {
   readonly #isLone: boolean
   #opening: { readonly instance: InstanceId; readonly token: Token } | undefined
   #list: BranchList | undefined
-  /** The results of the relayed calls, by number. */
-  readonly #relayed: Promise<RelayResult>[] = []
-  /** The reason of the first relayed call that was refused. */
+  /** The results of the delegated calls, by number. */
+  readonly #delegated: Promise<DelegationResult>[] = []
+  /** The reason of the first delegated call that was refused. */
   #refusal: Reason | undefined
 
   /** A transaction with two branches: that of the tested participant, and one of a participant that does not exist. With `isLone` only the first. */
@@ -85,7 +85,7 @@ export class ScriptedTransaction {
     sendAsClient(subjects.firstCall(participant, names.owner), { ...message, ...chain })
   }
 
-  /** Waits for the result of the call, and relays the calls of its operation meanwhile. */
+  /** Waits for the result of the call, and makes the delegated calls of its operation meanwhile. */
   async answer(withinMs: number, signal?: AbortSignal): Promise<CallResult | undefined> {
     const fits = (message: Message): message is CallResult => message.type === 'result' && message.id === this.#id
     const endsAtMs = performance.now() + withinMs
@@ -94,7 +94,7 @@ export class ScriptedTransaction {
       if (reply?.token === undefined) return reply
       const { instance, token, result } = reply
       this.#opening ??= { instance, token }
-      if (result.kind === 'relay') void this.#relay(result, instance, token)
+      if (result.kind === 'relay') void this.#delegate(result, instance, token)
       else if (this.#refusal === undefined) return reply
       else {
         this.release() // the transaction aborts even if the operation has caught the refusal (rule C4)
@@ -104,11 +104,11 @@ export class ScriptedTransaction {
     return undefined
   }
 
-  /** Makes each relayed call once, and replies to every copy of its request (rule C3). */
-  async #relay(request: RelayRequest, instance: InstanceId, token: Token): Promise<void> {
+  /** Makes each delegated call once, and replies to every copy of its request (rule C3). */
+  async #delegate(request: DelegationRequest, instance: InstanceId, token: Token): Promise<void> {
     const { k } = request
-    this.#relayed[k] ??= this.#context.relay(request)
-    const result = await this.#relayed[k]
+    this.#delegated[k] ??= this.#context.delegate(request)
+    const result = await this.#delegated[k]
     if (result.kind === 'refused') this.#refusal ??= result.reason
     this.#context.sendAsClient(this.#subjectOf(instance), { type: 'relayed', id: this.#id, token, n: 1, k, result })
   }

@@ -1,13 +1,21 @@
 import { Refusal } from '@verdict/participant'
 import { cutReason, decodePayload, describeError, encodePayload, type Payload, reasonCodes } from '@verdict/protocol'
-import { httpOperation, type RelayRequest, type RelayResult, readRequestHead } from '@verdict/protocol/internal'
+import {
+  type DelegationRequest,
+  type DelegationResult,
+  httpOperation,
+  readRequestHead,
+} from '@verdict/protocol/internal'
 import type { Example } from './example.ts'
 
-/** Returns the result of a relayed call from its stand-in. Never rejects. */
-export async function callStandIn(standIns: Example['standIns'], relay: RelayRequest): Promise<RelayResult> {
-  const { called, args } = relay
-  const head = relay.operation === httpOperation ? readRequestHead(Buffer.from(args)) : undefined
-  const name = head === undefined ? relay.operation : `${head.method} ${head.target.replace(/\?.*/, '')}`
+/** Returns the result of a delegated call from its stand-in. Never rejects. */
+export async function callStandIn(
+  standIns: Example['standIns'],
+  delegation: DelegationRequest,
+): Promise<DelegationResult> {
+  const { called, args } = delegation
+  const head = delegation.operation === httpOperation ? readRequestHead(Buffer.from(args)) : undefined
+  const name = head === undefined ? delegation.operation : `${head.method} ${head.target.replace(/\?.*/, '')}`
   try {
     const standIn = standIns?.[called]?.[name]
     if (standIn === undefined) {

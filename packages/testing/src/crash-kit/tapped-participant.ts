@@ -14,7 +14,7 @@ import { isJoined } from '@verdict/protocol/internal'
 import type { TestedParticipant } from './example.ts'
 import { newRun, type OperationRun } from './operation-run.ts'
 import type { Probe } from './probe.ts'
-import { ofVerdict, tapRelayedCalls, tapSession } from './tapped-session.ts'
+import { ofVerdict, tapDelegatedCalls, tapSession } from './tapped-session.ts'
 
 type Schemas = Readonly<Record<string, AnyOperation['input']>>
 type Outputs = Readonly<Record<string, unknown>>
@@ -166,7 +166,7 @@ function tapOperation(operation: AnyOperation, probe: Probe): AnyOperation {
         run.end = { failed, result, pending: run.statements.filter(({ hasEnded }) => !hasEnded) }
       }
       const tapped = tapSession(context, run, probe, withoutMonitor)
-      tapRelayedCalls(run, probe)
+      tapDelegatedCalls(run, probe)
       try {
         const value = await monitorNetwork(run, () => operation.run(input, tapped))
         end(false, value)

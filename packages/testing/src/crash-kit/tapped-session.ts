@@ -53,7 +53,7 @@ export function tapSession(context: object, run: OperationRun, probe: Probe, uns
 }
 
 /** Lets the probe see the calls that the running operation makes to other services, with `on` or by HTTP. */
-export function tapRelayedCalls(run: OperationRun, probe: Probe): void {
+export function tapDelegatedCalls(run: OperationRun, probe: Probe): void {
   const calls = runningOperation()?.calls
   if (calls === undefined) return
   const begin = calls.begin.bind(calls)

@@ -64,7 +64,7 @@ describe('a list of callers', () => {
     expect(errors.join()).toContain('stock does not accept calls from orders, which has forwarded a deferred call')
   })
 
-  test('accepts the forwarded and the relayed calls of a service whose name is too long for an owner', async () => {
+  test('accepts the forwarded and the delegated calls of a service whose name is too long for an owner', async () => {
     const { client, rows } = await start({ [long]: open, stock: { callers: ['shop', long] } })
     await client.transaction((tx) =>
       call(tx, long, async (context) => {
@@ -94,8 +94,8 @@ describe('a list of callers', () => {
   })
 })
 
-describe('a relayed call (C7)', () => {
-  async function relayTo(callers: readonly string[] | undefined, caller = 'orders') {
+describe('a delegated call (C7)', () => {
+  async function delegationTo(callers: readonly string[] | undefined, caller = 'orders') {
     const { client, rows } = await start({ [caller]: open, stock: callers ? { callers } : {} })
     const reason = await reasonOf(client.transaction((tx) => call(tx, caller, (from) => call(from, 'stock', write))))
     expect(await rows()).toMatchObject({ stock: 0 })
@@ -103,18 +103,18 @@ describe('a relayed call (C7)', () => {
   }
 
   test('is refused if only the owner is listed', async () => {
-    expect(await relayTo(['shop'])).toMatchObject({
+    expect(await delegationTo(['shop'])).toMatchObject({
       ...notAllowed("from orders, which has called run. To allow them, add 'orders' to"),
       participant: 'stock',
     })
   })
 
   test('is refused if only the caller is listed', async () => {
-    expect(await relayTo(['orders'])).toMatchObject(notAllowed('from shop, which has begun the transaction'))
+    expect(await delegationTo(['orders'])).toMatchObject(notAllowed('from shop, which has begun the transaction'))
   })
 
   test('is refused by a participant without a list, which names all that the list needs', async () => {
-    expect(await relayTo(undefined)).toMatchObject(
+    expect(await delegationTo(undefined)).toMatchObject(
       notAllowed(
         "add 'orders' and 'shop' to the callers option of stock. Once stock has that list, it must also name every other caller.",
       ),
@@ -122,7 +122,7 @@ describe('a relayed call (C7)', () => {
   })
 
   test('is refused if the name of its caller is only the beginning of a listed name', async () => {
-    expect(await relayTo(['shop', long], prefix)).toMatchObject(notAllowed(`from ${prefix}, which has called run`))
+    expect(await delegationTo(['shop', long], prefix)).toMatchObject(notAllowed(`from ${prefix}, which has called run`))
   })
 
   test('is refused for each reserved operation', async () => {

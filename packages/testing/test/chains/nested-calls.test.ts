@@ -96,7 +96,7 @@ describe('a chain of calls', () => {
     expect(await rows()).toEqual({ ...nothing, ledger: 1 })
   })
 
-  test('runs the deferred calls and afterCommit callbacks of a relayed call only after a commit', async () => {
+  test('runs the deferred calls and afterCommit callbacks of a delegated call only after a commit', async () => {
     const { client, rows } = await start(three)
     const committed = vi.fn<() => void>()
     const defer = ({ after }: Context): void => {
@@ -157,7 +157,7 @@ describe('a chain of calls', () => {
   })
 })
 
-describe('a relayed call that fails (C4)', () => {
+describe('a delegated call that fails (C4)', () => {
   const refused = { code: 'sold-out', message: 'No mugs are left.', status: 410, participant: 'ledger' }
 
   test('aborts the transaction with the reason of the service that refused', async () => {
@@ -266,7 +266,7 @@ describe('a cycle is refused at once (C5)', () => {
   })
 })
 
-describe('a call that cannot be relayed (C6)', () => {
+describe('a call that cannot be delegated (C6)', () => {
   test('aborts a one-shot with the remedy, even if the error is caught', async () => {
     const { client, rows } = await start(three)
     const caught = (context: Context) => writeThen('stock', write)(context).catch(() => 'caught')

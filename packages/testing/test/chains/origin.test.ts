@@ -26,7 +26,7 @@ describe('caller, owner and metadata', () => {
     expect([value].flat(3)).toEqual(['shop', 'orders', 'stock'].map((caller) => ({ caller, owner: 'shop', metadata })))
   })
 
-  test("describe direct and relayed calls in the owner's own branch", async () => {
+  test("describe direct and delegated calls in the owner's own branch", async () => {
     const store = new AmbientStore()
     const { client } = await start({ orders: { ...open, store }, stock: open }, withMetadata)
     const { value } = await client.transaction(async (tx) => {

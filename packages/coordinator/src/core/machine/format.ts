@@ -21,7 +21,7 @@ export const restingFormat = 2
 
 const stored = new StoredValue<number>(() => 'group/format')
 
-/** The group was upgraded to a newer format than this replica can read, or the state in the store or in a snapshot has a newer format. */
+/** The group was upgraded to a newer format than this replica can read, or the state in the store or in a state image has a newer format. */
 export class UnreadableStateError extends Error {
   override readonly name = 'UnreadableStateError'
   readonly code = 'unreadable-state'
@@ -53,7 +53,7 @@ export function checkUpgrade(to: number, newest: number): void {
   if (to > newest) throw new UnreadableStateError(`been raised to format ${to}`, newest)
 }
 
-/** @throws UnreadableStateError when a space, of a store or of a snapshot, is of a format beyond `newest`. */
+/** @throws UnreadableStateError when a space, of a store or of a state image, is of a format beyond `newest`. */
 export function checkFormat(space: Pick<StateSpace, 'get'>, newest: number): void {
   const format = formatOf(space)
   if (format > newest) throw new UnreadableStateError(`format ${format}`, newest)

@@ -1,8 +1,8 @@
 import { plus } from '../log/entry.ts'
 import type { Effect } from './effect.ts'
 import { slice, trim } from './log.ts'
-import { isInstalling } from './snapshot-receive.ts'
 import type { RaftState } from './state.ts'
+import { isInstalling } from './state-image-receive.ts'
 
 /**
  * Emits committed entries for the state machine, once and in order (Raft paper, section 5.3). A leader is ready once they include all that

@@ -14,7 +14,7 @@ export function startCatchUp({ log }: RaftState, { matchIndex }: Progress): Catc
 
 /**
  * Advances the time since each follower last progressed, and gives up those for which `catchUpPatienceMs` is over: they have caught up, are
- * silent, or are too slow for the load. So the retained log exceeds that at the end of the snapshot by at most the load of that time.
+ * silent, or are too slow for the load. So the retained log exceeds that at the end of the state image by at most the load of that time.
  */
 export function waitForCatchUps(state: RaftState, elapsedMs: number): void {
   if (state.role.kind !== 'leader') return

@@ -10,8 +10,8 @@ import {
 } from '../log/entry-codec.ts'
 import { ConfigurationError, MalformedMessageError } from '../log/errors.ts'
 import { decodeMembership, encodeMembership } from '../log/membership.ts'
-import { encodeValues, readValues, type SnapshotHeader, valueOverheadBytes, valuesBytes } from '../log/snapshot.ts'
 import { isSpaceKey, maxKeyLength, maxValueBytes } from '../log/space.ts'
+import { encodeValues, readValues, type StateImageHeader, valueOverheadBytes, valuesBytes } from '../log/state-image.ts'
 import type {
   Append,
   AppendRefusal,
@@ -22,8 +22,8 @@ import type {
   MissingEntries,
   Prepare,
   PromisePage,
-  SnapshotChunk,
-  SnapshotReply,
+  StateImageChunk,
+  StateImageReply,
 } from './message.ts'
 
 /** Upper limit of a message's size beside its entries. */
@@ -106,7 +106,7 @@ function writeBody(writer: ByteWriter, message: Message): void {
       writeChunk(writer, message)
       return
     case 'snapshotReply':
-      writeSnapshotReply(writer, message)
+      writeStateImageReply(writer, message)
       return
     case 'prepare':
       writer.number(message.from).byte(message.isTransfer ? 1 : 0)
@@ -176,7 +176,7 @@ function readBody(reader: ByteReader, kind: Message['kind'], term: Term): Messag
     case 'snapshotChunk':
       return readChunk(reader, term)
     case 'snapshotReply':
-      return readSnapshotReply(reader, term)
+      return readStateImageReply(reader, term)
     case 'prepare':
       return readPrepare(reader, term)
     case 'promise':
@@ -281,11 +281,11 @@ function readFlag(reader: ByteReader): boolean {
 /** Upper limit of a chunk's size beside its values: sixteen ids of replicas, and a key. */
 export const maxChunkHeaderBytes = 2048
 
-function chunkBytes({ values }: SnapshotChunk): number {
+function chunkBytes({ values }: StateImageChunk): number {
   return maxChunkHeaderBytes + valuesBytes(values)
 }
 
-function writeChunk(writer: ByteWriter, { header, after, values, checksum, done }: SnapshotChunk): void {
+function writeChunk(writer: ByteWriter, { header, after, values, checksum, done }: StateImageChunk): void {
   const { index, term, membership } = header
   writer.number(index).number(term).number(membership.index).bytes(encodeMembership(membership))
   writePosition(writer, after)
@@ -295,9 +295,9 @@ function writeChunk(writer: ByteWriter, { header, after, values, checksum, done 
     .byte(done ? 1 : 0)
 }
 
-function readChunk(reader: ByteReader, term: Term): SnapshotChunk {
+function readChunk(reader: ByteReader, term: Term): StateImageChunk {
   const header = readHeader(reader)
-  if (header.term > term) throw new MalformedMessageError('its snapshot is of a term above the sender\u2019s')
+  if (header.term > term) throw new MalformedMessageError('its state image is of a term above the sender\u2019s')
   const after = readPosition(reader)
   const body = reader.part()
   const values = readValues(body, after)
@@ -305,26 +305,26 @@ function readChunk(reader: ByteReader, term: Term): SnapshotChunk {
   return { kind: 'snapshotChunk', term, header, after, values, checksum: reader.number(), done: reader.byte() === 1 }
 }
 
-function writeSnapshotReply(writer: ByteWriter, { index, snapshotTerm, position, checksum }: SnapshotReply): void {
+function writeStateImageReply(writer: ByteWriter, { index, snapshotTerm, position, checksum }: StateImageReply): void {
   writer.number(index).number(snapshotTerm)
   writePosition(writer, position)
   writer.number(checksum)
 }
 
-function readSnapshotReply(reader: ByteReader, term: Term): SnapshotReply {
+function readStateImageReply(reader: ByteReader, term: Term): StateImageReply {
   const index = reader.number() as LogIndex
   const snapshotTerm = reader.number() as Term
   const position = readPosition(reader)
   return { kind: 'snapshotReply', term, index, snapshotTerm, position, checksum: reader.number() }
 }
 
-function readHeader(reader: ByteReader): SnapshotHeader {
+function readHeader(reader: ByteReader): StateImageHeader {
   const index = reader.number() as LogIndex
   const term = reader.number() as Term
   const membershipIndex = reader.number() as LogIndex
   const membership = { index: membershipIndex, ...decodeMembership(reader.bytes()) }
-  if (index === 0 || term === 0) throw new MalformedMessageError('its snapshot is of no entry')
-  if (membershipIndex > index) throw new MalformedMessageError('its snapshot has a membership from after it')
+  if (index === 0 || term === 0) throw new MalformedMessageError('its state image is of no entry')
+  if (membershipIndex > index) throw new MalformedMessageError('its state image has a membership from after it')
   return { index, term, membership }
 }
 
@@ -344,7 +344,7 @@ export interface Ages {
   readonly seen: number
 }
 
-/** A chunk of a snapshot has at least one whole value. */
+/** A chunk of a state image has at least one whole value. */
 const minPayloadBytes = maxChunkHeaderBytes + maxKeyLength + valueOverheadBytes + maxValueBytes
 
 /**
@@ -354,7 +354,7 @@ const minPayloadBytes = maxChunkHeaderBytes + maxKeyLength + valueOverheadBytes 
 export function checkPayload(maxPayloadBytes: number): void {
   if (maxPayloadBytes >= minPayloadBytes) return
   throw new ConfigurationError(
-    `The bus carries at most ${maxPayloadBytes} bytes in one message; expected at least ${minPayloadBytes}, so that a snapshot can bring ` +
+    `The bus carries at most ${maxPayloadBytes} bytes in one message; expected at least ${minPayloadBytes}, so that a state image can bring ` +
       'any value of the space. Raise max_payload of the NATS server; 1 MiB, its default, is enough.',
   )
 }

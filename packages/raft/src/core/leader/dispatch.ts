@@ -10,12 +10,12 @@ import {
   receiveAppendRefusal,
   receiveAppendReply,
   receiveHeartbeatReply,
-  receiveSnapshotReply,
+  receiveStateImageReply,
   sendLoaded,
 } from './replication.ts'
 import { requestShutdown } from './shutdown.ts'
-import { sendChunk, startSnapshot } from './snapshot-send.ts'
 import { type RaftState, send } from './state.ts'
+import { sendChunk, startStateImage } from './state-image-send.ts'
 import { requestTransfer } from './transfer.ts'
 
 /** Requests to a leader, results of its store, and what the shell has learned. */
@@ -51,9 +51,9 @@ export function dispatchEvent(state: RaftState, event: CommonEvent, effects: Eff
       sendLoaded(state, event, effects)
       return
     case 'compacted':
-      startSnapshot(state, event)
+      startStateImage(state, event)
       return
-    case 'snapshotRead':
+    case 'stateImageRead':
       sendChunk(state, event, effects)
       return
     case 'leaderUnreachable':
@@ -84,7 +84,7 @@ export function dispatchMessage(state: RaftState, from: ReplicaId, message: Mess
       receiveAppendRefusal(state, from, message, effects)
       return
     case 'snapshotReply':
-      receiveSnapshotReply(state, from, message, effects)
+      receiveStateImageReply(state, from, message, effects)
       return
   }
 }

@@ -1,6 +1,6 @@
 import type { Entry, HardState, LogIndex, ReplicaId, Term } from '../log/entry.ts'
 import type { PlacedMembership, Unchangeable } from '../log/membership.ts'
-import type { SnapshotHeader, StagedChunk } from '../log/snapshot.ts'
+import type { StagedChunk, StateImageHeader } from '../log/state-image.ts'
 import type { Message } from './message.ts'
 import type { RaftEvent } from './observer-event.ts'
 import type { RaftSettings } from './settings.ts'
@@ -56,35 +56,35 @@ export type Effect =
        * ages are written. Undefined when a later write takes those.
        */
       readonly membership: PlacedMembership | undefined
-      /** Values of a snapshot, to be staged in the same batch. */
+      /** Values of a state image, to be staged in the same batch. */
       readonly chunk: StagedChunk | undefined
       /** Followers that catch up need the log after this index, so compaction must keep it. */
       readonly neededIndex: LogIndex | undefined
     }
-  /** Replaces log and space by the staged snapshot in one atomic write, and reports `persisted` when it is on disk. */
+  /** Replaces log and space by the staged state image in one atomic write, and reports `persisted` when it is on disk. */
   | {
       readonly kind: 'install'
       readonly write: number
       readonly hardState: HardState
-      readonly header: SnapshotHeader
+      readonly header: StateImageHeader
     }
   /** Committed entries, whose commands the state machine applies now, in this order. */
   | { readonly kind: 'apply'; readonly entries: readonly Entry[] }
   /** Reads the entries after `prevIndex` from the store, and reports `loaded`, or `compacted` if they were deleted. */
   | { readonly kind: 'load'; readonly to: ReplicaId; readonly prevIndex: LogIndex }
   /**
-   * Reads values of a follower's snapshot after a position, and reports `snapshotRead`. Without a header, the shell chooses or writes a
-   * snapshot, and reads its first values. Requested again if that takes long.
+   * Reads values of a follower's state image after a position, and reports `stateImageRead`. Without a header, the shell chooses or writes a
+   * state image, and reads its first values. Requested again if that takes long.
    */
   | {
-      readonly kind: 'readSnapshot'
+      readonly kind: 'readStateImage'
       readonly to: ReplicaId
-      readonly header: SnapshotHeader | undefined
+      readonly header: StateImageHeader | undefined
       readonly after: string
       readonly maxBytes: number
     }
-  /** This follower does not need its snapshot any more. */
-  | { readonly kind: 'releaseSnapshot'; readonly to: ReplicaId }
+  /** This follower does not need its state image any more. */
+  | { readonly kind: 'releaseStateImage'; readonly to: ReplicaId }
   | { readonly kind: 'proposalTaken'; readonly proposal: number; readonly term: Term; readonly index: LogIndex }
   | { readonly kind: 'proposalRefused'; readonly proposal: number; readonly why: WhyRefused }
   | { readonly kind: 'changeTaken'; readonly proposal: number; readonly index: LogIndex }

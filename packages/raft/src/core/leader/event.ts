@@ -1,6 +1,6 @@
 import type { Entry, LogIndex, ReplicaId, Term } from '../log/entry.ts'
 import type { MembershipChange } from '../log/membership.ts'
-import type { SnapshotHeader, SpaceValues } from '../log/snapshot.ts'
+import type { SpaceValues, StateImageHeader } from '../log/state-image.ts'
 import type { Message } from './message.ts'
 
 /** Input of the core. */
@@ -28,11 +28,11 @@ export type Event =
     }
   /** Other result of `load`: the entries after that position were compacted. */
   | { readonly kind: 'compacted'; readonly to: ReplicaId; readonly prevIndex: LogIndex }
-  /** Result of `readSnapshot`: values that directly follow a position. `done` when they are the last ones. */
+  /** Result of `readStateImage`: values that directly follow a position. `done` when they are the last ones. */
   | {
-      readonly kind: 'snapshotRead'
+      readonly kind: 'stateImageRead'
       readonly to: ReplicaId
-      readonly header: SnapshotHeader
+      readonly header: StateImageHeader
       readonly after: string
       readonly values: SpaceValues
       readonly done: boolean

@@ -1,5 +1,5 @@
 import type { Entry, LogIndex, Term } from '../log/entry.ts'
-import type { SnapshotHeader, SpaceValues } from '../log/snapshot.ts'
+import type { SpaceValues, StateImageHeader } from '../log/state-image.ts'
 
 /** Requests a pre-vote. Neither side changes its term or vote (dissertation, section 9.6). */
 export interface RequestPreVote {
@@ -115,27 +115,27 @@ export interface TimeoutNow {
   readonly term: Term
 }
 
-/** Values of a snapshot that directly follow those up to `after` (Raft paper, figure 13). */
-export interface SnapshotChunk {
+/** Values of a state image that directly follow those up to `after` (Raft paper, figure 13). */
+export interface StateImageChunk {
   readonly kind: 'snapshotChunk'
   readonly term: Term
-  readonly header: SnapshotHeader
+  readonly header: StateImageHeader
   /** The last key of the chunk before; empty for the first chunk. */
   readonly after: string
   readonly values: SpaceValues
-  /** Checksum over all values of the snapshot up to the last of these. */
+  /** Checksum over all values of the state image up to the last of these. */
   readonly checksum: number
   /** No values follow these. */
   readonly done: boolean
 }
 
-/** Reports the part of a snapshot that is on the sender's disk. Once the snapshot is installed, an `appendReply` follows. */
-export interface SnapshotReply {
+/** Reports the part of a state image that is on the sender's disk. Once the state image is installed, an `appendReply` follows. */
+export interface StateImageReply {
   readonly kind: 'snapshotReply'
   readonly term: Term
   readonly index: LogIndex
   readonly snapshotTerm: Term
-  /** The last key on disk; empty when the snapshot has to start again. */
+  /** The last key on disk; empty when the state image has to start again. */
   readonly position: string
   /** Checksum over all values up to there. */
   readonly checksum: number
@@ -176,8 +176,8 @@ export type Message =
   | Rest
   | HeartbeatReply
   | TimeoutNow
-  | SnapshotChunk
-  | SnapshotReply
+  | StateImageChunk
+  | StateImageReply
   | Prepare
   | PromisePage
   | MissingEntries

@@ -29,11 +29,11 @@ export type RaftEvent =
     }
   /** This replica was removed from the group. It takes part in nothing any more, and can be stopped for good. */
   | { readonly kind: 'removed'; readonly index: LogIndex }
-  /** A follower that needed entries which are compacted has received a snapshot of everything up to `index`. */
+  /** A follower that needed entries which are compacted has received a state image of everything up to `index`. */
   | { readonly kind: 'snapshotSent'; readonly to: ReplicaId; readonly index: LogIndex }
-  /** No snapshot could be written for followers that need one, for example because the disk is full. The leader retries. */
+  /** No state image could be written for followers that need one, for example because the disk is full. The leader retries. */
   | { readonly kind: 'snapshotFailed'; readonly error: Error }
-  /** Log and space were replaced by a snapshot of everything up to `index`. */
+  /** Log and space were replaced by a state image of everything up to `index`. */
   | { readonly kind: 'snapshotInstalled'; readonly index: LogIndex; readonly term: Term }
   /** `entries` entries of the log, up to `index`, were deleted with this write. */
   | { readonly kind: 'compacted'; readonly index: LogIndex; readonly entries: number }

@@ -3,8 +3,8 @@ import { invariant } from '../log/invariant.ts'
 import { neededIndexOf } from './catch-up.ts'
 import type { Effect } from './effect.ts'
 import { bytesOf, unwritten } from './log.ts'
-import { snapshotPersisted, takeChunk, takeComplete } from './snapshot-receive.ts'
 import { appliedMembershipOf, isHardStateDurable, type RaftState } from './state.ts'
+import { stateImagePersisted, takeChunk, takeComplete } from './state-image-receive.ts'
 
 /** From so many entries on, adding the applied changes hardly makes a write dearer. */
 const manyEntries = 256
@@ -27,7 +27,7 @@ export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): vo
   const number = ++state.writes
   log.handedIndex = entries.at(-1)?.index ?? log.handedIndex
   state.write = { number, hardState, lastIndex: log.handedIndex }
-  // The last chunk of a snapshot takes all applied changes along: none may be left for the space that the snapshot replaces.
+  // The last chunk of a state image takes all applied changes along: none may be left for the space that the state image replaces.
   const isLarge = Math.min(waiting, entries.length) >= manyEntries
   const takesApplied = appliedDue || waiting >= settings.applyFlushEntries || isLarge || chunk !== undefined
   if (takesApplied) {
@@ -47,7 +47,7 @@ export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): vo
   })
 }
 
-/** Starts the installation of a complete snapshot. Besides it only term and vote are written, since the log is replaced. */
+/** Starts the installation of a complete state image. Besides it only term and vote are written, since the log is replaced. */
 function installs(state: RaftState, effects: Effect[]): boolean {
   const header = takeComplete(state)
   if (header === undefined) return false
@@ -75,7 +75,7 @@ export function persisted(state: RaftState, number: number, effects: Effect[]): 
     if (state.role.kind === 'leader') state.role.unflushedBytes -= bytesOf(flushed)
     log.durableIndex = write.lastIndex
   }
-  snapshotPersisted(state, effects)
+  stateImagePersisted(state, effects)
   if (!isHardStateDurable(state)) return
   for (const { to, message } of state.awaitingHardState) effects.push({ kind: 'send', to, message })
   state.awaitingHardState = []

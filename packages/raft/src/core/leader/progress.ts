@@ -21,7 +21,7 @@ export function createProgress(lastIndex: LogIndex): Progress {
 
 /** Whether another append may be sent now. */
 export function hasRoom(progress: Progress, maxInFlight: number): boolean {
-  if (progress.loading || progress.mode === 'snapshot') return false
+  if (progress.loading || progress.mode === 'state-image') return false
   return progress.inFlight.length < (progress.mode === 'probe' || progress.pages !== undefined ? 1 : maxInFlight)
 }
 
@@ -56,7 +56,7 @@ export function acknowledged(progress: Progress, receivedIndex: LogIndex, matchI
 export function refused(progress: Progress, prevIndex: LogIndex, nextIndex: LogIndex): void {
   const { mode, matchIndex } = progress
   const isOld = prevIndex <= matchIndex || (mode === 'probe' && prevIndex !== plus(progress.nextIndex, -1))
-  if (mode !== 'snapshot' && !isOld) probeFrom(progress, nextIndex)
+  if (mode !== 'state-image' && !isOld) probeFrom(progress, nextIndex)
 }
 
 /** Starts again after the last entry that the follower is known to have, since messages may have been lost. */

@@ -26,9 +26,9 @@ export function openRound(state: RaftState, effects: Effect[]): void {
   if (fresh.length === 0) return
   role.round++
   for (const read of fresh) read.check = { round: role.round, index: state.commitIndex }
-  const others = [...role.followers].filter(([, { mode }]) => mode !== 'snapshot')
+  const others = [...role.followers].filter(([, { mode }]) => mode !== 'state-image')
   if (others.length === role.followers.size) sendHeartbeats(state, role, effects)
-  // A follower that receives a snapshot gets only the regular heartbeats: one for each check could fill a slow link.
+  // A follower that receives a state image gets only the regular heartbeats: one for each check could fill a slow link.
   else for (const [to, progress] of others) sendHeartbeat(state, role, to, progress, effects)
 }
 

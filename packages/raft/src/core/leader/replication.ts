@@ -3,13 +3,13 @@ import { dropContradiction, type Effect } from './effect.ts'
 import type { Event } from './event.ts'
 import { recordFollowerContact } from './failure-detector.ts'
 import { lastIndexOf, lastPossibleMatch, push, slice, termAt, within } from './log.ts'
-import type { AppendRefusal, AppendReply, HeartbeatReply, SnapshotReply } from './message.ts'
+import type { AppendRefusal, AppendReply, HeartbeatReply, StateImageReply } from './message.ts'
 import { adaptPageSize, takePage } from './page-size.ts'
 import { acknowledged, hasRoom, probeFrom, refused, sent, sentIndexOf } from './progress.ts'
 import { isQuiescent, noteRestReply, planQuiescence, trackIdleTime } from './quiescence.ts'
 import { reachedByVoters } from './quorum.ts'
-import { completeSnapshot, continueSnapshot, overtakeChunk, readNextChunk } from './snapshot-send.ts'
 import { type Leader, type Progress, type RaftState, send } from './state.ts'
+import { completeStateImage, continueStateImage, overtakeChunk, readNextChunk } from './state-image-send.ts'
 import { resign } from './transfer.ts'
 
 /** Appends a command, or refuses it at once. */
@@ -63,7 +63,7 @@ export function replicate(state: RaftState, effects: Effect[]): void {
   if (state.role.kind !== 'leader') return
   for (const [to, progress] of state.role.followers) {
     if (progress.matchIndex >= state.role.noopIndex) progress.pages = undefined
-    if (progress.mode === 'snapshot') readNextChunk(state, to, progress, effects)
+    if (progress.mode === 'state-image') readNextChunk(state, to, progress, effects)
     while (hasRoom(progress, state.settings.maxAppendsInFlight) && wantsMore(progress, lastIndexOf(state.log))) {
       sendNext(state, state.role, to, progress, effects)
     }
@@ -124,12 +124,17 @@ export function receiveAppendReply(state: RaftState, from: ReplicaId, reply: App
   const progress = recordReply(state, from, effects)
   if (progress === undefined || !isPossible(state, from, reply, effects)) return
   acknowledged(progress, reply.receivedIndex, reply.matchIndex)
-  if (progress.mode === 'snapshot') completeSnapshot(state, from, progress, effects)
+  if (progress.mode === 'state-image') completeStateImage(state, from, progress, effects)
 }
 
-export function receiveSnapshotReply(state: RaftState, from: ReplicaId, reply: SnapshotReply, effects: Effect[]): void {
+export function receiveStateImageReply(
+  state: RaftState,
+  from: ReplicaId,
+  reply: StateImageReply,
+  effects: Effect[],
+): void {
   const progress = recordReply(state, from, effects)
-  if (progress !== undefined) continueSnapshot(state, progress, reply)
+  if (progress !== undefined) continueStateImage(state, progress, reply)
 }
 
 export function receiveAppendRefusal(
@@ -154,9 +159,9 @@ export function receiveHeartbeatReply(
   if (progress === undefined || !isPossible(state, from, reply, effects)) return
   if (reply.round > progress.round) progress.round = reply.round
   acknowledged(progress, reply.receivedIndex, reply.matchIndex)
-  if (progress.mode === 'snapshot') {
+  if (progress.mode === 'state-image') {
     overtakeChunk(progress, reply.round)
-    completeSnapshot(state, from, progress, effects)
+    completeStateImage(state, from, progress, effects)
     return
   }
   if (reply.round === 0) return

@@ -1,8 +1,8 @@
 import type { LogIndex, ReplicaId, Term } from '../log/entry.ts'
 import type { Effect } from './effect.ts'
 import { bytesOf } from './log.ts'
-import { releaseSnapshots } from './snapshot-send.ts'
 import { createFollower, type Leader, leaderOf, type RaftState, type Role } from './state.ts'
+import { releaseStateImages } from './state-image-send.ts'
 
 /** Becomes a follower, in a term that is not below the present one. `leader` is undefined until a leader sends a message. */
 export function becomeFollower(
@@ -60,6 +60,6 @@ export function changeRole(state: RaftState, role: Role, why: string, effects: E
 function stepDown(leader: Leader, why: string, effects: Effect[]): void {
   if (leader.ready) effects.push({ kind: 'notice', event: { kind: 'lostLeadership', term: leader.term, why } })
   effects.push({ kind: 'proposalsUncertain' })
-  releaseSnapshots(leader, effects)
+  releaseStateImages(leader, effects)
   for (const { read } of leader.reads) effects.push({ kind: 'readRefused', read, why: 'notLeader' })
 }

@@ -60,19 +60,19 @@ export interface RaftSettings {
   /** The maximum size of the applied entries that are cached in memory. */
   readonly bytesInMemory: number
   /**
-   * How many applied entries are retained on disk. A follower that lags further behind receives a snapshot. While it catches up, the entries after that
-   * snapshot are retained, up to the size of the snapshot. A replica reads all retained entries at startup.
+   * How many applied entries are retained on disk. A follower that lags further behind receives a state image. While it catches up, the entries after that
+   * state image are retained, up to the size of the state image. A replica reads all retained entries at startup.
    */
   readonly retainedEntries: number
   /** The maximum size of the applied entries that are retained on disk, unless `retainedEntries` is reached first. */
   readonly retainedBytes: number
   /**
-   * How long to wait for the acknowledgement of a snapshot chunk before resending it, in addition to the transfer time. Keep it above the duration of a
+   * How long to wait for the acknowledgement of a state image chunk before resending it, in addition to the transfer time. Keep it above the duration of a
    * flush on a busy disk.
    */
   readonly snapshotResendMs: number
   /**
-   * How long the leader retains the snapshot for a follower that makes no progress. Within this time, the follower can resume where it stopped. Keep it
+   * How long the leader retains the state image for a follower that makes no progress. Within this time, the follower can resume where it stopped. Keep it
    * above the time that a machine takes to restart, but note that the file uses space on the leader's disk.
    */
   readonly snapshotPatienceMs: number

@@ -1,10 +1,10 @@
 import type { Entry, HardState, LogIndex, ReplicaId, Term } from '../log/entry.ts'
 import { invariant } from '../log/invariant.ts'
 import { decodeMembership, isVoter, type Membership, type PlacedMembership } from '../log/membership.ts'
-import type { SnapshotHeader, StagedSnapshot } from '../log/snapshot.ts'
+import type { StagedStateImage, StateImageHeader } from '../log/state-image.ts'
 import type { Effect } from './effect.ts'
 import { createLog, type LogTail } from './log.ts'
-import type { Message, SnapshotChunk } from './message.ts'
+import type { Message, StateImageChunk } from './message.ts'
 import type { PageSize } from './page-size.ts'
 import type { RaftSettings } from './settings.ts'
 
@@ -158,10 +158,10 @@ export interface RaftState {
   hasUnwrittenAges: boolean
   write: { readonly number: number; readonly hardState: HardState; lastIndex: LogIndex } | undefined
   writes: number
-  /** An unfinished snapshot on disk, which continues from there. */
-  staged: StagedSnapshot | undefined
-  /** The snapshot's chunk that is being processed. */
-  incoming: IncomingSnapshot | undefined
+  /** An unfinished state image on disk, which continues from there. */
+  staged: StagedStateImage | undefined
+  /** The state image's chunk that is being processed. */
+  incoming: IncomingStateImage | undefined
   /** Messages of this term that wait until term and vote are on disk. */
   awaitingHardState: { readonly to: ReplicaId; readonly message: Message }[]
   /** Time since a leader's message, a granted vote, or the start of an election. */
@@ -191,7 +191,7 @@ export interface Recovered {
   readonly entries: readonly Entry[]
   /** As of `appliedIndex`. */
   readonly membership: PlacedMembership
-  readonly staged: StagedSnapshot | undefined
+  readonly staged: StagedStateImage | undefined
 }
 
 export interface CreateStateOptions extends Recovered {
@@ -310,8 +310,8 @@ export function send(state: RaftState, to: ReplicaId, message: Message, effects:
 }
 
 /**
- * A follower that has installed a snapshot and needs the entries written since, which may exceed the retained log. The log is retained while
- * the follower makes progress: otherwise it would need one snapshot after another under load.
+ * A follower that has installed a state image and needs the entries written since, which may exceed the retained log. The log is retained while
+ * the follower makes progress: otherwise it would need one state image after another under load.
  */
 export interface CatchUp {
   /** Number of entries that it lacked when it last made progress. */
@@ -329,10 +329,10 @@ export interface Progress {
   /** The next entry to send. */
   nextIndex: LogIndex
   /**
-   * `probe`: one append at a time, until one matches. `replicate`: several appends in flight, each directly after the last. `snapshot`: the
-   * entries that it needs are compacted, and it gets no appends until it has the snapshot.
+   * `probe`: one append at a time, until one matches. `replicate`: several appends in flight, each directly after the last. `state-image`: the
+   * entries that it needs are compacted, and it gets no appends until it has the state image.
    */
-  mode: 'probe' | 'replicate' | 'snapshot'
+  mode: 'probe' | 'replicate' | 'state-image'
   /** Last entry of each append in flight, in order. */
   inFlight: LogIndex[]
   /** The store is reading older entries for it. */
@@ -343,9 +343,9 @@ export interface Progress {
   restMs: number
   /** The last leadership check that it has replied to. */
   round: number
-  /** Defined in mode `snapshot`. */
-  outgoing: OutgoingSnapshot | undefined
-  /** Defined after a snapshot, until the follower has made no progress for `catchUpPatienceMs`. */
+  /** Defined in mode `state-image`. */
+  outgoing: OutgoingStateImage | undefined
+  /** Defined after a state image, until the follower has made no progress for `catchUpPatienceMs`. */
   catchUp: CatchUp | undefined
   /** Paxos: defined until the follower has the leader's opening entry. So long it gets one append at a time, of a size that fits its link. */
   pages: PageSize | undefined
@@ -357,10 +357,10 @@ export interface Progress {
 
 export type Ballot = 'pending' | 'granted' | 'refused'
 
-/** A snapshot that is sent to one follower in chunks. Each one is sent when the one before is on the follower's disk. */
-export interface OutgoingSnapshot {
-  /** Undefined until the store has written the snapshot. */
-  header: SnapshotHeader | undefined
+/** A state image that is sent to one follower in chunks. Each one is sent when the one before is on the follower's disk. */
+export interface OutgoingStateImage {
+  /** Undefined until the store has written the state image. */
+  header: StateImageHeader | undefined
   /** The chunk that is being read or sent follows this position. */
   after: string
   /** Checksum over all values up to there. */
@@ -383,9 +383,9 @@ export interface OutgoingChunk {
 
 /**
  * A chunk that a follower has received, one at a time. `arrived`: waits for the disk. `staging`: is being written. `complete`: the last one
- * is on disk. `installing`: the snapshot replaces log and space. The leader gets a reply after each.
+ * is on disk. `installing`: the state image replaces log and space. The leader gets a reply after each.
  */
-export interface IncomingSnapshot {
-  readonly chunk: SnapshotChunk
+export interface IncomingStateImage {
+  readonly chunk: StateImageChunk
   phase: 'arrived' | 'staging' | 'complete' | 'installing'
 }

@@ -15,7 +15,7 @@ export interface StateSpace {
 /** The state machine that the log replicates. It must be deterministic: the same commands in the same order must produce the same state on every replica. */
 export interface StateMachine<Result> {
   /**
-   * Checks a space that another version may have written: at start, and after a snapshot was installed. If it throws, the replica does not
+   * Checks a space that another version may have written: at start, and after a state image was installed. If it throws, the replica does not
    * start, or stops, before the machine applies anything to data that it cannot read.
    */
   check?(space: Pick<StateSpace, 'get'>): void
@@ -36,7 +36,7 @@ export const maxKeyLength = 400
 
 const keyPattern = /^[\x20-\x7e]+$/
 
-/** One message carries a whole value of a snapshot: this is half of NATS' default payload, and twice the largest command. */
+/** One message carries a whole value of a state image: this is half of NATS' default payload, and twice the largest command. */
 export const maxValueBytes: number = 512 * 1024
 
 export function isSpaceKey(key: string): boolean {

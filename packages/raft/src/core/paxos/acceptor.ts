@@ -1,9 +1,9 @@
 import type { Effect } from '../leader/effect.ts'
 import { commitUpTo, follow, receiveHeartbeat } from '../leader/follower.ts'
 import { lastIndexOf } from '../leader/log.ts'
-import type { Append, Heartbeat, Rest, SnapshotChunk } from '../leader/message.ts'
-import { isInstalling, receiveSnapshotChunk } from '../leader/snapshot-receive.ts'
+import type { Append, Heartbeat, Rest, StateImageChunk } from '../leader/message.ts'
 import { type Follower, type RaftState, send } from '../leader/state.ts'
+import { isInstalling, receiveStateImageChunk } from '../leader/state-image-receive.ts'
 import { type Entry, type LogIndex, originOf, plus, type ReplicaId, type Term } from '../log/entry.ts'
 import { chainAfter, proposedIn, putEntry } from './slots.ts'
 
@@ -60,17 +60,17 @@ export function receiveLeaderHeartbeat(
   if (role === undefined) return
   const { log } = state
   const { matchIndex } = heartbeat
-  // While a snapshot is being installed, nothing may be committed: the snapshot would then be older than what is applied.
+  // While a state image is being installed, nothing may be committed: the state image would then be older than what is applied.
   if (!isInstalling(state) && matchIndex > role.receivedIndex && matchIndex <= lastIndexOf(log))
     role.receivedIndex = matchIndex
   // Entries that are being replaced do not count as durable, though the disk has held the leader's.
   receiveHeartbeat(state, from, heartbeat, lastIndexOf(log), effects)
 }
 
-export function receiveChunk(state: RaftState, from: ReplicaId, chunk: SnapshotChunk, effects: Effect[]): void {
+export function receiveChunk(state: RaftState, from: ReplicaId, chunk: StateImageChunk, effects: Effect[]): void {
   const { index, term: origin } = chunk.header
   const role = follow(state, from, index, effects)
   if (role === undefined) return
   if (!isInstalling(state)) acceptOwnEntries(state, role, index, origin)
-  receiveSnapshotChunk(state, role, from, chunk, index <= role.receivedIndex, effects)
+  receiveStateImageChunk(state, role, from, chunk, index <= role.receivedIndex, effects)
 }

@@ -14,8 +14,8 @@ import { advanceCommitIndex, heartbeatWhenDue, replicate } from '../leader/repli
 import { measureLag, waitForGoal } from '../leader/replication-lag.ts'
 import { becomeFollower } from '../leader/role.ts'
 import { reportShutdown, shutDown, waitForShutdown } from '../leader/shutdown.ts'
-import { waitForSnapshots } from '../leader/snapshot-send.ts'
 import type { RaftState } from '../leader/state.ts'
+import { waitForStateImages } from '../leader/state-image-send.ts'
 import { waitForTransfer } from '../leader/transfer.ts'
 import type { ReplicaId } from '../log/entry.ts'
 import { receiveAppend, receiveChunk, receiveLeaderHeartbeat } from './acceptor.ts'
@@ -104,7 +104,7 @@ function take(state: RaftState, event: Event, effects: Effect[]): void {
 function writeEnded(state: RaftState, write: number, effects: Effect[]): void {
   const { log } = state
   persisted(state, write, effects)
-  if (state.log !== log) keepEntriesAfter(state, log) // a snapshot was installed
+  if (state.log !== log) keepEntriesAfter(state, log) // a state image was installed
   countOwnPromise(state, effects)
 }
 
@@ -122,7 +122,7 @@ function tick(state: RaftState, elapsedMs: number, chance: number, effects: Effe
   for (const { pages } of state.role.followers.values()) if (pages !== undefined) pages.elapsedMs += elapsedMs
   waitForFollowers(state, elapsedMs, effects)
   checkQuorum(state, effects)
-  waitForSnapshots(state, elapsedMs, effects)
+  waitForStateImages(state, elapsedMs, effects)
   waitForCatchUps(state, elapsedMs)
   heartbeatWhenDue(state, elapsedMs, effects)
 }

@@ -1,9 +1,9 @@
 import { dropContradiction, type Effect } from '../leader/effect.ts'
 import { commitUpTo, follow, outdated } from '../leader/follower.ts'
 import { lastIndexOf, lastPossibleMatch, lastTermOf, push, termAt, truncateFrom } from '../leader/log.ts'
-import type { Append, SnapshotChunk } from '../leader/message.ts'
-import { isInstalling, receiveSnapshotChunk } from '../leader/snapshot-receive.ts'
+import type { Append, StateImageChunk } from '../leader/message.ts'
 import { type Follower, type RaftState, send } from '../leader/state.ts'
+import { isInstalling, receiveStateImageChunk } from '../leader/state-image-receive.ts'
 import { type Entry, type LogIndex, plus, type ReplicaId } from '../log/entry.ts'
 import { invariant } from '../log/invariant.ts'
 import { adopt, rollBack } from './membership-change.ts'
@@ -33,11 +33,11 @@ export function receiveAppend(state: RaftState, from: ReplicaId, append: Append,
   commitUpTo(state, Math.min(append.commitIndex, role.receivedIndex))
 }
 
-export function receiveChunk(state: RaftState, from: ReplicaId, chunk: SnapshotChunk, effects: Effect[]): void {
+export function receiveChunk(state: RaftState, from: ReplicaId, chunk: StateImageChunk, effects: Effect[]): void {
   const { index, term } = chunk.header
   const role = follow(state, from, index, effects)
   const hasAlready = index <= state.commitIndex || termAt(state.log, index) === term
-  if (role !== undefined) receiveSnapshotChunk(state, role, from, chunk, hasAlready, effects)
+  if (role !== undefined) receiveStateImageChunk(state, role, from, chunk, hasAlready, effects)
 }
 
 /**

@@ -6,8 +6,8 @@ import type { PreVoteReply, RequestPreVote, RequestVote, TimeoutNow, VoteReply }
 import { answerPreVote, isReplyToPreVote, outranks, startPreVote } from '../leader/pre-vote.ts'
 import { appendOwn } from '../leader/replication.ts'
 import { becomeFollower, changeRole, createLeader, enterTerm } from '../leader/role.ts'
-import { isInstalling } from '../leader/snapshot-receive.ts'
 import { type Candidate, isHardStateDurable, type RaftState, send } from '../leader/state.ts'
+import { isInstalling } from '../leader/state-image-receive.ts'
 import { endTransfer, isTransferTarget } from '../leader/transfer.ts'
 import { plus, type ReplicaId } from '../log/entry.ts'
 import { isVoter } from '../log/membership.ts'
@@ -24,7 +24,7 @@ export function waitForLeader(state: RaftState, elapsedMs: number, chance: numbe
 /**
  * Whether this replica may start an election: it is a voter, or was one before changes that it does not know to be committed. If such a
  * change removes it, it campaigns without voting for itself: as long as no other replica has the change, no other can be elected
- * (dissertation, section 4.2.2, figure 4.6). While it installs a snapshot it lacks committed entries, and does not campaign.
+ * (dissertation, section 4.2.2, figure 4.6). While it installs a state image it lacks committed entries, and does not campaign.
  */
 function mayCampaign(state: RaftState): boolean {
   return !isInstalling(state) && state.memberships.some((membership) => isVoter(membership, state.id))

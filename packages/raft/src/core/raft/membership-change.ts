@@ -5,7 +5,6 @@ import { lastIndexOf } from '../leader/log.ts'
 import { createProgress } from '../leader/progress.ts'
 import { majorityOf } from '../leader/quorum.ts'
 import { appendOwn } from '../leader/replication.ts'
-import { releaseSnapshot } from '../leader/snapshot-send.ts'
 import {
   type Leader,
   membershipOf,
@@ -14,6 +13,7 @@ import {
   type RaftState,
   setMemberships,
 } from '../leader/state.ts'
+import { releaseStateImage } from '../leader/state-image-send.ts'
 import { resign } from '../leader/transfer.ts'
 import type { Entry, LogIndex } from '../log/entry.ts'
 import { changed, encodeMembership, isMember, type Membership, type MembershipChange } from '../log/membership.ts'
@@ -123,7 +123,7 @@ export function dropRemovedMembers(state: RaftState, elapsedMs: number, effects:
     progress.leavingMs += elapsedMs
     if (progress.leavingMs < state.settings.electionTimeoutMinMs) continue
     followers.delete(id)
-    releaseSnapshot(id, progress, effects)
+    releaseStateImage(id, progress, effects)
   }
 }
 

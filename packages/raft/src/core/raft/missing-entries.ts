@@ -13,8 +13,8 @@ import {
 } from '../leader/log.ts'
 import type { AppendRefusal, MissingEntries } from '../leader/message.ts'
 import { becomeFollower } from '../leader/role.ts'
-import { isInstalling } from '../leader/snapshot-receive.ts'
 import { type RaftState, send } from '../leader/state.ts'
+import { isInstalling } from '../leader/state-image-receive.ts'
 import { type Entry, type LogIndex, plus, type ReplicaId, type Term } from '../log/entry.ts'
 import { refuse, take } from './append.ts'
 

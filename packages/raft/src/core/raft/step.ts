@@ -15,8 +15,8 @@ import { advanceCommitIndex, heartbeatWhenDue, replicate } from '../leader/repli
 import { measureLag, ownIndexOf, waitForGoal } from '../leader/replication-lag.ts'
 import { becomeFollower } from '../leader/role.ts'
 import { reportShutdown, shutDown, waitForShutdown } from '../leader/shutdown.ts'
-import { waitForSnapshots } from '../leader/snapshot-send.ts'
 import type { RaftState } from '../leader/state.ts'
+import { waitForStateImages } from '../leader/state-image-send.ts'
 import { waitForTransfer } from '../leader/transfer.ts'
 import type { ReplicaId } from '../log/entry.ts'
 import { receiveAppend, receiveChunk } from './append.ts'
@@ -97,7 +97,7 @@ function tick(state: RaftState, elapsedMs: number, chance: number, effects: Effe
   waitForFollowers(state, elapsedMs, effects)
   checkQuorum(state, effects)
   dropRemovedMembers(state, elapsedMs, effects)
-  waitForSnapshots(state, elapsedMs, effects)
+  waitForStateImages(state, elapsedMs, effects)
   waitForCatchUps(state, elapsedMs)
   heartbeatWhenDue(state, elapsedMs, effects)
 }

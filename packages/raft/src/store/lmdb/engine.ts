@@ -41,7 +41,7 @@ const bytesBetweenChecks = 1024 * 1024
 const commitsBetweenChecks = 64
 
 /** Prefix of the folders of copies, which are numbered. */
-export const snapshotPrefix = 'snapshot-'
+export const stateImagePrefix = 'snapshot-'
 
 /** The most that keeps the number an exact integer. */
 const runsPerMs = 4096
@@ -126,7 +126,7 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   #bytesUntilCheck = 0
   #commitsUntilCheck = 0
   /** Number of copies since the store was opened. */
-  #snapshots = 0
+  #stateImages = 0
   readonly #latency = new DiskLatency()
 
   constructor(path: string, owned: OwnedDatabase, maxMapBytes: number) {
@@ -281,7 +281,7 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
 
   copy(): Promise<EngineCopy> {
     if (this.#closing !== undefined) return Promise.reject(isClosed(this.path))
-    const copying = this.#copy(join(this.path, `${snapshotPrefix}${++this.#snapshots}`))
+    const copying = this.#copy(join(this.path, `${stateImagePrefix}${++this.#stateImages}`))
     this.#copying = copying.catch(() => undefined)
     return copying
   }

@@ -13,7 +13,7 @@ import type { StorageEngine } from '../storage-engine.ts'
 import type { LogStore, StoreIdentity } from '../store.ts'
 import { CopyServer } from './copy-request.ts'
 import { cannotOpen, holdsData, openOwned, removeBeside } from './database.ts'
-import { LmdbEngine, snapshotPrefix } from './engine.ts'
+import { LmdbEngine, stateImagePrefix } from './engine.ts'
 import { RedoLog } from './redo-log.ts'
 
 /** Options of `initLmdbStore`. */
@@ -89,7 +89,7 @@ export async function openLmdbStore(options: LmdbStoreOptions): Promise<LogStore
   if (!holdsData(path)) throw uninitialised(options, path)
   const engine = new LmdbEngine(path, openOwned(path), maxMapBytes)
   try {
-    removeBeside(path, snapshotPrefix) // left by a process that was killed; opening may need their space
+    removeBeside(path, stateImagePrefix) // left by a process that was killed; opening may need their space
     const redoLog = await syncLmdbFile(path)
       .then(() => RedoLog.read(path))
       .catch((cause: unknown) => {

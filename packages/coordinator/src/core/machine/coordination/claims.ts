@@ -87,7 +87,7 @@ const storedCounts = new StoredValue<Counts>(() => 'coordination/counts')
 /** How many sessions each owner has. */
 const storedSessionsOf = new StoredValue<number, [OwnerName]>((owner) => `coordination/sessions/${owner}`)
 
-/** The values of all claims in one coordinator group. Every snapshot contains them. */
+/** The values of all claims in one coordinator group. Every state image contains them. */
 export const maxValueBytes: number = 16 * 1024 * 1024
 
 /** Totals of a group. */

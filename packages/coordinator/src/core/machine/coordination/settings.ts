@@ -10,7 +10,7 @@ export interface Setting {
   readonly changed?: Resolution
 }
 
-/** Settings in one coordinator group. They are meant for configuration, and every snapshot contains all of them. */
+/** Settings in one coordinator group. They are meant for configuration, and every state image contains all of them. */
 export const maxSettings = 100_000
 
 /** The values of all settings in one coordinator group. */

@@ -1,0 +1,95 @@
+import { z } from 'zod'
+import { id, type TransactionId } from '../model/id.ts'
+import { maxCallsPerBranch, maxDelegationsPerCall, maxPayloadBytes } from '../model/limits.ts'
+import { type ParticipantName, participant, type Token, token } from '../model/names.ts'
+import { type Payload, payloadOrHttp } from '../model/payload.ts'
+import { type Reason, reason } from '../model/reason.ts'
+import { type Kind, label, type MessageSchema, objectOf, refuse, wholeNumber } from '../model/schema.ts'
+import { type StrictHttp, strictHttp } from '../model/strict-http.ts'
+import { type TraceContext, trace } from '../model/trace.ts'
+
+/** The name under which a delegated call is sent. Releases before 0.4 refuse it as unknown. Otherwise they would take it for a call of the owner. */
+export const viaOperation = '(via)'
+
+/** The operation that gives an HTTP request to a participant's server. Its arguments and its value are the plain bytes of request and response. */
+export const httpOperation = '(http)'
+
+/** The reserved name of the operation that runs the code given to `tx.local`. */
+export const localOperation = '(local)'
+
+/** Only an HTTP request may be larger than a payload (rule H7). */
+export function checkArguments(context: z.RefinementCtx<unknown>, operation: string, args: Payload): void {
+  if (args.length > maxPayloadBytes && operation !== httpOperation)
+    refuse(context, 'args', `expected 1 to ${maxPayloadBytes} bytes`)
+}
+
+/**
+ * An interim reply to `call`: the operation is still running, and asks the owner of the transaction to call another participant (rule C1).
+ * @since 0.4
+ */
+export interface DelegationRequest {
+  readonly kind: 'relay'
+  /** 1 for the first call that this run of the operation makes, then 2, 3, … */
+  readonly k: number
+  /** The operation has received the results of all delegations up to this number, so the owner may forget them. */
+  readonly confirmed: number
+  /** The participant to call. */
+  readonly called: ParticipantName
+  readonly operation: string
+  readonly args: Payload
+  readonly trace?: TraceContext
+  /**
+   * The `strictHttp` for the delegated call. Without it, the owner sends its own.
+   * @since 0.5
+   */
+  readonly strictHttp?: StrictHttp
+}
+
+export const delegationRequest: MessageSchema<DelegationRequest> = objectOf<DelegationRequest>()({
+  kind: z.literal('relay'),
+  k: wholeNumber(1, maxDelegationsPerCall),
+  confirmed: wholeNumber(0, maxDelegationsPerCall),
+  called: participant,
+  operation: label(),
+  args: payloadOrHttp,
+  trace: z.exactOptional(trace),
+  strictHttp: z.exactOptional(strictHttp),
+}).superRefine(({ operation, args }, context) => checkArguments(context, operation, args))
+
+/** The result of a call, as the called participant has encoded it. */
+export type DelegationResult =
+  | { readonly kind: 'value'; readonly value: Payload }
+  /** The transaction can only abort. `response` is the HTTP response with an error status that has caused this, if there is one. */
+  | { readonly kind: 'refused'; readonly reason: Reason; readonly response?: Payload }
+
+/**
+ * The owner's reply to a delegation. It has no reply itself: if it is lost, the instance repeats the delegation.
+ * @since 0.4
+ */
+export interface DelegationReply {
+  readonly type: 'relayed'
+  readonly id: TransactionId
+  /** The opening of the branch whose operation has asked for the call. */
+  readonly token: Token
+  /** The number of the call that is running there. */
+  readonly n: number
+  /** The number of the delegation within that call. */
+  readonly k: number
+  readonly result: DelegationResult
+}
+
+export const relayed: MessageSchema<DelegationReply> = objectOf<DelegationReply>()({
+  type: z.literal('relayed'),
+  id,
+  token,
+  n: wholeNumber(1, maxCallsPerBranch),
+  k: wholeNumber(1, maxDelegationsPerCall),
+  result: z.discriminatedUnion('kind', [
+    objectOf<Kind<DelegationResult, 'value'>>()({ kind: z.literal('value'), value: payloadOrHttp }),
+    objectOf<Kind<DelegationResult, 'refused'>>()({
+      kind: z.literal('refused'),
+      reason,
+      response: z.exactOptional(payloadOrHttp),
+    }),
+  ]),
+})
