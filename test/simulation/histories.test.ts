@@ -5,19 +5,19 @@ import { runHistory } from './history.ts'
 import type { Overrides } from './history-config.ts'
 import { rareStates } from './states.ts'
 
-/** Seeds that are run each time. They yield first when the time budget in CONTRIBUTING.md is spent. */
-const seeds = 10
+/** Seeds that are run each time. */
+const seeds = 40
 
 /** Seeds that reach what the others lack, until the protocol changes. */
-const rareSeeds = [23, 26, 29, 40, 41, 50, 52, 55, 56, 64]
+const rareSeeds = [41, 50, 52, 55, 56, 64]
 
 /** How many of a mix's first seeds are run each time. `npm run mutants` runs all. */
-const seedsOfMix = 2
+const seedsOfMix = 5
 
 /** Further histories, which are run only while a state has not been reached. */
 function* spareHistories(): Iterable<{ readonly seed: number; readonly given: Overrides }> {
-  for (const seed of range(seeds + 1, 70)) yield { seed, given: [] }
-  for (const offset of range(seedsOfMix, 13))
+  for (const seed of range(seeds + 1, 40)) yield { seed, given: [] }
+  for (const offset of range(seedsOfMix, 10))
     for (const { from, given } of Object.values(biases)) yield { seed: from + offset, given }
 }
 
@@ -41,7 +41,7 @@ describe('the whole system, from one seed, under crashes, power cuts, partitions
   })
 
   test.each(Object.entries<Bias>(biases))('keeps every promise of %s', async (_, mix) => {
-    for (const seed of [...range(mix.from, seedsOfMix), ...(mix.rareSeeds ?? [])])
+    for (const seed of new Set([...range(mix.from, seedsOfMix), ...(mix.rareSeeds ?? [])]))
       addReached(reached, (await runHistory(seed, { given: mix.given })).reached)
   })
 
@@ -50,7 +50,7 @@ describe('the whole system, from one seed, under crashes, power cuts, partitions
       ['paxos', 1],
       ['backupsPerSecond', 2],
     ] as const
-    for (let seed = 1; seed <= 3; seed += 1) addReached(reached, (await runHistory(seed, { given })).reached)
+    for (let seed = 1; seed <= 6; seed += 1) addReached(reached, (await runHistory(seed, { given })).reached)
   })
 
   test('keeps every promise if an operator starts the compensation of a job', async () => {

@@ -6,8 +6,8 @@ import { librariesOf } from './libraries.ts'
 
 /** Seeds for each pair of server and library. `npm run differential` runs more, and replays one that fails here. */
 const ranges = [
-  { mode: 'strict', from: 1, seeds: 6 },
-  { mode: 'default', from: 21, seeds: 4 },
+  { mode: 'strict', from: 1, seeds: 20 },
+  { mode: 'default', from: 21, seeds: 8 },
 ] as const
 
 describe.each(serverNames)('on %s', (name) => {

@@ -100,19 +100,20 @@ const kinds = {
   'of one shot': ({ client }: Stage) => client.submit('alpha', 'beta'),
 }
 
-/** The seeds differ, so that the cases see different orders of messages. */
 const cases = Object.entries(kinds).flatMap(([kind, begin]) =>
-  Object.entries(deaths).map(([death, how], index) => ({ kind, begin, death, how, seed: 1 + (index % 3) })),
+  Object.entries(deaths).map(([death, how]) => ({ kind, begin, death, how })),
 )
 
 test.each(cases)(
   'R2, R6, R13: whenever $death, a transaction $kind has all of its effects or none, in agreement with its result',
-  async ({ begin, how, seed }) => {
-    const { steps, result } = await runWithDeath(seed, begin, 0, how)
-    expect(result).toBe('committed')
-    for (let step = 1; step <= steps; step += 1) {
-      const end = await runWithDeath(seed, begin, step, how)
-      expect(how.allowedResults, `seed ${seed}, when message ${step} left`).toContain(end.result)
+  async ({ begin, how }) => {
+    for (const seed of [1, 2, 3]) {
+      const { steps, result } = await runWithDeath(seed, begin, 0, how)
+      expect(result).toBe('committed')
+      for (let step = 1; step <= steps; step += 1) {
+        const end = await runWithDeath(seed, begin, step, how)
+        expect(how.allowedResults, `seed ${seed}, when message ${step} left`).toContain(end.result)
+      }
     }
   },
 )

@@ -8,7 +8,7 @@ function firstSeeds(count: number): number[] {
 }
 
 /** The seeds that `npm test` runs. Seed 21 has a thin link, and seed 34 a silent follower. `npm run simulate:raft` runs others. */
-const seeds = [...firstSeeds(12), 21, 34]
+const seeds = firstSeeds(40)
 
 /** Events that the seeds must reach, because they would prove little otherwise. */
 const events = [
@@ -49,7 +49,7 @@ describe('groups of replicas, each from one seed', () => {
 })
 
 /** How many histories of Paxos `npm test` runs. */
-const paxosSeeds = 10
+const paxosSeeds = 20
 
 describe('histories of Paxos, each from one seed', () => {
   const seen = new Set<string>()
