@@ -12,7 +12,8 @@ export function checkResults(
   differences: readonly Difference[],
 ): { readonly passed: number; readonly skipped: number; readonly problems: readonly string[] } {
   const failed = results.filter(({ state }) => state !== 'passed' && state !== 'skipped')
-  const listed = differences.flatMap(({ file, titles }) =>
+  const mustFail = differences.filter(({ isSkipped }) => !isSkipped)
+  const listed = mustFail.flatMap(({ file, titles }) =>
     titles.map((title) => ({
       file,
       title,

@@ -7,9 +7,10 @@ import { isRewording } from './rewording.ts'
 const code = globSync('node_modules/verdict/dist/**/*.cjs')
   .map((file) => readFileSync(file, 'utf8').replaceAll(/^\s*(?:\/\/|\/?\*).*$/gm, ''))
   .join('\n')
+const previousCode = readFileSync('previous-code.txt', 'utf8')
 
 function accepts(received: unknown, expected: unknown): boolean {
-  const isAccepted = received !== expected && isRewording(received, expected, code)
+  const isAccepted = received !== expected && isRewording(received, expected, code, previousCode)
   if (isAccepted) process.stdout.write(`Reworded: ${String(expected)}\n     now: ${String(received)}\n`)
   return isAccepted
 }

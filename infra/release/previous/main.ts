@@ -15,8 +15,7 @@ import { classifyTests } from './public-tests.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const installOptions: Readonly<Record<string, readonly string[]>> = {
-  // The tests use libraries whose optional peers conflict with each other.
-  npm: ['--no-audit', '--no-fund', '--legacy-peer-deps'],
+  npm: ['--no-audit', '--no-fund'],
   pnpm: ['--no-frozen-lockfile'],
 }
 
@@ -40,15 +39,18 @@ function makeProject(include: readonly string[]): void {
     '{infra,test}/package.json',
   ]))
     rmSync(file)
-  for (const file of globSync('packages/*/src/**/*.ts'))
-    writeFileSync(file, `export * from 'verdict/${file.split('/')[1]}'\n`)
+  const sources = globSync('packages/*/src/**/*.ts')
+  writeFileSync('previous-code.txt', sources.map((file) => readFileSync(file, 'utf8')).join('\n'))
+  for (const file of sources) writeFileSync(file, `export * from 'verdict/${file.split('/')[1]}'\n`)
   writeFileSync('packages/cli/src/main.ts', "import 'verdict/bin'\n")
   writeFileSync('package.json', JSON.stringify({ private: true, type: 'module', dependencies }))
   mkdirSync(join(root, '.tools'), { recursive: true })
   symlinkSync(join(root, '.tools'), '.tools')
   cpSync(import.meta.dirname, 'harness', { recursive: true })
+  const skipped = differences.flatMap(({ titles, isSkipped }) => (isSkipped ? titles : []))
   const test = {
     include,
+    testNamePattern: `^${skipped.map((title) => `(?!.*${title.replaceAll(/\W/g, '.')})`).join('')}`,
     globalSetup: './infra/test-runner/setup.ts',
     setupFiles: [
       './infra/test-runner/seeded-properties.ts',

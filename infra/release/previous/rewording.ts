@@ -4,15 +4,14 @@ const wordsOfPhrase = 4
 const codes = /\b(?:[a-z]+(?:-[a-z]+)+|[A-Z]+(?:_[A-Z]+)+|[1-5]\d\d)\b/g
 
 /**
- * Whether a text that a test has received may be a new wording of the one that it expects. The received text must have a phrase from the code of Verdict,
- * so that data and the application's own messages are compared as usual. The expected text must have several words, and its codes must still be there.
+ * Whether a text that a test has received may be a new wording of the one that it expects. The received text must have a phrase that is new in Verdict,
+ * so that data and unchanged messages are compared as usual. The expected text must have several words, and its codes must still be there.
  */
-export function isRewording(received: unknown, expected: unknown, codeOfVerdict: string): boolean {
+export function isRewording(received: unknown, expected: unknown, newCode: string, previousCode: string): boolean {
   const text = expected instanceof RegExp ? expected.source : expected
   if (typeof received !== 'string' || typeof text !== 'string' || !text.includes(' ')) return false
   if (text.match(codes)?.some((code) => !received.includes(code))) return false
   const words = received.split(' ')
-  return words
-    .slice(wordsOfPhrase - 1)
-    .some((_, at) => codeOfVerdict.includes(words.slice(at, at + wordsOfPhrase).join(' ')))
+  const phrases = words.slice(wordsOfPhrase - 1).map((_, at) => words.slice(at, at + wordsOfPhrase).join(' '))
+  return phrases.some((phrase) => newCode.includes(phrase) && !previousCode.includes(phrase))
 }

@@ -14,7 +14,11 @@ test.each([
   ['a text of the application itself', 'another text', false],
   [undefined, 'no lock in time', false],
 ])('%s counts as a rewording of %s: %s', (received, expected, result) => {
-  expect(isRewording(received, expected, `throw new Error('${message}')`)).toBe(result)
+  expect(isRewording(received, expected, `throw new Error('${message}')`, '')).toBe(result)
+})
+
+test('a message that the previous release had too is another error, and not a rewording', () => {
+  expect(isRewording(message, 'no such table', message, message)).toBe(false)
 })
 
 test('a test of the previous release may fail only if it is listed, and must fail then', () => {
