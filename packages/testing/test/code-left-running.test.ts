@@ -80,22 +80,28 @@ test.each([
   expect(store.alone).toEqual(['usage'])
 })
 
-test('with strict, a write after the end of a read-only branch is held, and refused if the writer aborts', async () => {
-  spyOnWarnings()
-  store.isStrict = true
-  let late: Promise<unknown> | undefined
+/** Makes `stock` refuse its commit, and lets the timer write just before. Resolves with the error of that write. */
+function writeDuringRefusedCommit(): Promise<unknown> {
+  const late = Promise.withResolvers<unknown>()
   const open = stock.resource.open.bind(stock.resource)
   vi.spyOn(stock.resource, 'open').mockImplementation(async (options) => {
     const branch = await open(options)
     vi.spyOn(branch, 'commit').mockImplementation(async () => {
-      late = write().catch((error) => error)
+      late.resolve(write().catch((error) => error))
       await branch.rollback()
       return { kind: 'refused', reason: { code: 'sold-out', message: 'No tea is left.', retryable: false } }
     })
     return branch
   })
+  return late.promise
+}
+
+test('with strict, a write after the end of a read-only branch is held, and refused if the writer aborts', async () => {
+  spyOnWarnings()
+  store.isStrict = true
+  const late = writeDuringRefusedCommit()
   await expect(readAndWrite()).rejects.toMatchObject({ reason: { code: 'sold-out' } })
-  expect(await late).toMatchObject({ message: expect.stringContaining('had been rolled back') })
+  expect(await late).toMatchObject({ code: 'unawaited-work', message: expect.stringContaining('had been rolled back') })
   expect(store.alone).toEqual([])
 })
 
@@ -201,4 +207,16 @@ test.each([
   expect(store.alone).toEqual(written)
   const warning = [expect.stringContaining('is in doubt'), { code: 'VERDICT_DIFFERS_FROM_POOL' }]
   if (!isStrict) expect(warnings).toHaveBeenCalledWith(...warning)
+})
+
+test('a held write of a callback whose transaction aborts fails with transaction-over, and is reported as lost', async () => {
+  const warnings = spyOnWarnings()
+  const late = writeDuringRefusedCommit()
+  const transaction = client.transaction(async (tx) => {
+    await tx.on('stock').take()
+    inTimer = AsyncLocalStorage.snapshot()
+  })
+  await expect(transaction).rejects.toMatchObject({ reason: { code: 'sold-out' } })
+  expect([await late, store.alone]).toMatchObject([{ code: 'transaction-over' }, []])
+  expect(warnings).toHaveBeenCalledWith(expect.stringContaining('had been rolled back'), { code: 'VERDICT_LOST_CALL' })
 })

@@ -12,7 +12,7 @@ import {
 import type { World } from '@verdict/runtime'
 import type { Resource } from '../contract/resource.ts'
 import { identityOf } from './current-session.ts'
-import { NoSessionError, OperationRun } from './operation-run.ts'
+import { NoSessionError, OperationRun, UnawaitedWorkError } from './operation-run.ts'
 import { type SurroundingWork, surroundingWork } from './surrounding-work.ts'
 
 // The rules for code that uses the service's database object after its operation, route, job or transaction callback has ended.
@@ -44,8 +44,8 @@ export function isOver(
 
 /**
  * Makes a late query wait for the outcome, because it can no longer join its branch and must not commit before it.
- * @returns undefined if the running code is not late. Otherwise a promise that resolves when the code may use the service's own connections, and rejects with
- * `NoSessionError` if it may not.
+ * @returns undefined if the running code is not late. Otherwise a promise that resolves when the code may use the service's own connections, and rejects
+ * if it may not.
  */
 export function holdLateQuery(resource: Resource<object>): Promise<void> | undefined {
   const work = surroundingWork()
@@ -70,7 +70,13 @@ async function hold(work: SurroundingWork, resource: Resource<object>): Promise<
   // The client learns of a commit before its own databases show it.
   if (unit.outcome === 'committed') await currentContext().transaction?.ownBranchesEnded()
   else if (surroundingWork() === undefined) checkOwnConnections(resource)
-  else throw new NoSessionError(leftRunning(unit.outcome ?? 'in-doubt'))
+  else throw lateQueryError(work, leftRunning(unit.outcome ?? 'in-doubt'))
+}
+
+/** A held query fails with the same class and code as any other use of work that has returned, because applications check for them. */
+function lateQueryError({ transaction }: SurroundingWork, message: string): unknown {
+  if (transaction !== undefined) return transaction.dropLateQuery(message)
+  return Object.assign(new UnawaitedWorkError('a query', 'was asked for afterwards, and not run'), { message })
 }
 
 /**
