@@ -385,9 +385,14 @@ function onVote(
       branch.harmless = vote.kind === 'read-only' && (branch.listed.kind === 'called' || vote.declared === true)
       branch.locksOnly = vote.kind === 'prepared' && vote.locksOnly === true
       if (vote.kind === 'prepared' && commit.sealed.operations !== undefined && !commit.sealed.ordered)
-        commit.announceAtMs ??= nowMs + announceRankAfterMs
+        commit.announceAtMs ??= nowMs + announceDelayMs(timing)
       return whenAllVoted(commit) ?? (commit.sealed.ordered ? prepareAll(commit, nowMs, timing) : [])
   }
+}
+
+/** A raised rank is announced by an early resend, so a group that is configured to resend less often also announces later. */
+function announceDelayMs({ resendMs }: CommitTiming): number {
+  return Math.max(announceRankAfterMs, resendMs / 20)
 }
 
 /**

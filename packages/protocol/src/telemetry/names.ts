@@ -149,7 +149,7 @@ export const spanNames = {
 export const spanEvents = {
   /** Your code threw an error that is not a refusal. */
   exception: 'exception',
-  /** The message was sent again. */
+  /** The message was sent again. In a `submit`, one resend of a prepare is normal if its branch votes more than 25 ms after another branch. */
   resent: 'resent',
   /** A duplicate of the request arrived and was merged with the original. */
   repeated: 'repeated',
