@@ -51,7 +51,7 @@ const otherMeanings: readonly { readonly word: RegExp; readonly files: RegExp; r
   { word: /relay(?!OwnerOf)/i, files: /\/chains?\/|^packages\/http\/|call-chains\.md$/, instead: 'delegation' },
   {
     word: /snapshot(?!Chunk|Reply|Term|ResendMs|PatienceMs|Sent|Failed|Installed|\(|\?)/i,
-    files: /^packages\/raft\/(src\/(?!core\/paxos\/slots)|DESIGN)|\/raft\.md$/,
+    files: /^packages\/raft\/(src\/|DESIGN)|\/raft\.md$/,
     instead: 'state image',
   },
   { word: /\b(local|branch's own)\ssnapshot|\b(has|keeps)Snapshot/i, files: /./, instead: 'read view' },
@@ -67,7 +67,7 @@ const otherMeanings: readonly { readonly word: RegExp; readonly files: RegExp; r
 const fixedName = /(['`])(relay(s|ed)?|snapshot-?)\1|\b(open|write)Snapshot\b/g
 
 test.each(otherMeanings)('code and pages use the term "$instead"', ({ word, files }) => {
-  const found = ['packages/*/src/**/*.ts', 'packages/*/*.md', 'docs/{guides,internals,operate,reference}/**/*.md']
+  const found = ['packages/*/src/**/*.ts', 'packages/*/*.md', 'docs/**/*.md']
     .flatMap((pattern) => sources(pattern))
     .filter(({ path }) => files.test(path))
     .flatMap(({ path, text }) => word.exec(text.replaceAll(fixedName, ''))?.[0].concat(' in ', path) ?? [])

@@ -17,7 +17,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     code: 'const isSameInstance = instance === branch.opening.instance',
     replacement: `if (n === 1 && result.kind === 'relay' && token !== undefined) branch.opening = { instance, token }
   const isSameInstance = instance === branch.opening.instance`,
-    caughtBy: chains(14),
+    caughtBy: chains(142),
   },
   {
     fault: 'C2, in call trees: the owner also makes the calls of a copy that is not pinned',

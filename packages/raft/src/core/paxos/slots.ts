@@ -85,7 +85,7 @@ export function chainAfter(log: LogTail, after: LogIndex, upTo: LogIndex): reado
   return end < 0 ? entries : entries.slice(0, end)
 }
 
-/** Restores the entries after a snapshot to the log: they may be committed, and this disk may be needed for their majority. */
+/** Restores the entries after a state image to the log: they may be committed, and this disk may be needed for their majority. */
 export function keepEntriesAfter(state: RaftState, before: RaftState['log']): void {
   const { log } = state
   for (const entry of before.entries) if (entry.index > log.baseIndex) push(log, entry)
