@@ -57,13 +57,17 @@ export const admissionMutants: readonly Mutant[] = [
     package: 'client',
     code: ' || this.own.branchOf(participant) !== undefined',
     replacement: '',
-    caughtBy: [ring('own-branch')],
+    caughtBy: [
+      test('testing/admission-rank', 'while the branch of the callback is open has the rank 1 for admission (R7)'),
+    ],
   },
   {
     fault: 'the rank for admission leaves out the branch of tx.local',
     package: 'client',
     code: ' || [...this.#waits].some(({ waiter }) => waiter === participant)',
     replacement: '',
-    caughtBy: [ring('local')],
+    caughtBy: [
+      test('testing/admission-rank', 'while the branch of tx.local is open has the rank 1 for admission (R7)'),
+    ],
   },
 ]

@@ -36,7 +36,7 @@ export const guardMutants: readonly Mutant[] = [
     package: 'participant',
     code: ' || this.unit.heldQueries > 0',
     replacement: '',
-    caughtBy: leftRunning('a branch that has only read waits for the outcome if it holds a late write'),
+    caughtBy: leftRunning('a write that a read-only branch holds is not run if the writer aborts'),
   },
   {
     fault: 'guard: a late write of a branch that has only read is dropped beside the commit',

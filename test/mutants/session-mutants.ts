@@ -134,11 +134,11 @@ export const sessionMutants: readonly Mutant[] = [
     caughtBy: shared('MariaDB', 'with mysql2 > a write behind a view is not lost when a later transaction locks a row'),
   },
   {
-    fault: 'renewing the read view undoes a write that is sent meanwhile',
+    fault: 'statements overtake one that waits for a new read view',
     package: 'mysql',
     code: 'while (this.#preparing) await this.#preparing.promise',
     replacement: '',
-    caughtBy: shared('MariaDB', 'with mysql2 > a write that is sent together with the lock is not lost'),
+    caughtBy: shared('MariaDB', 'with mysql2 > a write that is sent together with the lock follows its rollback'),
   },
   {
     fault: "a route waits for the owner's transaction, which is waiting for the route",

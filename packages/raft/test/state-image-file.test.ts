@@ -97,7 +97,7 @@ test('state images of a process that was killed are removed at the next start', 
     await initLmdbStore({ ...identity, path })
     for (const name of ['snapshot-1', 'copy-1234.done']) mkdirSync(join(path, name))
     const store = await openLmdbStore({ ...identity, path })
-    expect(readdirSync(path).filter((name) => /^(state-image|copy)-/.test(name))).toEqual([])
+    expect(readdirSync(path).filter((name) => /^(snapshot|copy)-/.test(name))).toEqual([])
     await store.close()
   }))
 
@@ -117,6 +117,16 @@ test('a store that is closed waits for the copy in progress, and begins no other
     await full.store.close()
     expect((await results).map(({ status }) => status)).toEqual(['fulfilled', 'rejected'])
     expect(full.beside).toEqual([])
+  }))
+
+test('a copy that was waiting is refused as closed before it touches the folder of the store', () =>
+  inFolder(async (path) => {
+    const full = await FullStore.open(path)
+    mkdirSync(join(path, 'snapshot-2')) // stops a second copy before it can crash the process in LMDB
+    const results = Promise.allSettled([1, 2].map(async () => await full.store.writeSnapshot?.()))
+    await setImmediate() // the first has begun
+    await full.store.close()
+    expect((await results)[1]).toMatchObject({ reason: { message: expect.stringContaining('is closed') } })
   }))
 
 describe('a copy for another process', () => {

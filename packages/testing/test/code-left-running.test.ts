@@ -86,11 +86,12 @@ function writeDuringRefusedCommit(): Promise<unknown> {
   const open = stock.resource.open.bind(stock.resource)
   vi.spyOn(stock.resource, 'open').mockImplementation(async (options) => {
     const branch = await open(options)
-    vi.spyOn(branch, 'commit').mockImplementation(async () => {
-      late.resolve(write().catch((error) => error))
-      await branch.rollback()
-      return { kind: 'refused', reason: { code: 'sold-out', message: 'No tea is left.', retryable: false } }
-    })
+    for (const end of ['prepare', 'commit'] as const)
+      vi.spyOn(branch, end).mockImplementation(async () => {
+        late.resolve(write().catch((error) => error))
+        await branch.rollback()
+        return { kind: 'refused', reason: { code: 'sold-out', message: 'No tea is left.', retryable: false } }
+      })
     return branch
   })
   return late.promise
@@ -173,6 +174,14 @@ test('a branch that has only read waits for the outcome if it holds a late write
   await transaction
   await Promise.all(writes)
   expect(store.alone).toEqual(['usage'])
+})
+
+test('without strict, a write that a read-only branch holds is not run if the writer aborts', async () => {
+  const duringCommit = writeDuringRefusedCommit()
+  const { transaction, writes } = writeBeforeOutcome(1, () => undefined)
+  await expect(transaction).rejects.toMatchObject({ reason: { code: 'sold-out' } })
+  await Promise.allSettled([...writes, duringCommit])
+  expect(store.alone).toEqual([])
 })
 
 test('too many late queries abort the transaction, instead of being dropped beside its commit', async () => {

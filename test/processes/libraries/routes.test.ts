@@ -298,6 +298,8 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       const lock = (): Promise<unknown> =>
         pool.transaction(async (inner) => void (await inner.query('select v from cell where id = 0 for update nowait')))
       expect(await reasonOf(() => inRoute('shop', lock, 409, 'GET'))).toMatchObject({ code: 'lock-timeout' })
+      const ignoreStatus = (): Promise<unknown> => inRoute('shop', lock, 409, 'GET').catch(() => undefined)
+      expect(await reasonOf(ignoreStatus)).toMatchObject({ code: 'lock-timeout' })
       expect(await reasonOf(() => inRoute('shop', () => lock().catch(() => 'busy'), 409, 'GET'))).toBe('committed')
     })
 

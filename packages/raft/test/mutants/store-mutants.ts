@@ -386,7 +386,10 @@ export const storeMutants: readonly Mutant[] = [
     code: 'if (this.#closing !== undefined) return Promise.reject(isClosed(this.path))',
     replacement: '',
     caughtBy: [
-      test('raft/state-image-file', 'a store that is closed waits for the copy in progress, and begins no other'),
+      test(
+        'raft/state-image-file',
+        'a copy that was waiting is refused as closed before it touches the folder of the store',
+      ),
     ],
   },
   {
