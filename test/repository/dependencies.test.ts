@@ -20,7 +20,19 @@ const mayKnow: Readonly<Record<string, readonly string[]>> = {
   telemetry: [],
   testing: ['client', 'coordinator', 'lmdb', 'participant', 'postgres', 'protocol', 'raft', 'runtime'],
   broker: [],
-  cli: ['broker', 'client', 'coordinator', 'mysql', 'postgres', 'protocol', 'raft', 'runtime', 'telemetry'],
+  cli: [
+    'broker',
+    'client',
+    'coordinator',
+    'mysql',
+    'participant',
+    'postgres',
+    'protocol',
+    'raft',
+    'runtime',
+    'telemetry',
+    'testing',
+  ],
 }
 
 interface Entry {

@@ -58,3 +58,11 @@ test('the outbox reaches its instance only through OutboxHost', () => {
   expect(fromOutbox.length).toBeGreaterThan(20)
   expect(fromOutbox.filter(([, imported]) => imported.startsWith('instance/'))).toEqual([])
 })
+
+test('the command line loads the trial on demand, and only the trial imports the conformance suite', () => {
+  const lines = sources('packages/cli/src/**/*.ts')
+    .filter(({ path }) => !path.includes('/trial/'))
+    .flatMap(({ text }) => text.split('\n'))
+    .filter((line) => /\/trial\/|'@verdict\/(testing|participant)'/.test(line) && !line.startsWith('import type'))
+  expect(lines).toEqual([expect.stringContaining("await import('../trial/trial.ts')")])
+})

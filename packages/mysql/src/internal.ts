@@ -1,2 +1,3 @@
 // For the command line, which has no driver of MySQL.
-export { schemaSql } from './journal/schema.ts'
+export { faultInAddress, unreached } from './connection/address.ts'
+export { quotedUser, schemaSql } from './journal/schema.ts'

@@ -45,6 +45,16 @@ test('without `pg` and `mysql2` only what needs them is refused, with the comman
   await expect(user.run('node', '-e', "require('verdict/mysql')")).rejects.toThrow('npm install mysql2')
 })
 
+test.each([
+  ['postgres', 'pg'],
+  ['mysql', 'mysql2'],
+])('a trial of %s without its driver names the command that installs %s', async (scheme, driver) => {
+  const trial = ['node_modules/.bin/verdict', 'doctor', '--database', 'DB', '--trial']
+  await expect(user.run('env', `DB=${scheme}://127.0.0.1:0/shop`, ...trial)).rejects.toThrow(
+    `The trial needs the package ${driver}: npm install ${driver}\n`,
+  )
+})
+
 test('without undici, or with an unsupported version, `verdict/http` is refused with the command that installs it', async () => {
   const imported = () => user.run('node', '--input-type=module', '-e', "import { joinHttp } from 'verdict/http'")
   await expect(imported()).rejects.toThrow('verdict/http needs the package undici: npm install undici')

@@ -1,6 +1,6 @@
 import { groupIdOf } from '@verdict/coordinator'
 import { groupName } from '@verdict/protocol'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { type CheckFinding, type Examination, toCheckFindings, toNotices } from '../findings/check.ts'
 import { checks } from '../findings/checks.ts'
@@ -14,9 +14,11 @@ import { readManifest } from '../requests/manifest.ts'
 import { requestReports } from '../requests/reports.ts'
 import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import type { Paint } from '../terminal/terminal.ts'
+import type { TrialOptions } from '../trial/trial.ts'
 import { type GroupOptions, list, withGroupOptions } from './options.ts'
 
-interface DoctorOptions extends GroupOptions {
+interface DoctorOptions extends GroupOptions, TrialOptions {
+  readonly trial?: true
   readonly manifest?: string
   readonly database?: readonly string[]
   readonly strict?: true
@@ -39,7 +41,7 @@ export interface DoctorReport {
 /** Adds `verdict doctor`. */
 export function addDoctorCommand(commands: Command, context: CommandContext): void {
   withGroupOptions(commands.command('doctor'))
-    .description('check for current and upcoming problems and suggest fixes; changes nothing')
+    .description('check for current and upcoming problems and suggest fixes; changes nothing without --trial')
     .option('--strict', 'also exit with 1 if there are only findings that can wait')
     .option('--manifest <file>', "the group's manifest, instead of --group")
     .option(
@@ -47,12 +49,31 @@ export function addDoctorCommand(commands: Command, context: CommandContext): vo
       'environment variables with the URLs of more PostgreSQL databases to check, for example of a service that does not start',
       variableNames,
     )
+    .option(
+      '--trial',
+      'instead, test the PostgreSQL, MySQL or MariaDB server of --database in a scratch database; needs no NATS',
+    )
+    .option('--in-place', 'with --trial: use the database of the URL, which must be empty, instead of creating one')
+    .addOption(
+      new Option('--proxy <mode>', 'with --in-place: the address is a PostgreSQL proxy that keeps sessions').choices([
+        'session',
+      ]),
+    )
+    .addOption(
+      new Option(
+        '--durability <kind>',
+        'with --trial: the storage is durable without fsync or protection of pages',
+      ).choices(['trust-storage']),
+    )
     .addHelpText(
       'after',
       '\nExits with 0 if no action is needed, 1 if action is needed, ' +
-        'and 4 if NATS or the group is unreachable.\n\nExamples:\n  verdict doctor --strict\n  verdict doctor --database ORDERS_DATABASE_URL',
+        'and 4 if NATS or the group is unreachable. A trial exits with 0 if it passes, and with 1 otherwise.\n\nExamples:\n  verdict doctor --strict\n  verdict doctor --database ORDERS_DATABASE_URL\n  verdict doctor --database ORDERS_DATABASE_URL --trial',
     )
     .action(async (options: DoctorOptions) => {
+      if (options.trial) return await (await import('../trial/trial.ts')).trialCommand(context, options)
+      if (options.inPlace || options.proxy || options.durability)
+        throw new CommandError('usage', '--in-place, --proxy and --durability need --trial.')
       const databases = await Promise.all((options.database ?? []).map(examineDatabase))
       const group = await examineGroup(context, options)
       const isUnreachable = group instanceof CommandError

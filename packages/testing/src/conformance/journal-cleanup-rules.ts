@@ -118,7 +118,8 @@ export const journalCleanupRules: readonly Rule[] = [
   {
     sentence: 'collect: shows each committed row of a logged transaction at or below the floor once, and deletes none',
     async check(fixture, resource) {
-      const old = await Promise.all([...below, ...below].map((epoch) => fixture.ended(resource, epoch, 'committed')))
+      const commit = (epoch: number): Promise<BranchNote> => fixture.ended(resource, epoch, 'committed')
+      const old = [...(await Promise.all(below.map(commit))), ...(await Promise.all(below.map(commit)))]
       for (const epoch of above) await fixture.ended(resource, epoch, 'committed')
       for (const epoch of below) await fixture.ended(resource, epoch, 'aborted')
       await fixture.raise(resource, floor)
