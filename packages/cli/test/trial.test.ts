@@ -65,6 +65,17 @@ test.each<Rule>([
   })
 })
 
+test.each([
+  ['the server hides lock waits', 'incomplete', 'lockWaits', {}],
+  ['the role may not read lock waits', 'incomplete', 'lockWaits', { lockWaits: 'no privilege' }],
+  ['no trial causes a failover', 'passed', 'failover', {}],
+  ['the server has no notifications', 'passed', 'notify', { notify: 'none' }],
+] as const)('a trial that leaves out a rule because %s has the result %s', async (_, result, needs, lacks) => {
+  const scratch = { ...fakeScratch(), create: async () => lacks }
+  const report = await runTrial(scratch, [{ ...passing, needs }, passing], signal)
+  expect(report).toMatchObject({ result, passed: ['passes'], notChecked: [{}] })
+})
+
 test('one failed rule fails the trial, which still cleans up', async () => {
   const scratch = fakeScratch()
   const report = await runTrial(scratch, [failing, passing], signal)

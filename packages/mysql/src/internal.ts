@@ -1,3 +1,3 @@
 // For the command line, which has no driver of MySQL.
 export { faultInAddress, unreached } from './connection/address.ts'
-export { quotedUser, schemaSql } from './journal/schema.ts'
+export { quotedUser, schemaSql, tables as tableDefinitions } from './journal/schema.ts'

@@ -1,12 +1,16 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { mysql } from '@verdict/mysql'
+import { postgres } from '@verdict/postgres'
+import { participantName } from '@verdict/protocol'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { noPgBouncer, pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { withDatabase } from '../../../packages/cli/src/trial/scratch.ts'
+import { MysqlScratch } from '../../../packages/cli/src/trial/mysql.ts'
+import { participantTables, withDatabase } from '../../../packages/cli/src/trial/scratch.ts'
 import { password, refusal, startTrial } from './command.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 120_000 })
@@ -85,6 +89,9 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
     const expectPrepared = async (): Promise<void> =>
       expect(await server.sql('shop', server.lists[0])).not.toHaveLength(1)
 
+    const emptyVacant = (): Promise<unknown> =>
+      server.sql('vacant', programs ? 'drop database vacant; create database vacant' : 'drop schema verdict cascade')
+
     beforeAll(async () => {
       server = await (programs ? mysqlServer(programs) : postgresServer())
       before = await state()
@@ -92,16 +99,21 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
     afterEach(async () => expect(await state()).toEqual(before))
     afterAll(() => server.stop())
 
-    test('two whole trials pass at once, in a new and in an empty database', async () => {
+    test('two whole trials run at once, in a new and in an empty database, and pass only with the lock-wait rules', async () => {
       const first = startTrial(urlOf('maker', 'shop'))
       await vi.waitFor(expectPrepared, polling)
       const second = startTrial(urlOf('clerk', 'vacant'), '--in-place')
-      for (const report of await Promise.all([first.report(), second.report()])) {
+      const reports = await Promise.all([first.report(), second.report()])
+      await emptyVacant()
+      for (const report of reports) {
         expect(report.failed).toEqual([])
-        expect(report).toMatchObject({ result: 'passed', server: expect.stringContaining(kind) })
+        expect(report).toMatchObject({ server: expect.stringContaining(kind) })
         expect(report.passed.length).toBeGreaterThan(100)
         expect(report.passed.filter((rule) => /crash|failover|read-only store/.test(rule))).toEqual([])
       }
+      // On MySQL and MariaDB, `clerk` may not read lock waits.
+      expect(reports.map(({ result }) => result)).toEqual(['passed', programs ? 'incomplete' : 'passed'])
+      expect(reports[0].passed).toContainEqual(expect.stringMatching(/^lockWaits:/))
     })
 
     test('a wrong password, a missing privilege and a database in use are refused with their remedies', async () => {
@@ -147,16 +159,51 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
       trial.child.kill('SIGTERM')
       await trial.report()
       expect(await server.sql('vacant', `select participant from ${journal}`)).toEqual([{ participant: 'orders' }])
-      await server.sql(
-        'vacant',
-        programs ? 'drop database vacant; create database vacant' : 'drop schema verdict cascade',
-      )
+      await emptyVacant()
+    })
+
+    test.runIf(programs)('tables that a service creates just after the check for emptiness are not used', async () => {
+      const uri = urlOf('clerk', 'vacant')
+      const scratch = new MysqlScratch(uri, { inPlace: true })
+      await scratch.connect()
+      const client = await createConnection(uri)
+      await client.end()
+      const driver: { query: (options: { sql?: string }, values: unknown) => Promise<unknown> } =
+        Object.getPrototypeOf(client)
+      const send = driver.query
+      const spy = vi.spyOn(driver, 'query').mockImplementation(async function (this: unknown, options, values) {
+        const result = await send.call(this, options, values)
+        if (options.sql?.includes('information_schema.tables')) {
+          spy.mockRestore()
+          const service = mysql({ uri, capacity: 1 })
+          await service.start({ participant: participantName('orders') })
+          await service.stop()
+        }
+        return result
+      })
+      await expect(scratch.create().finally(() => scratch.close())).rejects.toThrow('already exists')
+      await emptyVacant()
+    })
+
+    test('the empty tables of an idle service are not dropped, and the next trial does not use them', async () => {
+      const url = urlOf('clerk', 'vacant')
+      const trial = startTrial(url, '--in-place')
+      await vi.waitFor(expectPrepared, polling)
+      const service = programs ? mysql({ uri: url, capacity: 1 }) : postgres({ connectionString: url, capacity: 1 })
+      await service.start({ participant: participantName('orders') })
+      await service.stop()
+      trial.child.kill('SIGTERM')
+      expect(await trial.report()).toMatchObject({ result: 'interrupted', leftovers: [] })
+      expect(await refusal(url, '--in-place')).toContain('is not empty')
+      for (const table of participantTables)
+        expect(await server.sql('vacant', `select participant from ${server.prefix}${table}`)).toEqual([])
+      await emptyVacant()
     })
   })
 }
 
 describe('other setups', () => {
-  test('a database that silently loses writes fails, and is left empty', async () => {
+  test('a database that silently loses writes fails, and keeps no data of the trial', async () => {
     await using server = await startPostgres()
     await query(
       server,
@@ -173,7 +220,7 @@ describe('other setups', () => {
     expect(
       await query(
         server,
-        `select gid from pg_prepared_xacts union select nspname from pg_namespace where nspname = 'verdict'`,
+        `select gid from pg_prepared_xacts union select participant from verdict.branch union select tablename from pg_tables where tablename ~ 'trial'`,
       ),
     ).toEqual([])
   })
@@ -194,6 +241,7 @@ describe('other setups', () => {
     await using sharing = await startPgBouncer(program, { server: server.url, mode: 'transaction' })
     expect(await refusal(sharing.url)).toContain('direct address')
     expect(await refusal(sharing.url, ...options)).toContain('probably a pooler in transaction mode')
+    await query(server, 'drop schema if exists verdict cascade')
     await using keeping = await startPgBouncer(program, { server: server.url, mode: 'session' })
     expect(await startTrial(keeping.url, ...options).report()).toMatchObject({ result: 'passed', failed: [] })
   })

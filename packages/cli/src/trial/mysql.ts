@@ -1,6 +1,7 @@
+import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type MysqlSession, mysql } from '@verdict/mysql'
-import { quotedUser, unreached } from '@verdict/mysql/internal'
+import { quotedUser, tableDefinitions, unreached } from '@verdict/mysql/internal'
 import type { Resource } from '@verdict/participant'
 import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise'
 import type { Leftover } from './report.ts'
@@ -9,6 +10,7 @@ import {
   checkEmpty,
   checkReached,
   connectTimeoutMs,
+  deletionsOf,
   failWith,
   type Lacks,
   newRun,
@@ -34,6 +36,11 @@ const sessionSettings = `set autocommit = 1, sql_safe_updates = 0, lock_wait_tim
 
 const rowTables = participantTables.map((table) => `verdict_${table}`)
 const selectTables = 'select table_name as name from information_schema.tables where table_schema = database()'
+
+/** A service creates this table first, so the statement fails if one has started since the database was found empty. */
+const createStore =
+  tableDefinitions.find((text) => text.includes(' verdict_store ('))?.replace(' if not exists', '') ??
+  assert.fail('verdict_store has a definition')
 
 /** A scratch database in MySQL or MariaDB. */
 export class MysqlScratch implements Scratch<MysqlSession> {
@@ -80,6 +87,7 @@ export class MysqlScratch implements Scratch<MysqlSession> {
       if (Number(lock?.isMine) !== 1)
         throw new TrialError(`Another trial is running in the database ${database}.`, 'Wait until it has ended.')
       checkEmpty(database, await this.#query(this.#givenUrl, selectTables), remedy)
+      await this.#query(this.#givenUrl, createStore).catch(failWith('The tables could not be created', remedy))
     } else {
       await this.#query(this.#givenUrl, `create database ${this.#name}`).catch(
         failWith('The scratch database could not be created', remedy),
@@ -108,7 +116,7 @@ export class MysqlScratch implements Scratch<MysqlSession> {
     } catch (error) {
       if (!/ACCESS_DENIED/.test(codeOf(error))) throw error
       return {
-        lockWaits: `the user lacks the privilege ${privilege}, so only lock timeouts end deadlocks between databases`,
+        lockWaits: `the user needs the privilege ${privilege}, without which only lock timeouts end deadlocks between databases`,
       }
     }
   }
@@ -154,8 +162,8 @@ export class MysqlScratch implements Scratch<MysqlSession> {
     const found = [...(await this.#prepared())]
     const tables = await this.#query(this.#givenUrl, selectTables)
     for (const { name, run } of ofTrials('scratch', tables)) {
-      const dropped = (await this.#isUsedByService(run, tables)) ? [name] : [...rowTables, 'verdict_store', name]
-      found.push({ run, what: tablesOfTrial, database, statements: [`DROP TABLE IF EXISTS ${dropped.join(', ')}`] })
+      const statements = [...deletionsOf(run, 'verdict_', tables), `DROP TABLE ${name}`]
+      found.push({ run, what: tablesOfTrial, database, statements })
     }
     const databases = await this.#query(this.#givenUrl, 'select schema_name as name from information_schema.schemata')
     for (const { name, run } of ofTrials('scratch', databases))
@@ -188,15 +196,6 @@ export class MysqlScratch implements Scratch<MysqlSession> {
       'prepared',
       rows.map(({ data }) => ({ name: String(data) })),
     )
-  }
-
-  /** Whether another participant has rows in the tables that a trial created in the given database. */
-  async #isUsedByService(run: string, tables: readonly { readonly name: string }[]): Promise<boolean> {
-    for (const { name } of tables.filter((table) => rowTables.includes(table.name))) {
-      const others = `select 1 from ${name} where participant <> ? limit 1`
-      if ((await this.#query(this.#givenUrl, others, [participantOf(run)])).length > 0) return true
-    }
-    return false
   }
 
   async remove({ statements }: Leftover): Promise<void> {

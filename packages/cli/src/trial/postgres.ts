@@ -8,6 +8,7 @@ import {
   checkEmpty,
   checkReached,
   connectTimeoutMs,
+  deletionsOf,
   failWith,
   type Lacks,
   newRun,
@@ -171,9 +172,15 @@ export class PostgresScratch implements Scratch<PostgresSession> {
     const find = async (text: string): Promise<readonly { name: string; run: string }[]> =>
       ofTrials('scratch', await this.#query(this.#givenUrl, text))
     const found = [...(await this.#prepared())]
-    for (const { name, run } of await find(`select tablename as name from pg_tables where schemaname = 'verdict'`)) {
-      const drop = (await this.#isUsedByService(run)) ? `DROP TABLE verdict.${name}` : 'DROP SCHEMA verdict CASCADE'
-      found.push({ run, what: tablesOfTrial, database, statements: [drop] })
+    const tables = await this.#query(
+      this.#givenUrl,
+      `select tablename as name from pg_tables where schemaname = 'verdict'`,
+    )
+    const qualified = tables.map(({ name }) => ({ name: `verdict.${name}` }))
+    for (const { name, run } of ofTrials('scratch', tables)) {
+      const statements = [...deletionsOf(run, 'verdict.', qualified), `DROP TABLE verdict.${name}`]
+      if (tables.length === 1) statements.push('DROP SCHEMA verdict RESTRICT') // Verdict has not started here
+      found.push({ run, what: tablesOfTrial, database, statements })
     }
     for (const { name, run } of await find('select datname as name from pg_database'))
       found.push({ run, what: 'a scratch database', database, statements: [`DROP DATABASE ${name}`] })
@@ -190,16 +197,6 @@ export class PostgresScratch implements Scratch<PostgresSession> {
       database,
       statements: [`ROLLBACK PREPARED '${name}'`],
     }))
-  }
-
-  /** Whether another participant has rows in the tables that a trial created in the given database. */
-  async #isUsedByService(run: string): Promise<boolean> {
-    const text = `select tablename as name from pg_tables where schemaname = 'verdict' and tablename = any($1)`
-    for (const { name } of await this.#query(this.#givenUrl, text, [participantTables])) {
-      const others = `select from verdict.${name} where participant <> $1 limit 1`
-      if ((await this.#query(this.#givenUrl, others, [participantOf(run)])).length > 0) return true
-    }
-    return false
   }
 
   async remove({ what, database, statements }: Leftover): Promise<void> {

@@ -19,7 +19,8 @@ export interface Leftover {
 
 /** What `verdict doctor --trial --json` prints. */
 export interface TrialReport {
-  readonly result: 'passed' | 'failed' | 'interrupted'
+  /** `incomplete` means that no rule failed, but the server or the role kept some from being checked. */
+  readonly result: 'passed' | 'failed' | 'incomplete' | 'interrupted'
   /** The product and its version. Absent if the server was not reached. */
   readonly server?: string
   readonly passed: readonly string[]
@@ -32,8 +33,10 @@ export interface TrialReport {
 }
 
 const conclusions: Readonly<Record<TrialReport['result'], string>> = {
-  passed: 'The database passed the trial. Everything that the trial created has been removed.',
+  passed: 'The database passed the trial.',
   failed: 'The database has not passed the trial.',
+  incomplete:
+    'No rule failed, but the server or the role kept some from being checked, so the database has not passed the trial.',
   interrupted: 'The trial was interrupted, so the database has not passed it.',
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import type { Resource } from '@verdict/participant'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import { checkRule, rulesFor } from '@verdict/testing'
 import { type Lacks, participantOf, type Scratch } from './scratch.ts'
 
@@ -23,6 +24,11 @@ export const neverDone: Lacks = {
   otherRole: noChange,
   losePrepareAnswer: noLoss,
   loseCommitAnswer: noLoss,
+}
+
+/** Whether a trial can pass although this rule was not checked: no trial checks it, or it is about notifications, which only PostgreSQL has. */
+export function isExempt(rule: Rule, reason: string): boolean {
+  return rule.needs === 'notify' || Object.values(neverDone).includes(reason)
 }
 
 /** Ends a rule that can neither pass nor fail. The message is the reason. */
@@ -74,7 +80,7 @@ export async function runRule<Session extends object>(rule: Rule, scratch: Scrat
   const check: Rule['check'] = async (fixture, resource) => {
     if (rule.needs === 'lockWaits' && fixture.facts.lockWaits === undefined)
       throw new NotChecked(
-        'Verdict cannot read lock waits on this server, so only lock timeouts end deadlocks between databases',
+        'Verdict cannot read lock waits on this server (MySQL needs performance_schema, and at least 8.0.40, 8.4.3 or 9.1), so only lock timeouts end deadlocks between databases',
       )
     try {
       await rule.check(fixture, resource)
@@ -94,16 +100,17 @@ export async function runRule<Session extends object>(rule: Rule, scratch: Scrat
     setReplaced: refuse(noChange),
     dispose: async (): Promise<void> => {},
   }
-  const timeout = Promise.withResolvers<never>()
-  const timer = setTimeout(
-    () => timeout.reject(new RuleTimeout(`The rule did not end within ${ruleTimeoutMs / 1_000} s.`)),
-    ruleTimeoutMs,
-  )
   try {
-    await Promise.race([checkRule({ ...rule, check }, { lacks: [], create: async () => store }), timeout.promise])
+    await withTimeLimit(
+      processClock,
+      ruleTimeoutMs,
+      () => checkRule({ ...rule, check }, { lacks: [], create: async () => store }),
+      () => {
+        throw new RuleTimeout(`The rule did not end within ${ruleTimeoutMs / 1_000} s.`)
+      },
+    )
   } finally {
     isOver = true
-    clearTimeout(timer)
     await Promise.allSettled(instances.map((resource) => resource.stop()))
   }
 }

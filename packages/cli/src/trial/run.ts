@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { messageOf } from '@verdict/protocol/internal'
 import type { Failure, Leftover, TrialReport } from './report.ts'
-import { NotChecked, neverDone, type Rule, RuleTimeout, runRule, startRule } from './rules.ts'
+import { isExempt, NotChecked, neverDone, type Rule, RuleTimeout, runRule, startRule } from './rules.ts'
 import { type Scratch, scratchName, TrialError } from './scratch.ts'
 
 /** Further failures usually have the same cause, and the server may be overloaded. */
@@ -33,6 +33,7 @@ export async function runTrial<Session extends object>(
   const remaining = [...rules]
   let server: string | undefined
   let leftovers: readonly Leftover[] = []
+  let unfailed: TrialReport['result'] = 'passed'
   let mayHaveCreated = false
   let step = { check: 'Connecting to the server', remedy: remedies.connect }
   try {
@@ -60,6 +61,7 @@ export async function runTrial<Session extends object>(
       } catch (error) {
         if (error instanceof NotChecked) notChecked.push({ rule: rule.sentence, reason: error.message })
         else failed.push(failureOf(rule.sentence, error, remedies.rule))
+        if (error instanceof NotChecked && !isExempt(rule, error.message)) unfailed = 'incomplete'
         if (error instanceof RuleTimeout) break
       }
       await scratch.clear()
@@ -77,7 +79,7 @@ export async function runTrial<Session extends object>(
   await scratch.close()
   if (signal.reason instanceof TrialError) failed.push(failureOf('Running the rules', signal.reason, remedies.rule))
   notChecked.push(...remaining.map(({ sentence }) => ({ rule: sentence, reason: 'the trial ended early' })))
-  const unfailed = remaining.length > 0 ? 'interrupted' : 'passed'
+  if (remaining.length > 0) unfailed = 'interrupted'
   const result = failed.length > 0 ? 'failed' : unfailed
   return { result, ...(server !== undefined && { server }), passed, failed, notChecked, limits: [limit], leftovers }
 }

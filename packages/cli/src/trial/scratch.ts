@@ -108,8 +108,27 @@ export function checkReached(reached: string | undefined, expected: string, reme
 
 /** @throws TrialError if the database for `--in-place` has any of these objects */
 export function checkEmpty(database: string, objects: readonly unknown[], remedy: string): void {
-  if (objects.length > 0) throw new TrialError(`The database ${database} is not empty, as --in-place requires.`, remedy)
+  if (objects.length > 0)
+    throw new TrialError(
+      `The database ${database} is not empty, as --in-place requires. Verdict's tables count too, even those of an earlier trial.`,
+      remedy,
+    )
 }
 
-/** Describes the tables of a trial that ran with `--in-place`. */
-export const tablesOfTrial = 'the tables of a trial (keep them if a service has started to use this database)'
+/**
+ * Returns the statements that delete a trial's rows from those of Verdict's tables that exist. With `--in-place` these tables are never dropped: a service may
+ * have started to use them, and nothing on the server shows that while the service is idle or stopped.
+ */
+export function deletionsOf(
+  run: string,
+  prefix: string,
+  existing: readonly { readonly name: string }[],
+): readonly string[] {
+  return participantTables
+    .map((table) => `${prefix}${table}`)
+    .filter((table) => existing.some(({ name }) => name === table))
+    .map((table) => `DELETE FROM ${table} WHERE participant = '${participantOf(run)}'`)
+}
+
+/** Describes what a trial with `--in-place` removes. */
+export const tablesOfTrial = 'the table and the rows of a trial'

@@ -13,6 +13,8 @@ import { type Scratch, TrialError, type TrialOptions } from './scratch.ts'
 export type { TrialOptions }
 
 const trustedStorage = 'With --durability trust-storage, the trial assumes that the storage is durable.'
+const keptTables =
+  "With --in-place, Verdict's tables stay in the database. Drop the database yourself if no service uses it."
 
 /**
  * Runs the conformance rules on a user's server, and prints the report.
@@ -34,7 +36,11 @@ export async function trialCommand(
     err(`Trial ${scratch.run} takes about a minute. If it is killed, run the same command to see what it has left.\n`)
     return runTrial(scratch, allRules, signal)
   })
-  const limits = [...report.limits, ...(options.durability ? [trustedStorage] : [])]
+  const limits = [
+    ...report.limits,
+    ...(options.durability ? [trustedStorage] : []),
+    ...(options.inPlace ? [keptTables] : []),
+  ]
   print(context, options.json, { ...report, limits }, (data) => describeTrial(data, paint))
   if (report.result !== 'passed') throw new CommandError('failure', `The trial of ${variable} did not pass.`)
 }
