@@ -35,11 +35,9 @@ export interface ServiceRetirement {
 
 /** Adds `verdict service list`, `retire` and `restore`. */
 export function addServiceCommand(program: Command, context: CommandContext): void {
-  const services = program.command('service').description('inspect the service registry, and retire services')
+  const services = program.command('service').description('show instance lists, and retire services')
   withGroupOptions(services.command('list [name]'))
-    .description(
-      'list the instances that have registered for service discovery; `verdict status` lists the participants',
-    )
+    .description('show the instance lists of service discovery; `verdict status` lists the participants')
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))
   withDecisionOptions(services.command('retire <participant>'))
     .description('mark a participant as permanently removed, so that health checks no longer expect it to run')
@@ -114,9 +112,9 @@ async function list(context: CommandContext, name: string | undefined, options: 
   })
   print(context, options.json, result, () => {
     const { group, services } = result // values are escaped after they are written as JSON, which keeps their meaning
-    if (services.length === 0) return `group ${group}: no instance of ${name ?? 'any service'} has registered\n`
+    if (services.length === 0) return `group ${group}: no instance has registered in ${name ?? 'any instance list'}\n`
     const columns = [
-      { title: 'SERVICE' },
+      { title: 'INSTANCE LIST' },
       { title: 'OWNER' },
       { title: 'SINCE', align: 'right' },
       { title: 'SAYS' },
