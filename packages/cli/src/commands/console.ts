@@ -2,13 +2,13 @@ import { groupIdOf } from '@verdict/coordinator'
 import { groupName } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import { systemClock, withoutLogins } from '@verdict/runtime'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Command } from 'commander'
 import type { CommandContext } from '../command-context.ts'
 import type { ConnectedConsole, RunProgram } from '../console/start-console.ts'
 import { readManifest } from '../requests/manifest.ts'
 import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
 import { onStopSignal } from '../terminal/stop-signal.ts'
-import { waitAtMost } from '../waiting.ts'
 import { type GroupOptions, list, port, withGroupOptions } from './options.ts'
 
 interface ConsoleOptions extends GroupOptions {
@@ -81,7 +81,7 @@ async function stayConnected(
     } catch (error) {
       if (!(error instanceof CommandError && error.exitCode === exitCodes.unavailable)) throw error
       served.disconnected(error.message)
-      if (await waitAtMost(reconnectMs, stopped)) return
+      if (await withTimeLimit(processClock, reconnectMs, () => stopped.then(() => true))) return
     }
   }
 }

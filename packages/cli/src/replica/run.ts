@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import type { Server } from 'node:http'
 import { loggableError } from '@verdict/protocol/internal'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import { onStopSignal } from '../terminal/stop-signal.ts'
-import { waitAtMost } from '../waiting.ts'
 import type { Configuration } from './configuration.ts'
 import { serveHealth } from './health.ts'
 import { accessOf, openReplicaStore, type ReplicaContext, RunningReplica } from './running-replica.ts'
@@ -66,7 +66,7 @@ async function end({ log, telemetry }: ReplicaContext, code: number): Promise<vo
   const written = new Promise((resolve) => {
     log.flush(resolve)
   })
-  await waitAtMost(maxFlushMs, written)
+  await withTimeLimit(processClock, maxFlushMs, () => written)
   process.exit(code)
 }
 

@@ -1,7 +1,7 @@
 import type { GroupId, StatusReport } from '@verdict/protocol'
+import { sleep } from '@verdict/runtime/internal'
 import type { Observation } from '../findings/observation.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
-import { pause } from '../waiting.ts'
 import { requestStatus } from './group.ts'
 import type { GroupClient } from './group-client.ts'
 import { listKeys, readKey } from './keys.ts'
@@ -80,6 +80,6 @@ export async function requestServices(
       const isDone = survey.isAnswered && survey.ageMs >= pauseMs / 2 && (!isFresh || survey.ageMs <= waitedMs + 1)
       if (isDone || waitedMs >= longestMs) return { instances, survey, ...(activity && { activity }) }
     }
-    await pause(clock, pauseMs)
+    await sleep(clock, pauseMs)
   }
 }

@@ -1,6 +1,6 @@
 import type { GroupId, MemberChange, Reconfigured } from '@verdict/protocol'
+import { sleep } from '@verdict/runtime/internal'
 import { CommandError } from '../terminal/exit-codes.ts'
-import { pause } from '../waiting.ts'
 import { type KnownGroup, requestStatus } from './group.ts'
 import type { GroupClient } from './group-client.ts'
 
@@ -83,7 +83,7 @@ async function retryUntilDone<T>(
       if (error.message !== lastReported) waits?.(error.message)
       lastReported = error.message
     }
-    await pause(clock, retryPauseMs)
+    await sleep(clock, retryPauseMs)
   }
 }
 

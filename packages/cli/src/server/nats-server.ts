@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Namespace } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Log } from '@verdict/telemetry'
 import { findNatsServer, type NatsProcess, startNatsProcess } from '../dev/nats-process.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
-import { waitAtMost } from '../waiting.ts'
 import { authorityCertificate, serverCertificate, toPem } from './access/certificates.ts'
 import { readRevocations } from './access/revocations.ts'
 import type { Secrets } from './access/secret.ts'
@@ -94,7 +94,7 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
       if (peers.length > 1) {
         nats.signal('SIGUSR2')
         const exited = nats.lost.catch(() => undefined)
-        await waitAtMost(lameDuckMs, exited)
+        await withTimeLimit(processClock, lameDuckMs, () => exited)
       }
       await nats.kill()
     },

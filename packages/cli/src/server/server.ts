@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { makeManifest } from '@verdict/coordinator'
 import { type GroupId, type GroupName, type MemberChange, parseGroupId } from '@verdict/protocol'
 import { StoreError } from '@verdict/raft'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Log } from '@verdict/telemetry'
 import { addReplica } from '../commands/add-replica.ts'
 import type { ProcessState } from '../replica/health.ts'
@@ -11,7 +12,6 @@ import { findGroup, requestStatus } from '../requests/group.ts'
 import type { GroupClient } from '../requests/group-client.ts'
 import { reconfigure, requestMembers, waitForLog } from '../requests/members.ts'
 import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
-import { waitAtMost } from '../waiting.ts'
 import { type Card, mergeCounts } from './core/card.ts'
 import { type Facts, type Leadership, nextStep, type Step } from './core/next-step.ts'
 import { PeerWatch } from './peer-watch.ts'
@@ -102,7 +102,7 @@ export class Server {
   async stop(): Promise<void> {
     this.#stopping.abort()
     await this.#inTurn(() => this.#stopReplica())
-    await waitAtMost(tickMs, this.#ports.client.world.bus.flush())
+    await withTimeLimit(processClock, tickMs, () => this.#ports.client.world.bus.flush())
   }
 
   get #nowMs(): number {

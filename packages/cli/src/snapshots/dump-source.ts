@@ -5,10 +5,10 @@ import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { changeOfDumpedSchemas, changeOfDumpedTables, serverMark, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
+import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
-import { waitAtMost } from '../waiting.ts'
 
 /** Reads the server's facts, and turns off the timeouts that would end a session while it keeps a snapshot. */
 const selectServer = `
@@ -112,7 +112,9 @@ export async function openDumpSource(
 
 /** Resolves once the file has content, or its writer has ended. */
 async function waitForOutput(file: FileHandle, ended: Promise<unknown>): Promise<void> {
-  for (let isDone = false; !isDone; ) isDone = (await waitAtMost(outputPollMs, ended)) || (await file.stat()).size > 0
+  for (let isDone = false; !isDone; )
+    isDone =
+      (await withTimeLimit(processClock, outputPollMs, () => ended.then(() => true))) || (await file.stat()).size > 0
 }
 
 /**
