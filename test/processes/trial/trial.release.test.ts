@@ -151,10 +151,11 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
     test('the journal stays if a service starts to use the empty database', async () => {
       const trial = startTrial(urlOf('clerk', 'vacant'), '--in-place')
       await vi.waitFor(expectPrepared, polling)
+      const [column, value] = programs ? ['', ''] : [', xid', `, '1'`]
       const journal = `${server.prefix}branch`
       await server.sql(
         'vacant',
-        `insert into ${journal} (id, participant, state, digest) values ('a', 'orders', 'aborted', 'd')`,
+        `insert into ${journal} (id, participant, state, digest${column}) values ('a', 'orders', 'aborted', 'd'${value})`,
       )
       trial.child.kill('SIGTERM')
       await trial.report()

@@ -221,7 +221,7 @@ export class MysqlScratch implements Scratch<MysqlSession> {
   }
 
   async close(): Promise<void> {
-    await Promise.allSettled(this.#pools.values().map((pool) => pool.end()))
+    await Promise.allSettled([...this.#pools.values()].map((pool) => pool.end()))
   }
 
   async #query<Row = { name: string }>(url: string, sql: string, values: string[] = []): Promise<readonly Row[]> {
