@@ -5,7 +5,13 @@ import { postgres } from '@verdict/postgres'
 import { participantName } from '@verdict/protocol'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
-import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import {
+  type MysqlPrograms,
+  mariaDbPrograms,
+  mysqlPrograms,
+  performanceSchema,
+  startMysql,
+} from '../../../infra/servers/mysql.ts'
 import { noPgBouncer, pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
@@ -51,7 +57,10 @@ async function postgresServer(): Promise<Server> {
 }
 
 async function mysqlServer(programs: MysqlPrograms): Promise<Server> {
-  const server = await startMysql(programs)
+  const server = await startMysql({
+    ...programs,
+    settings: [...programs.settings, ...(programs.kind === 'MySQL' ? performanceSchema : [])],
+  })
   const sql: Server['sql'] = async (database, text) => {
     const client = await createConnection({ uri: `${server.url}/${database}`, multipleStatements: true })
     return (await client.query(text).finally(() => client.end()))[0]
@@ -69,7 +78,7 @@ async function mysqlServer(programs: MysqlPrograms): Promise<Server> {
     `create table orders (id int); xa start ${xa}; insert into orders values (1); xa end ${xa}; xa prepare ${xa}`,
   )
   return {
-    url: server.url,
+    url: `${server.url}?allowPublicKeyRetrieval=true`, // a password without TLS needs the server's key
     lists: ['xa recover', 'show databases', 'show tables'],
     prefix: 'verdict_',
     sql,
@@ -120,7 +129,7 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
       expect(await refusal(urlOf('clerk', 'vacant').replace('@', 'x@'))).toMatch(/Check (the|user and) password/)
       expect(await refusal(urlOf('clerk', 'vacant'))).toMatch(/could not be created.*--in-place/)
       expect(await refusal(urlOf('maker', 'shop'), '--in-place')).toContain('is not empty')
-      if (programs) expect(await refusal(`${urlOf('maker', 'shop')}?database=shop`)).toContain('reached shop instead')
+      if (programs) expect(await refusal(`${urlOf('maker', 'shop')}&database=shop`)).toContain('reached shop instead')
       if (kind === 'MySQL') expect(await refusal(urlOf('guest', 'vacant'))).toContain('GRANT XA_RECOVER_ADMIN')
     })
 
