@@ -129,8 +129,17 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
       expect(await refusal(urlOf('clerk', 'vacant').replace('@', 'x@'))).toMatch(/Check (the|user and) password/)
       expect(await refusal(urlOf('clerk', 'vacant'))).toMatch(/could not be created.*--in-place/)
       expect(await refusal(urlOf('maker', 'shop'), '--in-place')).toContain('is not empty')
-      if (programs) expect(await refusal(`${urlOf('maker', 'shop')}&database=shop`)).toContain('reached shop instead')
       if (kind === 'MySQL') expect(await refusal(urlOf('guest', 'vacant'))).toContain('GRANT XA_RECOVER_ADMIN')
+    })
+
+    test.runIf(programs)('a connection that is led to another database is refused', async () => {
+      await server.sql('', `create user stray identified by '${password}'; grant create, drop on *.* to stray`)
+      if (kind === 'MySQL') await server.sql('', 'grant xa_recover_admin on *.* to stray')
+      await server.sql('', `set global init_connect = 'use shop'`)
+      const message = await refusal(urlOf('stray', 'shop')).finally(() =>
+        server.sql('', `set global init_connect = ''`),
+      )
+      expect(message).toContain('reached shop instead')
     })
 
     test('Ctrl-C leaves nothing behind', async () => {
