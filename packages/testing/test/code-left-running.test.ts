@@ -90,7 +90,7 @@ function writeDuringRefusedCommit(): Promise<unknown> {
       vi.spyOn(branch, end).mockImplementation(async () => {
         late.resolve(write().catch((error) => error))
         await branch.rollback()
-        return { kind: 'refused', reason: { code: 'sold-out', message: 'No tea is left.', retryable: false } }
+        return { kind: 'refused' as const, reason: { code: 'sold-out', message: 'No tea is left.', retryable: false } }
       })
     return branch
   })

@@ -238,7 +238,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     package: 'coordinator',
     code: 'others[nth % (others.length + 1)]',
     replacement: 'others[others.length]',
-    caughtBy: [attack('copies', 'another instance soon commits the branch (seed 4)')],
+    caughtBy: [attack('copies', 'another instance also receives the abort (seed 4)')],
   },
   {
     rule: 'R9',
