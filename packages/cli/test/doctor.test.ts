@@ -13,7 +13,7 @@ import {
   type StoreCondition,
   type Viewed,
 } from '@verdict/protocol'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { examine } from '../src/commands/doctor.ts'
 import type { Examination } from '../src/findings/check.ts'
 import { urgentBranchMs, urgentCallMs, urgentLockMs } from '../src/findings/finding.ts'
@@ -321,6 +321,17 @@ describe('verdict doctor', () => {
     expect({ code, out }).toEqual({
       code: 0,
       out: expect.stringMatching(/^! .*unknown.*\n.*\n✓ .*databases, orphans, waiting\n/),
+    })
+  })
+
+  test('recommends a trial for a MySQL URL, instead of connecting to it as PostgreSQL', async () => {
+    vi.stubEnv('STOCK_URL', 'mysql://shop:s3cret@db.invalid/stock')
+    onTestFinished(() => void vi.unstubAllEnvs())
+    expect(
+      await new FakeGroup({ leader: 'n1', reports: all() }).run('doctor', '--database', 'STOCK_URL'),
+    ).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('verdict doctor --database STOCK_URL --trial'),
     })
   })
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { memoryResource } from '@verdict/testing'
 import { expect, test } from 'vitest'
+import { connectionError } from '../src/trial/mysql.ts'
 import { describeTrial, type Leftover } from '../src/trial/report.ts'
 import type { Rule } from '../src/trial/rules.ts'
 import { runTrial } from '../src/trial/run.ts'
@@ -33,7 +34,7 @@ function fakeScratch(): Scratch<object> & { readonly objects: Set<Leftover>; rea
         const { lockWaits: _, ...facts } = await start(context)
         return { ...facts, store: { place: 'fake', text: 'fake' } }
       }
-      return resource
+      return Object.assign(resource, { identify: nothing })
     },
     clear: nothing,
     remove: async (leftover) => void objects.delete(leftover),
@@ -74,6 +75,44 @@ test.each([
   const scratch = { ...fakeScratch(), create: async () => lacks }
   const report = await runTrial(scratch, [{ ...passing, needs }, passing], signal)
   expect(report).toMatchObject({ result, passed: ['passes'], notChecked: [{}] })
+})
+
+test.each([
+  ['queues', { calls: { look: async () => ({ count: 0 }) } }],
+  ['claimNew', { calls: { claimNew: undefined } }],
+  ['acceptsAnyName', { schedules: { acceptsAnyName: undefined } }],
+  ['others', { schedules: { read: async () => ({ rows: new Map() }) } }],
+  ['identify', { resource: { identify: undefined } }],
+])(
+  'a resource without %s fails the trial, because rules would pass untested',
+  async (name, changes: Readonly<Record<string, object | undefined>>) => {
+    const scratch = fakeScratch()
+    const instance: typeof scratch.instance = () => {
+      const resource = scratch.instance()
+      const start = resource.start.bind(resource)
+      resource.start = async (context) => {
+        const { calls, schedules, ...facts } = await start(context)
+        assert.ok(calls && schedules)
+        return { ...facts, calls: { ...calls, ...changes.calls }, schedules: { ...schedules, ...changes.schedules } }
+      }
+      return Object.assign(resource, changes.resource)
+    }
+    expect(await runTrial({ ...scratch, instance }, [passing], signal)).toMatchObject({
+      result: 'failed',
+      passed: [],
+      failed: [{ cause: expect.stringContaining(name) }],
+    })
+  },
+)
+
+test.each([
+  [{ code: 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED' }, 'allowPublicKeyRetrieval=true'],
+  [{ code: 'ER_SECURE_TRANSPORT_REQUIRED' }, 'ssl={'],
+  [{ code: 'HANDSHAKE_SSL_ERROR' }, 'NODE_EXTRA_CA_CERTS'],
+  [new URIError('URI malformed'), '%25'],
+])('the remedy for a failed MySQL login works with a URL alone (%#)', (cause, remedy) => {
+  const error = cause instanceof Error ? cause : Object.assign(new Error('refused'), cause)
+  expect(connectionError(error)).toHaveProperty('remedy', expect.stringContaining(remedy))
 })
 
 test('one failed rule fails the trial, which still cleans up', async () => {

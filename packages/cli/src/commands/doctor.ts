@@ -120,7 +120,7 @@ function variableNames(text: string, others: readonly string[] = []): readonly s
   if (names.every((name) => /^[a-z_]\w*$/i.test(name))) return [...others, ...names]
   throw new CommandError(
     'usage',
-    '--database takes names of environment variables, such as ORDERS_DATABASE_URL, not URLs.',
+    '--database takes names of environment variables, such as ORDERS_DATABASE_URL, not URLs. Write the name without a $.',
   )
 }
 

@@ -8,6 +8,11 @@ import { CommandError } from '../terminal/exit-codes.ts'
 /** A server that takes longer is a finding. */
 const timeoutMs = 5_000
 
+/** Whether a URL names a MySQL or MariaDB database. */
+export function isMysqlUrl(url: string): boolean {
+  return /^(mysql2?|mariadb):\/\//i.test(url)
+}
+
 /**
  * Creates a client, not yet connected, for the PostgreSQL database whose address is in a variable.
  * @throws CommandError if the variable has no address, or the driver is not installed
@@ -39,6 +44,10 @@ export async function databaseClient(
  * @throws as `databaseClient`
  */
 export async function examineDatabase(variable: string): Promise<ExaminedDatabase> {
+  if (isMysqlUrl(envText(process.env[variable] ?? ''))) {
+    const advice = `Without --trial, --database checks only PostgreSQL. For MySQL or MariaDB, run: verdict doctor --database ${variable} --trial`
+    return { variable, condition: { findings: [broken(new Error(advice))] } }
+  }
   const { client, address } = await databaseClient(variable, 'verdict doctor')
   try {
     await client.connect()

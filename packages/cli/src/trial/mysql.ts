@@ -34,6 +34,9 @@ const lockTimeoutS = 5 // the server's default for DROP is a day or more
 
 const sessionSettings = `set autocommit = 1, sql_safe_updates = 0, lock_wait_timeout = ${lockTimeoutS}, innodb_lock_wait_timeout = ${lockTimeoutS}`
 
+const useTls =
+  'For TLS, the URL needs the parameter ssl={"verifyIdentity":true}. If the server has a private CA, set NODE_EXTRA_CA_CERTS to its certificate file. See docs/start/requirements.md#logging-in-to-mysql.'
+
 const rowTables = participantTables.map((table) => `verdict_${table}`)
 const selectTables = 'select table_name as name from information_schema.tables where table_schema = database()'
 
@@ -68,7 +71,7 @@ export class MysqlScratch implements Scratch<MysqlSession> {
     const [given] = await this.#query<{ version: string; database: string; user: string }>(
       this.#givenUrl,
       'select version() as version, database() as `database`, current_user() as user',
-    ).catch((error: unknown) => Promise.reject(unreached(error, undefined)))
+    ).catch((error: unknown) => Promise.reject(connectionError(error)))
     if (!given?.database)
       throw new TrialError('The URL names no database.', 'Use mysql://user:password@host:port/database.')
     this.#given = given
@@ -247,6 +250,21 @@ export class MysqlScratch implements Scratch<MysqlSession> {
     this.#pools.set(url, pool)
     return pool
   }
+}
+
+/** Explains a failed login. The driver and `unreached` advise options, but a trial has only a URL. */
+export function connectionError(error: unknown): Error {
+  if (error instanceof URIError)
+    return new TrialError('The URL contains a % that is not part of a valid encoding.', 'Write it as %25.')
+  if (codeOf(error) === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED')
+    return new TrialError(
+      "The server's password login needs TLS or the server's public key.",
+      `${useTls} On a network that you trust, you can add allowPublicKeyRetrieval=true instead.`,
+    )
+  const failure = unreached(error, undefined)
+  return ['HANDSHAKE_SSL_ERROR', 'ER_SECURE_TRANSPORT_REQUIRED'].includes(codeOf(error))
+    ? new TrialError(failure.message, useTls)
+    : failure
 }
 
 async function readValue<Value>({ sql }: MysqlSession, text: string, key: string): Promise<Value | undefined> {

@@ -50,10 +50,19 @@ export const startRule: Rule = {
     const branch = await fixture.open(resource)
     await branch.rollback()
     assert.ok(calls?.bulk !== undefined && schedules !== undefined, "The outbox's tables could not be created or used.")
-    assert.ok(
-      store !== undefined && branch.snapshot !== undefined && branch.endReadOnly !== undefined,
-      'The resource lacks a feature that the rules check.',
-    )
+    const { queues } = await calls.look({ groups: [fixture.group], operations: [] }, 1)
+    assert.ok(queues !== undefined, "The outbox's index of queues could not be created or used.")
+    const features = {
+      store: store !== undefined,
+      identify: resource.identify !== undefined,
+      snapshot: branch.snapshot !== undefined,
+      endReadOnly: branch.endReadOnly !== undefined,
+      claimNew: calls.claimNew !== undefined,
+      acceptsAnyName: schedules.acceptsAnyName,
+      others: (await schedules.read(fixture.group)).others !== undefined,
+    }
+    for (const [name, exists] of Object.entries(features))
+      assert.ok(exists, `The resource lacks a feature that the rules check: ${name}.`)
   },
 }
 

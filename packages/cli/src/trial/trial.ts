@@ -4,6 +4,7 @@ import { faultInAddress as faultInPostgresAddress } from '@verdict/postgres/inte
 import { messageOf } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
 import { type CommandContext, print } from '../command-context.ts'
+import { isMysqlUrl } from '../requests/database.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
 import { describeTrial } from './report.ts'
 import { allRules } from './rules.ts'
@@ -48,7 +49,7 @@ export async function trialCommand(
 /** Checks the URL in a variable, and loads the driver for it. */
 async function scratchFor(variable: string, options: TrialOptions): Promise<Scratch<object>> {
   const url = envText(process.env[variable] ?? '')
-  const isMysql = /^(mysql2?|mariadb):\/\//i.test(url)
+  const isMysql = isMysqlUrl(url)
   const fault = isMysql ? faultInMysqlAddress({ uri: url }) : faultInOtherUrl(url)
   if (fault !== undefined)
     throw new CommandError('usage', `The variable ${variable} does not contain a database URL: ${fault}`)
