@@ -93,6 +93,10 @@ const remedies: ReadonlyMap<number | string, string> = new Map<number | string, 
   [errorNumbers.tooManyConnections, 'Raise max_connections, or run fewer instances.'],
   [errorNumbers.tooManyOfUser, 'Raise the limit of the user, or run fewer instances.'],
   [errorNumbers.encryptionRequired, 'The server accepts only encrypted connections: add ssl: {}.'],
+  [
+    'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED',
+    'Enable TLS with ssl, or on a network that you trust, add allowPublicKeyRetrieval=true to uri. See docs/start/requirements.md#logging-in-to-mysql.',
+  ],
   ['HANDSHAKE_NO_SSL_SUPPORT', 'Leave ssl out.'],
   ['HANDSHAKE_SSL_ERROR', 'Pass the CA certificate of the server in the option ssl, as in { ca }.'],
 ])
@@ -100,7 +104,7 @@ const remedies: ReadonlyMap<number | string, string> = new Map<number | string, 
 /** The error for an unreachable database, with advice about its address. */
 export function unreached(error: unknown, endpoint: string | undefined): ResourceUnfitError {
   const cause = withoutSecrets(error)
-  const detail = connectionMessage(cause)
+  const detail = connectionMessage(cause).replace(/\.$/, '')
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   const remedy =
     remedies.get(errorNumber(error) ?? code) ??
