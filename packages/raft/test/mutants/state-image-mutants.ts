@@ -172,7 +172,7 @@ export const stateImageMutants: readonly Mutant[] = [
     replacement: 'const waitedMs = chunk.elapsedMs',
     caughtBy: [
       test('raft/state-image', 'a chunk on a slow link is sent again only after the reply to a later heartbeat'),
-      histories,
+      { ...histories, from: 469 },
     ],
   },
   {

@@ -3,6 +3,7 @@ import type { ObservedOperation } from '../../../testing/src/linearizability.ts'
 import { NotLeaderError, OverloadedError, ProposalUncertainError } from '../../src/replica/errors.ts'
 import type { RunningReplica } from '../../src/replica/replica.ts'
 import type { Group, Member } from './group.ts'
+import { check } from './invariants.ts'
 import { type Call, stateAfter } from './register.ts'
 import { encodeCommand, registerValue } from './register-machine.ts'
 
@@ -149,7 +150,14 @@ export class Clients {
 
   async #call(replica: RunningReplica<string>, call: Call): Promise<string> {
     if (call.kind !== 'read') return replica.propose(encodeCommand({ id: `c${++this.#commands}`, call }))
+    // This finds a stale read even if its register has not changed, which the check of linearizability cannot.
+    const { commitIndex } = this.#group.invariants
     await replica.confirmLeadership()
+    const { appliedIndex } = replica.state
+    check(
+      appliedIndex >= commitIndex,
+      () => `a read sees entry ${appliedIndex}, but began after ${commitIndex} was committed`,
+    )
     return registerValue(replica.space, call.key)
   }
 

@@ -30,6 +30,7 @@ export abstract class Invariants {
   readonly #seen = new Map<ReplicaId, Seen>()
   /** The term of a log's last entry, by the store's age and the log's length. */
   readonly #extents = new Map<string, number>()
+  #commitIndex = 0
 
   /** Adds a replica with its disk, or replaces the disk that counts for a known one. */
   add(id: ReplicaId, disk: ReadableDisk): void {
@@ -39,6 +40,11 @@ export abstract class Invariants {
   /** Number of terms with a leader. */
   get terms(): number {
     return this.#leaders.size
+  }
+
+  /** The highest index that any replica has known to be committed. */
+  get commitIndex(): number {
+    return this.#commitIndex
   }
 
   /** Checks the log of a replica after each event. */
@@ -65,6 +71,7 @@ export abstract class Invariants {
     if (state.role.kind === 'leader') this.#lead(id, state, state.role.term)
     for (let index = seen.commitIndex + 1; index <= commitIndex; index++) this.checkCommit(id, state, index)
     seen.commitIndex = commitIndex
+    this.#commitIndex = Math.max(this.#commitIndex, commitIndex)
   }
 
   /**
