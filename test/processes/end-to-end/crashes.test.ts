@@ -20,6 +20,7 @@ const ofTheLeader: readonly Crash[] = [
   { point: 'after flush of a decision', expected: 'committed' },
   { point: 'before decided', expected: 'committed' },
   { point: 'after decided', expected: 'committed' },
+  { point: 'before outcome', expected: 'committed' },
   { point: 'after outcome', expected: 'committed' },
 ]
 

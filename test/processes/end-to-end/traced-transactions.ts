@@ -26,7 +26,7 @@ export async function refused(shop: Shop): Promise<string> {
 /** The leader crashes when the decision is recorded, before it sends the outcome: another leader finds the record. */
 export async function recovered(shop: Shop): Promise<string> {
   const key = await newKey(shop)
-  const crash = armCrash([await leaderOf(shop)], 'before decided')
+  const crash = armCrash([await leaderOf(shop)], 'before outcome')
   const placing = submitOrder(shop, key, newOrder())
   await (await crash.victim()).start()
   await placing
