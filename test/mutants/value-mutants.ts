@@ -156,6 +156,6 @@ export const valueMutants: readonly Mutant[] = [
     package: 'participant',
     code: 'return inspect(details, { breakLength: Number.POSITIVE_INFINITY })',
     replacement: 'throw new TypeError()',
-    caughtBy: [test('participant/define', 'a refusal > has code, message and whether to retry')],
+    caughtBy: [test('participant/define', 'a refusal > describes details that JSON cannot represent')],
   },
 ]

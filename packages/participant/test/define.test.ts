@@ -120,9 +120,15 @@ describe('a refusal', () => {
       'sold-out {"left":{"a":0},"missing":["a"]}',
       false,
     ],
-    [refuse('sold-out', { order }), 'sold-out', "sold-out { order: { sku: 'a', lines: [ [Object] ] } }", false],
   ])('has code, message and whether to retry', (refusal, code, message, retryable) => {
     expect(refusal).toBeInstanceOf(Refusal)
     expect(refusal).toMatchObject({ code, message, retryable })
+  })
+
+  test('describes details that JSON cannot represent', () => {
+    const refusal = refuse('sold-out', { order })
+    const message = "sold-out { order: { sku: 'a', lines: [ [Object] ] } }"
+    expect(refusal).toBeInstanceOf(Refusal)
+    expect(refusal).toMatchObject({ code: 'sold-out', message, retryable: false })
   })
 })

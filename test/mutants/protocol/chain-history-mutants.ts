@@ -25,7 +25,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     code: 'const isSameInstance = instance === branch.opening.instance',
     replacement: `if (result.kind === 'relay') return { meaning: 'underway', effects: takeDelegation(delegations, result) }
   const isSameInstance = instance === branch.opening.instance`,
-    caughtBy: chains(241, 1, manyCopies),
+    caughtBy: chains(274, 1, manyCopies),
   },
   {
     fault: 'C2, in call trees: the owner takes the value of a copy that is not pinned',
@@ -33,7 +33,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     code: 'const isSameInstance = instance === branch.opening.instance',
     replacement: `if (n === 1 && result.kind === 'value' && token !== undefined) branch.opening = { instance, token }
   const isSameInstance = instance === branch.opening.instance`,
-    caughtBy: chains(1),
+    caughtBy: chains(313, 1),
   },
   {
     fault: 'C3, in call trees: a repeated delegation is made again while its call is running',
@@ -80,7 +80,7 @@ export const chainHistoryMutants: readonly Mutant[] = [
     replacement: `this.#state.branches.rollbackReason = undefined
       this.#state.branches.byParticipant.delete(participant)
       return { kind: 'refused', reason, ...(response && { response }) }`,
-    caughtBy: chains(10),
+    caughtBy: chains(28),
   },
   {
     fault: 'C4, in call trees: a delegated call does not wait for its turn',

@@ -63,7 +63,11 @@ async function mysqlServer(programs: MysqlPrograms): Promise<Server> {
   })
   const sql: Server['sql'] = async (database, text) => {
     const client = await createConnection({ uri: `${server.url}/${database}`, multipleStatements: true })
-    return (await client.query(text).finally(() => client.end()))[0]
+    try {
+      return (await client.query(text))[0]
+    } finally {
+      await client.end()
+    }
   }
   for (const user of ['maker', 'clerk', 'guest'])
     await sql('', `create user ${user} identified by '${password}' with max_user_connections 20`)
@@ -136,10 +140,11 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
       await server.sql('', `create user stray identified by '${password}'; grant create, drop on *.* to stray`)
       if (kind === 'MySQL') await server.sql('', 'grant xa_recover_admin on *.* to stray')
       await server.sql('', `set global init_connect = 'use shop'`)
-      const message = await refusal(urlOf('stray', 'shop')).finally(() =>
-        server.sql('', `set global init_connect = ''`),
-      )
-      expect(message).toContain('reached shop instead')
+      try {
+        expect(await refusal(urlOf('stray', 'shop'))).toContain('reached shop instead')
+      } finally {
+        await server.sql('', `set global init_connect = ''`)
+      }
     })
 
     test('Ctrl-C leaves nothing behind', async () => {
@@ -200,7 +205,11 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
         }
         return result
       })
-      await expect(scratch.create().finally(() => scratch.close())).rejects.toThrow('already exists')
+      try {
+        await expect(scratch.create()).rejects.toThrow('already exists')
+      } finally {
+        await scratch.close()
+      }
       await emptyVacant()
     })
 

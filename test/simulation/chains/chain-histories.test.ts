@@ -24,7 +24,8 @@ describe('random call trees, under lost, doubled and late messages and dying pro
   test.each([
     ['a delegation follows a gap', 62, []],
     ['a call reverses the direction of one that has ended', 82, []],
-    ['a copy that is not pinned sends the next delegation first', 241, manyCopies],
+    ['a copy that is not pinned sends the next delegation first', 274, manyCopies],
+    ['a copy that is not pinned returns its value first', 313, []],
     ['the owner aborts without knowing a branch whose only delegation was lost', 7_101_620, []],
   ])('keep every promise if %s', async (_, seed, given) => {
     const history = await runChainHistory(seed, { given })
