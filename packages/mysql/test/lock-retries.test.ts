@@ -85,18 +85,28 @@ test('an equal statement that has waited and succeeded shows progress, but one w
   expect(await other.isRepeated({ hasNewHolder: false })).toBe(false)
 })
 
-test('a statement with other values shows progress until the lock waits have been read often enough', async () => {
+test.each([
+  ['shows progress if the lock waits have hardly been read', { emptyReads: 2 }, true],
+  [
+    'shows progress if one holder was seen only briefly',
+    { emptyReads: 0, holderSeen: { firstMs: 0, lastMs: 30 } },
+    true,
+  ],
+  [
+    'is ignored if one holder was seen throughout',
+    { emptyReads: 0, holderSeen: { firstMs: 0, lastMs: 60_000 } },
+    false,
+  ],
+  ['is ignored if the server does not list the wait', { emptyReads: 3 }, false],
+])('a statement with other values %s', async (_, reads, isRepeated) => {
   const retries = new LockRetries()
   using served = open(retries)
-  using unread = open(retries)
-  using stuck = open(retries)
-  await Promise.all([served.start(), unread.start(take, 2), stuck.start(take, 3)])
+  using waiter = open(retries)
+  await Promise.all([served.start(), waiter.start(take, 2)])
   await sleep(110) // the duration of the statement
   await served.succeed()
-  unread.activity.unchangedReads = 2
-  stuck.activity.unchangedReads = 3
-  expect(await unread.isRepeated({ hasNewHolder: false })).toBe(true)
-  expect(await stuck.isRepeated({ hasNewHolder: false })).toBe(false)
+  Object.assign(waiter.activity, reads)
+  expect(await waiter.isRepeated({ hasNewHolder: false })).toBe(isRepeated)
 })
 
 test.each([

@@ -94,11 +94,28 @@ test('a row has a new holder only if none of the earlier holders of the same sta
   expect(await runStatement([4], [], [5])).toBe(true)
 })
 
-test('reads that show no new holder are counted, also if they show nothing', async () => {
+test('reads that show no holder are counted until one does', async () => {
   let blockers: readonly number[] = []
   const waits = new BranchWaits('counted', address, async () => [{ waiter: 1, what: 'item', blockers }])
   const activity = Object.assign(waits.add(1, a), { runningSinceMs: -1 })
-  const counts = [activity.unchangedReads]
-  for (blockers of [[2], [], [2], [3]]) counts.push(await waits.read(0).then(() => activity.unchangedReads))
-  expect(counts).toEqual([undefined, 1, 2, 3, 0])
+  const counts = [activity.emptyReads]
+  for (blockers of [[2], [], [], [2], [], [3]]) counts.push(await waits.read(0).then(() => activity.emptyReads))
+  expect(counts).toEqual([undefined, 0, 1, 2, 0, 1, 0])
+})
+
+test('a holder is timed from its first read, and the next transaction in its session is a new holder', async () => {
+  const waits = new BranchWaits('reused', address, async () => [{ waiter: 1, what: 'item', blockers: [2] }])
+  const activity = Object.assign(waits.add(1, a), { runningSinceMs: -1 })
+  const owners = ownersAt('reused', address)
+  owners.set(2, b)
+  await waits.read(0)
+  const firstMs = Number(activity.holderSeen?.firstMs)
+  await waits.read(0)
+  expect(activity.holderSeen?.firstMs).toBe(firstMs)
+  expect(activity.holderSeen?.lastMs).toBeGreaterThan(firstMs)
+  expect(activity.newHolderAtMs).toBeUndefined()
+  owners.set(2, c)
+  await waits.read(0)
+  expect(activity.newHolderAtMs).toBeGreaterThan(firstMs)
+  expect(activity.holderSeen?.firstMs).toBe(activity.newHolderAtMs)
 })

@@ -10,8 +10,8 @@ import { changesOnlyRows, firstWord, labelOf, readsLastResult, type Statement } 
 /** A statement that took this long has probably waited for its lock. A faster one may come from the holder itself, and shows no progress. */
 const minWaitMs = 100
 
-/** It takes this many reads of the lock waits to show that a holder is stuck. In a long queue, they can take longer than one lock timeout. */
-const conclusiveReads = 3
+/** After this many reads in a row without a holder, the server is assumed not to list this wait. */
+const maxEmptyReads = 3
 
 interface Attempt {
   readonly call: ClientCall
@@ -63,9 +63,12 @@ export class LockRetries {
 }
 
 function hasQueueAdvanced(attempt: Attempt, activity: SessionActivity | undefined): boolean {
-  const { newHolderAtMs = 0, unchangedReads = conclusiveReads } = activity ?? {}
+  const { newHolderAtMs = 0, holderSeen, emptyReads = maxEmptyReads } = activity ?? {}
   if (attempt.isEqualServed || newHolderAtMs > attempt.sentAtMs) return true
-  return attempt.isSimilarServed && unchangedReads < conclusiveReads
+  // On a busy server, reads are irregular and can miss a new holder. They show a stuck holder only if they span much of the wait.
+  const heldMs = holderSeen === undefined ? 0 : holderSeen.lastMs - holderSeen.firstMs
+  const isStuck = heldMs >= (timers.nowMs() - attempt.sentAtMs) / 2
+  return attempt.isSimilarServed && !isStuck && emptyReads < maxEmptyReads
 }
 
 /** Whether a call is a single statement about rows that has no time limit of its own, and whose failed run cannot affect the next one. */

@@ -45,7 +45,8 @@ export class LockMonitor {
     if (this.#activity === undefined) return
     this.#activity.runningSinceMs = Number.POSITIVE_INFINITY
     this.#activity.holders = []
-    this.#activity.unchangedReads &&= 0
+    this.#activity.holderSeen = undefined
+    this.#activity.emptyReads &&= 0
   }
 
   /** The holders of the lock that an error is about, if they are known. */

@@ -14,8 +14,10 @@ export interface SessionActivity {
   holders?: SessionWait['blockers']
   /** When a read last showed that all those holders had been replaced, by `timers.nowMs`. */
   newHolderAtMs?: number
-  /** How many reads since then, or since the statements began, have shown no new holder. Undefined if nothing reads the waits of this resource. */
-  unchangedReads?: number | undefined
+  /** When reads first and last showed the current holder, by `timers.nowMs`. */
+  holderSeen?: { readonly firstMs: number; readonly lastMs: number } | undefined
+  /** How many reads in a row have failed or shown no holder. Undefined if nothing reads the waits of this resource. */
+  emptyReads?: number | undefined
 }
 
 /** A lock wait as the server shows it. Sessions are given by their ids at the server. */
@@ -52,7 +54,7 @@ export class BranchWaits implements LockWaitSource {
 
   /** Watches the session of a branch until `delete`. Pass the result to the branch's `LockMonitor`. */
   add(session: number, id: TransactionId): SessionActivity {
-    const activity = { id, runningSinceMs: Number.POSITIVE_INFINITY, unchangedReads: this.#isRead ? 0 : undefined }
+    const activity = { id, runningSinceMs: Number.POSITIVE_INFINITY, emptyReads: this.#isRead ? 0 : undefined }
     this.#open.set(session, activity)
     return activity
   }
@@ -62,20 +64,24 @@ export class BranchWaits implements LockWaitSource {
   }
 
   async read(minRunningMs: number): Promise<readonly LockWait[] | undefined> {
-    if (!this.#isRead) for (const activity of this.#open.values()) activity.unchangedReads = 0
+    if (!this.#isRead) for (const activity of this.#open.values()) activity.emptyReads = 0
     this.#isRead = true
     if (this.#budget.pauseMs > 0) await this.#budget.pause()
     if (!this.#hasRunSince(timers.nowMs() - minRunningMs)) return undefined
     const running = new Map([...this.#open].filter(([, { runningSinceMs }]) => Number.isFinite(runningSinceMs)))
     const owners = new Map(this.#owners)
     const waits = await this.#readWaits([...running.keys()]).finally(() => {
-      for (const activity of running.values()) activity.unchangedReads = (activity.unchangedReads ?? 0) + 1
+      for (const activity of running.values()) activity.emptyReads = (activity.emptyReads ?? 0) + 1
     })
     // If a session has passed to another branch during the query, it is unknown which of the two the server saw. The next read shows it.
     return waits.flatMap(({ waiter, what, blockers }) => {
       const activity = running.get(waiter)
       if (activity === undefined || activity !== this.#open.get(waiter)) return []
-      noteHolders(activity, blockers)
+      // The next holder may use the same session, so holders are compared by their transactions where those are known.
+      noteHolders(
+        activity,
+        blockers.map((blocker) => (typeof blocker === 'number' ? (owners.get(blocker) ?? blocker) : blocker)),
+      )
       const named = blockers.flatMap((blocker) => this.#name(blocker, owners))
       const holders = blockers.flatMap((blocker) => (typeof blocker === 'number' ? [this.#prefix + blocker] : []))
       return [{ waiter: activity.id, what, blockers: named, sessions: { waiter: this.#prefix + waiter, holders } }]
@@ -102,9 +108,10 @@ export class BranchWaits implements LockWaitSource {
 function noteHolders(activity: SessionActivity, holders: SessionWait['blockers']): void {
   if (holders.length === 0 || !Number.isFinite(activity.runningSinceMs)) return
   const { holders: before = [] } = activity
-  if (before.length > 0 && !holders.some((holder) => before.includes(holder))) {
-    activity.newHolderAtMs = timers.nowMs()
-    activity.unchangedReads = 0
-  }
+  const nowMs = timers.nowMs()
+  const isSame = holders.some((holder) => before.includes(holder))
+  if (before.length > 0 && !isSame) activity.newHolderAtMs = nowMs
+  activity.holderSeen = { firstMs: isSame ? (activity.holderSeen?.firstMs ?? nowMs) : nowMs, lastMs: nowMs }
+  activity.emptyReads = 0
   activity.holders = holders
 }
