@@ -59,7 +59,8 @@ async function startFastify(): Promise<RunningService> {
   const adapter = createRequire(new URL('../../../packages/nestjs/', import.meta.url)).resolve(
     '@nestjs/platform-fastify',
   )
-  const app = (createRequire(adapter)('fastify') as () => Fastify)()
+  // The test decides when the warm-up ends, which can take longer than Fastify's default limit for a hook.
+  const app = (createRequire(adapter)('fastify') as (options: object) => Fastify)({ pluginTimeout: 0 })
   app.get('/other', async () => 'answered')
   app.post('/entries', addEntry)
   app.addHook('onReady', warmUp)
