@@ -87,6 +87,12 @@ export const formingMutants: readonly Mutant[] = [
     'a learner replaces only silent members of its own name',
   ),
   rule(
+    'a copy ignores a higher count while another server has its name',
+    'const witness = findWitness(facts)',
+    'const witness = problem && !me.isRunning ? undefined : findWitness(facts)',
+    'a copy does not wait for the original server to stop',
+  ),
+  rule(
     'a server ignores a higher count of its store',
     '(counts[replica] ?? 0) > (me.counts[replica] ?? 0)',
     'false',

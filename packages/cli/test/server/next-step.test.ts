@@ -158,6 +158,11 @@ const steps: readonly (readonly [string, Facts, Step | object])[] = [
     facts(stopped('a', { counts: { a: 4 } }), [running(b1, { counts: { a: 5 } })]),
     { kind: 'set-aside', witness: 'b' },
   ],
+  [
+    'a copy does not wait for the original server to stop',
+    facts(stopped('a', { counts: { a: 4 } }), [running('a', { counts: { a: 5 } })]),
+    { kind: 'set-aside', witness: 'a' },
+  ],
   ['a store that runs twice is set aside', facts(running('a'), [running('a')], led()), { kind: 'set-aside' }],
   [
     'a store that is no longer a member is set aside',

@@ -72,6 +72,9 @@ export function nextStep(facts: Facts): Step {
       : others.some(({ name }) => name === me.name)
         ? { code: 'same-name' }
         : undefined
+  // Rule 8 comes first. If a copy only waited for the other server of its name to stop, it would then run without a witness.
+  const witness = findWitness(facts)
+  if (witness !== undefined) return { kind: 'set-aside', witness: witness.name }
   // A mistake on one other machine must not stop a group that works.
   if (problem !== undefined && !me.isRunning) return ask(problem)
   const [group] = groups
@@ -132,14 +135,20 @@ function formerSelves({ name, replica }: Card, members: readonly string[]): read
   return members.filter((id) => id !== replica && hasName(id, name))
 }
 
+/** A server that shows this store to be a copy. Two copies that have started at the same moment may have equal counts. */
+function findWitness({ me, others }: Facts): Card | undefined {
+  const { replica } = me
+  if (replica === undefined) return undefined
+  const ofGroup = others.filter(({ group }) => group === me.group)
+  return (
+    ofGroup.find(({ counts }) => (counts[replica] ?? 0) > (me.counts[replica] ?? 0)) ??
+    ofGroup.find((other) => other.replica === replica && other.isRunning && me.isRunning)
+  )
+}
+
 /** Returns the step that keeps a store from running, if it must not run. */
 function checkStore({ me, others, leadership, isOutdated }: Facts, replica: string): Step | undefined {
   if (isOutdated) return ask({ code: 'outdated' })
-  // Rule 8. Two copies that have started at the same moment may have equal counts.
-  const witness =
-    others.find(({ counts }) => (counts[replica] ?? 0) > (me.counts[replica] ?? 0)) ??
-    others.find((other) => other.replica === replica && other.isRunning && me.isRunning)
-  if (witness !== undefined) return { kind: 'set-aside', witness: witness.name }
   // Rule 9. Only a restore makes two stores of one group that do not know each other.
   const stranger = others.find(
     (other) => (other.isRunning || !me.isRunning) && excludes(me, other) && excludes(other, me),
