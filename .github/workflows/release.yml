@@ -1,4 +1,4 @@
-# Publishes the package and the image from a tag such as v0.5.0. CONTRIBUTING.md lists the variables and secrets.
+# Publishes the package and the image from a tag such as v0.6.0. CONTRIBUTING.md lists the variables and secrets.
 name: Release
 
 on:
