@@ -22,11 +22,13 @@ const program = (name: string): string => join(import.meta.dirname, 'front-page'
 
 test('the code on the front page is that of two programs, which commit in both databases or in neither', async () => {
   const blocks = [...read('README.md').matchAll(/```ts\n([\s\S]*?)```/g)].map(([, shown]) => shown)
-  const [stock, orders, errorHandler, ...others] = blocks
+  const [stock, orders, ...others] = blocks
+  const [errorHandler] =
+    /^const handleError[\s\S]*?^app\.use\(handleError\)$/m.exec(read('docs/guides/errors-and-retries.md')) ?? []
   expect(readFileSync(program('stock'), 'utf8')).toContain(stock)
   expect(readFileSync(program('orders'), 'utf8')).toContain(orders)
   expect(readFileSync(program('orders'), 'utf8')).toContain(errorHandler)
-  expect(read('docs/guides/errors-and-retries.md')).toContain(errorHandler)
+  expect(errorHandler).toContain('error.answer')
   expect(others).toEqual([])
 
   using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-front-page-'))
