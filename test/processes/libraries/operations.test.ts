@@ -53,15 +53,21 @@ test('branches go where the pool of the service goes, with its password and its 
   expect(pool.totalCount).toBe(0)
 })
 
-const page = readFileSync(join(import.meta.dirname, '../../../docs/guides/libraries.md'), 'utf8')
+const guide = (name: string): string =>
+  readFileSync(join(import.meta.dirname, `../../../docs/guides/${name}.md`), 'utf8')
+const sectionOf = (library: string): string | undefined =>
+  guide('libraries')
+    .split('\n## ')
+    .find((section) => section.toLowerCase().startsWith(`${library}\n`))
 const programOf = (name: string): string => readFileSync(join(import.meta.dirname, `programs/${name}.ts`), 'utf8')
 
 test.each(Object.keys(shops).filter((name) => !name.includes(' on ')))(
   'the program with the resource that the page shows for %s charges an account',
   async (name) => {
     const [, joined, followed] =
-      /resource: (postgres\(.*),$|^(const database = [\s\S]*?)\n\n/m.exec(programOf(name)) ?? []
-    expect(page).toContain(joined ?? followed?.replaceAll(/^const/gm, 'export const'))
+      /resource: postgres\((\w+)\),$|^(const database = [\s\S]*?)\n\n/m.exec(programOf(name)) ?? []
+    if (joined === undefined) expect(guide(name)).toContain(followed?.replaceAll(/^const/gm, 'export const'))
+    else expect(sectionOf(name)).toContain(`database: ${joined} }`)
     const { payments } = (await import(`./programs/${name}.ts`)) as typeof import('./programs/drizzle.ts')
     await using _serving = await payments.serve({ world: verdict.world })
     const charge = (cents: number) =>
