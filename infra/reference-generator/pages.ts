@@ -2,6 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { writeCommands, writeExits, writeFlags } from './commands.ts'
 import { writeComparison } from './comparison.ts'
+import { writeContents } from './contents.ts'
 import type { Context } from './context.ts'
 import { Declarations } from './declarations.ts'
 import { writeCodes, writeErrors } from './errors.ts'
@@ -20,6 +21,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 
 /** What writes a part, by the first word of its marker: the others are its subjects. */
 const writers: Readonly<Record<string, (subjects: readonly string[], context: Context) => string>> = {
+  contents: writeContents,
   essentials: writeEssentials,
   names: writeNames,
   entries: writeEntries,
@@ -65,7 +67,7 @@ export async function writePages(): Promise<ReadonlyMap<string, string>> {
         text.replaceAll(part, (_, begin: string, kind: string, subjects: string, end: string) => {
           const write = writers[kind]
           if (write === undefined) throw new Error(`${page}: nothing writes a part "${kind}"`)
-          return `${begin}\n\n${write(subjects.trim().split(' '), { page, declarations, sections, outputs })}\n\n${end}`
+          return `${begin}\n\n${write(subjects.trim().split(' '), { page, text, declarations, sections, outputs })}\n\n${end}`
         }),
       ]),
   ])

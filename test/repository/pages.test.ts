@@ -55,6 +55,13 @@ test('each source that a page names is there', () => {
   expect(found).toEqual([])
 })
 
+test('each guide or reference page of more than 3,000 words has a table of contents', () => {
+  const long = sources('docs/{start,guides,reference}/*.md').filter(({ text }) => text.split(/\s+/).length > 3_000)
+  const without = long.filter(({ text }) => !text.includes('<!-- reference: contents -->')).map(({ path }) => path)
+  expect(long.length).toBeGreaterThan(0)
+  expect(without, 'copy the part "contents" from another page, and run `npm run reference`').toEqual([])
+})
+
 test('a source that is gone is found', () => {
   const text = 'In `client/call.ts`, `call.ts`, `test/raft`; not in `core/call.ts`, `raft/call.ts`, `cal.ts`.'
   const paths = ['packages/client/src/requests/call.ts', 'test/raft/replica.ts']

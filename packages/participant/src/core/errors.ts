@@ -4,7 +4,7 @@ export type ParticipantErrorCode =
   | 'bad-definition'
   /**
    * `serve` was called for a participant that is already being served, or whose resource belongs to another participant. Define another participant with a
-   * separate resource, or start another process. If you use hot reloading, set `takeOver`: docs/guides/transactions.md#hot-reloading.
+   * separate resource, or start another process. If you use hot reloading, set `takeOver`: docs/guides/bundling-and-serverless.md#hot-reloading.
    */
   | 'already-serving'
   /** `tx.local` was called with a participant that this process does not serve. Await the participant's `serve` before the first transaction. */

@@ -48,7 +48,7 @@ export interface Address {
 export interface PoolOption {
   /**
    * Your `pg.Pool`, as an alternative to an address. Verdict opens separate connections for branches, configured like
-   * those of the pool: docs/guides/libraries.md#connections-and-pool-hooks.
+   * those of the pool: docs/guides/queries.md#connections-and-pool-hooks.
    * @default the address options are used
    */
   readonly pool?: Pick<pg.Pool, 'options'> | undefined

@@ -3,7 +3,7 @@ import { type Reason, reasonCodes } from '@verdict/protocol'
 /**
  * An operation used its branch incorrectly. It sent a statement that would end the transaction, sent a statement after
  * the branch had ended, used a library feature that branches do not support, or saved a model object from an aborted
- * attempt: docs/guides/libraries.md#what-is-different-from-a-pool.
+ * attempt: docs/guides/queries.md#what-is-different-from-a-pool.
  */
 export class BranchMisuseError extends Error {
   override readonly name = 'BranchMisuseError'
