@@ -94,8 +94,7 @@ export function writeOptions(types: readonly string[], { page, declarations }: C
   const rows = members.map((one) => {
     const value = known.has(one.name) ? shown(one.name, known.get(one.name)) : one.tags.get('default')
     if (value === undefined && one.isOptional) throw new Error(`${type}.${one.name} has no @default`)
-    const kind = one.type === '' ? 'function' : one.type.length > maxTypeLength ? '' : code(one.type)
-    return [code(one.name), kind, cell(literals(value ?? 'required'), page), cell(docOf(one, type), page)]
+    return [code(one.name), typeOf(one), cell(literals(value ?? 'required'), page), cell(docOf(one, type), page)]
   })
   const columns = [code(type), 'type', 'default', '']
   const essential = essentialOptions[type]?.map(code)
@@ -106,6 +105,14 @@ export function writeOptions(types: readonly string[], { page, declarations }: C
   return [table(columns, usual), 'Most services do not need the advanced options:', table(columns, advanced)].join(
     '\n\n',
   )
+}
+
+/** The type of an option. A long type is replaced by its kind. */
+function typeOf({ type }: Declared): string {
+  if (type === '') return 'function'
+  if (type.length <= maxTypeLength) return code(type)
+  if (type.endsWith('[]')) return 'array'
+  return type.startsWith('(') ? 'function' : 'object'
 }
 
 /** The methods and fields of an object that a service gets. */

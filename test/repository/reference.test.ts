@@ -38,6 +38,13 @@ test.each([
   expect(written.split(/,? [a-z]/)[0]).toBe(valueBehind(`const ${constant} = `, home)?.toLocaleString('en'))
 })
 
+test('every option has a type', () => {
+  const tables = [...pages.values()].flatMap((text) => tablesOf({ text }))
+  const options = tables.filter(({ columns }) => columns[1] === 'type').flatMap(({ rows }) => rows)
+  expect(options.length).toBeGreaterThan(0)
+  expect(options.filter(([, type]) => type === '').map(([name]) => name)).toEqual([])
+})
+
 test('every error that a service can import is on the page of errors', () => {
   const classes = [verdict, lmdb, postgres, raft, testing].flatMap((module) => Object.entries(module))
   const errors = classes.filter(([, value]) => typeof value === 'function' && value.prototype instanceof Error)
