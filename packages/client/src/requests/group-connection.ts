@@ -1,5 +1,6 @@
 import { cutReason, noLeaderMessage, reasonCodes } from '@verdict/protocol'
-import { type Bus, connectNats, type NatsOptions, type World, withoutLogins } from '@verdict/runtime'
+import { type Bus, type NatsOptions, type World, withoutLogins } from '@verdict/runtime'
+import { connectFollowing } from '@verdict/runtime/internal'
 import { appendToMessage, isInDoubt, isTransactionAborted } from '../core/errors.ts'
 
 /** A group replies within this time, an election included. After it the process is warned. */
@@ -7,7 +8,7 @@ const silentMs = 3_000
 
 /** Connects to NATS. If the signal is aborted first, a connection that is made later is closed. */
 export async function connectBus(options: NatsOptions, signal: AbortSignal | undefined): Promise<Bus> {
-  if (signal === undefined) return await connectNats(options)
+  if (signal === undefined) return await connectFollowing(options)
   signal.throwIfAborted()
   const { promise: ended, reject } = Promise.withResolvers<never>()
   const end = (): void => {
@@ -17,7 +18,7 @@ export async function connectBus(options: NatsOptions, signal: AbortSignal | und
     )
   }
   signal.addEventListener('abort', end)
-  const opening = connectNats(options)
+  const opening = connectFollowing(options)
   try {
     return await Promise.race([opening, ended])
   } catch (error) {

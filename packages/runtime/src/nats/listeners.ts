@@ -1,5 +1,6 @@
 import { errors, type Msg, type NatsConnection, type Subscription } from '@nats-io/transport-node'
 import type { SubscribeOptions } from '../bus.ts'
+import type { DrainingSubscription } from '../following/server-connection.ts'
 import { setImmediate, setTimeout } from '../timers.ts'
 
 /**
@@ -51,20 +52,26 @@ export class Listeners {
     return new Map([...this.#listeners].flatMap(({ subject, refusal }) => (refusal ? [[subject, refusal]] : [])))
   }
 
-  /** Calls `take` for each message. Returns a function that ends this. */
+  /** Calls `take` for each message. */
   listen(
     subject: string,
     take: (message: Msg) => void,
     options: Pick<SubscribeOptions, 'queue' | 'onRefused'>,
-  ): () => void {
+  ): DrainingSubscription {
     const { queue, onRefused } = options
     const subscription = this.#subscribe({ subject, queue, take })
     const listener: Listener = { subject, queue, take, onRefused, subscription, refusal: undefined, isDenied: false }
     this.#listeners.add(listener)
     this.#areNew = true
-    return () => {
-      this.#listeners.delete(listener)
-      listener.subscription.unsubscribe()
+    return {
+      unsubscribe: () => {
+        this.#listeners.delete(listener)
+        listener.subscription.unsubscribe()
+      },
+      drain: () => {
+        this.#listeners.delete(listener)
+        listener.subscription.drain().catch(() => {}) // rejects if the subscription or the connection has ended
+      },
     }
   }
 

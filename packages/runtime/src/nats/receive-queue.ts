@@ -49,6 +49,12 @@ export class ReceiveQueue {
     this.#waitingBytes += bytes
   }
 
+  /** Calls `callback` when the messages that wait now have been delivered. It is never dropped. */
+  afterWaiting(callback: () => void): void {
+    if (this.#next < this.#waiting.length) this.#waiting.push({ bytes: 0, deliver: callback })
+    else callback()
+  }
+
   #planTurn(): void {
     if (this.#turnPlanned) return
     this.#turnPlanned = true
