@@ -83,6 +83,28 @@ tests:
             exp_annotations:
               summary: "The leader of main gets no response from 1 of its replicas. The group may not survive another failure."
               runbook_url: docs/operate/runbooks/replica-silent.md
+  - name: a broken link between running servers; a server that is down is no broken link
+    interval: 1m
+    input_series:
+      - series: 'verdict_server_peer_silence{job="main", verdict_server="a", verdict_peer="b"}'
+        values: "0x10 60+60x10"
+      - series: 'verdict_server_peer_silence{job="main", verdict_server="a", verdict_peer="c"}'
+        values: "0x2 60+60x18"
+      - series: 'verdict_server_peer_silence{job="main", verdict_server="b", verdict_peer="a"}'
+        values: "0x21"
+      - series: 'verdict_server_peer_silence{job="main", verdict_server="c", verdict_peer="a"}'
+        values: "0x2 stale"
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: VerdictLinkBroken
+        exp_alerts: []
+      - eval_time: 13m
+        alertname: VerdictLinkBroken
+        exp_alerts:
+          - exp_labels: { severity: warning, job: main, verdict_server: a, verdict_peer: b }
+            exp_annotations:
+              summary: "The server a of main does not hear b, although both are running. The group may not survive another failure."
+              runbook_url: docs/operate/runbooks/broken-link.md
   - name: a hazard, until an operator has resolved it
     interval: 1m
     input_series:

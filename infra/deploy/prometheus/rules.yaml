@@ -31,6 +31,17 @@ groups:
           summary: "The leader of {{ $labels.job }} gets no response from {{ $value }} of its replicas. The group may not survive another failure."
           runbook_url: docs/operate/runbooks/replica-silent.md
 
+      # A peer that reports the metric itself is running. One that is down fires VerdictReplicaSilent instead.
+      - alert: VerdictLinkBroken
+        expr: >-
+          max by (job, verdict_server, verdict_peer) (verdict_server_peer_silence) > 5
+          and on (job, verdict_peer) label_replace(group by (job, verdict_server) (verdict_server_peer_silence), "verdict_peer", "$1", "verdict_server", "(.+)")
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.verdict_server }} of {{ $labels.job }} does not hear {{ $labels.verdict_peer }}, although both are running. The group may not survive another failure."
+          runbook_url: docs/operate/runbooks/broken-link.md
+
       # Every running instance reports this metric, even if it is 0. The rule covers every service that reported within the last day.
       - alert: VerdictServiceDown
         expr: >-

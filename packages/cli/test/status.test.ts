@@ -36,6 +36,25 @@ describe('verdict status', () => {
     })
   })
 
+  test('names a broken link to the leader with its impact, and does not advise replacing the replica', async () => {
+    const peers = [
+      { name: 'n1', silentMs: 61_000 },
+      { name: 'n3', silentMs: 100 },
+    ]
+    const server = { name: 'n2', runningMs: 600_000, peers }
+    const reports = { n2: { silent: [{ replica: 'n1', silentMs: 61_000 }], server } }
+    const { code, out, err } = await new FakeGroup({ leader: 'n2', reports }).run('status')
+    expect(out).toMatch(/^The servers n1 and n2 cannot reach each other\. Commits are not affected\. If n3 fails too/)
+    expect([code, err]).toEqual([0, ''])
+  })
+
+  test('does not advise `group add` for a server that does not answer, because it may only be cut off', async () => {
+    const reports = { n2: { silent: [{ replica: 'n1', silentMs: 61_000 }], isServer: true } } as const
+    const { out, err } = await new FakeGroup({ leader: 'n2', silent: ['n1'], reports }).run('status')
+    expect(out).toContain('If n1 is running, check the network to its machine.')
+    expect(out + err).not.toContain('group add')
+  })
+
   test('reports a replica that has shut itself down', async () => {
     const reports = { n2: { silent: [{ replica: 'n1', silentMs: 61_000, farewell: 'full' }] } }
     const { out } = await new FakeGroup({ leader: 'n2', reports }).run('status')

@@ -9,11 +9,11 @@ import {
   type Reason,
 } from '@verdict/protocol'
 import { type ActivityReport, maxActivityEntries, maxLabelledPerReport, otherAborts } from '@verdict/protocol/internal'
-import { type Clock, PayloadTooLargeError } from '@verdict/runtime'
+import { type Clock, noopBus, PayloadTooLargeError, systemRandom } from '@verdict/runtime'
 import { describe, expect, test } from 'vitest'
 import { ClientError, CommittedWithHazards, InDoubt, TransactionAborted } from '../src/core/errors.ts'
 import type { Receipt } from '../src/core/receipt.ts'
-import { ActivityReporter } from '../src/health/activity-reporter.ts'
+import { ActivityReporter, describeReach } from '../src/health/activity-reporter.ts'
 import { type Payments, ScriptedPeers } from './scripted-peers.ts'
 
 const id = await new ScriptedPeers().run((verdict) => verdict.newId())
@@ -47,6 +47,18 @@ function reportOf(act: (reporter: ActivityReporter) => void): ActivityReport | u
 function repeat(times: number, act: (number: number) => void): void {
   for (let number = 0; number < times; number += 1) act(number)
 }
+
+test('a report describes which servers the client reaches, also if its token has more addresses than a message takes', () => {
+  const unreachable = Array.from({ length: 40 }, (_, number) => `host-${number}:4222`)
+  const reach = () => ({ server: undefined, hearsLeader: false, reached: ['a'], unreachable })
+  const world = { clock: stoppedClock, random: systemRandom, bus: { ...noopBus, reach }, process: 'here' }
+  const counted = reportOf((reporter) => reporter.committed(receipt('logged'), 1, undefined)) as ActivityReport
+  const message = { type: 'hello', activity: { ...counted, ...describeReach(world) } } as const
+  expect(decodePacket(encodePacket({ request: 0, message })).message).toMatchObject({
+    activity: { process: 'here', reach: { hearsLeader: false, reached: ['a'], unreachable: unreachable.slice(0, 16) } },
+  })
+  expect(describeReach({ ...world, bus: noopBus })).toEqual({})
+})
 
 describe('ActivityReporter', () => {
   test.each([

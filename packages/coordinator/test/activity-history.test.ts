@@ -1,4 +1,4 @@
-import { makeKey, maxIdsPerMessage } from '@verdict/protocol'
+import { makeKey, maxIdsPerMessage, ownerName } from '@verdict/protocol'
 import { type ActivityReport, historyMs, maxActivityEntries, otherAborts } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { activityReport, activitySummary, maxReportedCount } from '../../protocol/src/messages/activity.ts'
@@ -92,4 +92,17 @@ test('the summary is a valid message, however many subjects and transactions the
   const { participants, locks } = activitySummary.parse(history.summary(1_000_000.7))
   expect([participants.length, locks.length]).toEqual([maxIdsPerMessage, maxIdsPerMessage])
   expect(activityReport.safeParse(activity({ logged: count + 1 })).success).toBe(false)
+})
+
+test('a client that cannot reach a server is listed until it reaches all again, or has been silent for 15 s', () => {
+  const history = new ActivityHistory(0)
+  const owner = ownerName('orders')
+  const whole = { server: 'a', hearsLeader: true, reached: ['a', 'b'], unreachable: [] }
+  const broken = { ...whole, reached: ['a'], unreachable: ['b:4222'] }
+  history.add(0, activity({ reach: broken, process: 'one' }), owner)
+  history.add(0, activity({ reach: whole, process: 'two' }), owner)
+  expect(history.reaches.list(14_999)).toEqual([{ ...broken, owner }])
+  expect(history.reaches.list(15_000)).toEqual([])
+  history.add(5_000, activity({ reach: whole, process: 'one' }), owner)
+  expect(history.reaches.list(5_000)).toEqual([])
 })

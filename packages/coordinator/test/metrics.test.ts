@@ -132,6 +132,7 @@ test('pending and in-doubt transactions are read at each collection, until the g
     troubles: (kind) => (kind === 'failing' ? 3 : 0),
     sessions: () => 4,
     claims: () => 5,
+    links: () => ({ name: 'a', runningMs: 60_000, peers: [{ name: 'b', silentMs: 12_500 }] }),
   })
   expect(await recorded.points('verdict.coordinator.underway')).toMatchObject([{ attributes: here, value: 1 }])
   expect(await counted('verdict.coordinator.in_doubt')).toEqual([[{}, 7]])
@@ -139,10 +140,13 @@ test('pending and in-doubt transactions are read at each collection, until the g
   expect(await counted('verdict.coordinator.hazards.open')).toEqual([[{}, 2]])
   expect(await counted('verdict.coordinator.troubles')).toContainEqual([{ 'verdict.trouble': 'failing' }, 3])
   expect(await counted('verdict.coordinator.claims')).toEqual([[{}, 5]])
-  expect(reads).toBe(6)
+  expect(await recorded.points('verdict.server.peer.silence')).toMatchObject([
+    { attributes: { 'verdict.server': 'a', 'verdict.peer': 'b' }, value: 12.5 },
+  ])
+  expect(reads).toBe(7)
   end()
   await recorded.metrics()
-  expect(reads).toBe(6)
+  expect(reads).toBe(7)
 })
 
 test('ids are in no metric, however many went through', async () => {

@@ -63,8 +63,10 @@ export class GroupWatch {
   }
 
   /** Sends requests by this connection from now on. */
-  connected({ world, namespace, owner }: GroupClient): void {
-    this.#client = new GroupClient(world, namespace, owner, replyMs)
+  connected({ world, namespace, owner, sides }: GroupClient): void {
+    this.#client = new GroupClient(world, namespace, owner, replyMs, sides)
+    // Connecting can take longer than the wait for a replica, which would then be shown as down.
+    sides?.open()
   }
 
   /** There is no connection, for this reason. */

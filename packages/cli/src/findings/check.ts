@@ -1,5 +1,5 @@
 import type { StoreCondition } from '@verdict/protocol'
-import type { Finding, Level } from './finding.ts'
+import { type Finding, headlineOf, type Level } from './finding.ts'
 import type { Observation } from './observation.ts'
 
 /** A finding as `--json` prints it. Scripts rely on these fields. Only `toCheckFindings` creates it. */
@@ -33,17 +33,9 @@ export interface Check {
 }
 
 /** Converts a finding to the format that `--json` prints. The result is empty unless the finding is a problem. */
-export function toCheckFindings({
-  key,
-  level,
-  isUnknown,
-  summary,
-  quote,
-  action,
-  command,
-  warning,
-  mayBeIntended,
-}: Finding): readonly CheckFinding[] {
+export function toCheckFindings(found: Finding): readonly CheckFinding[] {
+  const { key, level, isUnknown, quote, action, command, warning, mayBeIntended } = found
+  const summary = headlineOf(found)
   if (level === 'well' || level === 'notice' || mayBeIntended) return []
   const finding = quote === undefined ? summary : `${summary} ${quote.by}: "${quote.text}"`
   const cure = [action, command && `\`${command.text}\``, warning].filter((part) => part !== undefined).join(' ')

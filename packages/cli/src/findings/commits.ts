@@ -61,7 +61,7 @@ function describeCodes(aborts: CommitProgress['uncommitted']): string {
 export function commitFindings(observed: Observation): readonly Finding[] {
   const { clients = [], refusing = [] } = observed.activity ?? {}
   const explained = (servicesOf(observed) ?? []).filter((service) =>
-    findingsOfService(service).some(({ level }) => level === 'act'),
+    findingsOfService(service).some(({ level, isLinkSymptom }) => level === 'act' || isLinkSymptom),
   )
   return [
     ...clients.flatMap((client) => uncommitted(`begun by ${client.owner}`, client)),

@@ -2,8 +2,10 @@ import type { StatusReport } from '@verdict/protocol'
 import { checks } from './checks.ts'
 import { commitFindings, requireCommits } from './commits.ts'
 import { count, type Finding, gracePeriodMs, type Level, lateMs, manualFinishWarning } from './finding.ts'
+import { asLinkSymptom, linkFindings } from './links.ts'
+import { canLead, networkOf } from './network.ts'
 import { leaderReport, type Observation, type Unreachable } from './observation.ts'
-import { leaderless, silentReplicas } from './replicas.ts'
+import { downReplicas, leaderless, silentReplicas } from './replicas.ts'
 import { failingTransactions, lockTimeouts, serviceFindings, servicesOf } from './services.ts'
 import { waitingCheck } from './store-checks.ts'
 import { refusedStores } from './stores.ts'
@@ -23,7 +25,7 @@ export function diagnose(observed: Observation): readonly [Finding, ...Finding[]
 function findingsOf(observed: Observation): readonly Finding[] {
   if (observed.unreachable !== undefined) return [unreachableFinding(observed.unreachable)]
   const leader = leaderReport(observed)
-  if (leader === undefined) return [leaderless(observed)]
+  if (leader === undefined) return leaderlessFindings(observed)
   const found = [
     ...hazards(leader, observed.atMs),
     ...unaccounted(leader),
@@ -39,10 +41,33 @@ function findingsOf(observed: Observation): readonly Finding[] {
     ...failingTransactions(observed),
     ...commitFindings(observed),
   ]
+  const explained = blameLinks(found)
   return [
-    ...causesFirst(found, observed),
+    ...linkFindings(
+      observed,
+      explained.some(({ isLinkSymptom }) => isLinkSymptom),
+    ),
+    ...causesFirst(explained, observed),
     ...checkFindings(observed).filter(({ key }) => found.every(({ checkKey }) => checkKey !== key)),
   ]
+}
+
+/** If broken links prevent an election, the advice to wait for it would mislead. */
+function leaderlessFindings(observed: Observation): readonly Finding[] {
+  const network = networkOf(observed)
+  if (network.cuts.length === 0) return [leaderless(observed)]
+  const links = linkFindings(observed, false)
+  return canLead(network) ? [leaderless(observed), ...links] : [...links, ...downReplicas(observed)]
+}
+
+/** Outcomes and votes are late if their service is behind a broken link. */
+function blameLinks(findings: readonly Finding[]): readonly Finding[] {
+  const behindLinks = findings.filter(({ isLinkSymptom }) => isLinkSymptom).flatMap(({ services = [] }) => services)
+  return findings.map((finding) =>
+    finding.isSymptom && finding.services?.some((name) => behindLinks.includes(name))
+      ? asLinkSymptom(finding)
+      : finding,
+  )
 }
 
 /** Moves symptoms behind their cause, and replaces their advice. Ending a session that waits for a standby, for example, would do harm. */

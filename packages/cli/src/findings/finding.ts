@@ -15,6 +15,10 @@ export interface Finding {
   readonly isUnknown?: true
   /** It may follow from an error that the service has found in its database. The advice for that error then replaces its own. */
   readonly isSymptom?: true
+  /** A broken link between servers may be its cause, so it does not blame the service. */
+  readonly isLinkSymptom?: true
+  /** Commands print `blocked` too, because the summary does not say whether commits are affected. */
+  readonly showsImpact?: true
   /** Scripts get it as a notice, whatever its level is. */
   readonly mayBeIntended?: true
   /** The services whose health it affects. */
@@ -75,6 +79,11 @@ export const urgentLockMs: number = 24 * 3_600_000
 /** This warning applies as long as the group exists. See docs/operate/runbooks/in-doubt.md. */
 export const manualFinishWarning =
   'Do not commit or roll back prepared transactions manually, because their outcome may already be decided.'
+
+/** The summary as commands print it. */
+export function headlineOf({ summary, blocked, showsImpact }: Finding): string {
+  return showsImpact ? `${summary} ${blocked}` : summary
+}
 
 /** `1 transaction`, `1,200 transactions`. */
 export function count(number: number, one: string): string {

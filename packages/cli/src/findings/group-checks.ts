@@ -40,6 +40,18 @@ export const natsCheck: Check = {
   },
 }
 
+/** Recommends a newer NATS to the servers that run 2.9. It is advice, because such a group works. */
+export function natsAdvice(observed: Observation): readonly string[] {
+  const old = reportsOf(observed).filter(({ natsVersion }) => natsVersion?.startsWith('2.9.'))
+  return [...Map.groupBy(old, ({ natsVersion }) => natsVersion)].map(([version, reports]) => {
+    const names = list(
+      reports.map(({ server, replica }) => server?.name ?? replica),
+      'and',
+    )
+    return `${names}: Upgrade nats-server from ${version} to 2.10.27 or later, which reconnects servers much sooner after a broken link is repaired.`
+  })
+}
+
 /** The group has an odd number of votes, and no replica is left over from a change. */
 export const memberCheck: Check = {
   name: 'members',

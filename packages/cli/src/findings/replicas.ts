@@ -1,6 +1,7 @@
 import type { StatusReport } from '@verdict/protocol'
 import { nameOf } from '../replica/replica-id.ts'
 import { type Finding, gracePeriodMs, list, manualFinishWarning, type SuggestedCommand } from './finding.ts'
+import { cutFrom, networkOf } from './network.ts'
 import type { Observation, ObservedReplica } from './observation.ts'
 
 const blockedWithoutLeader =
@@ -95,7 +96,8 @@ function readinessAdvice(replica: ObservedReplica | undefined): Pick<Finding, 'q
 }
 
 /** Replicas that do not reply to this tool, or not to the leader, or that NATS refuses something that they need. */
-export function silentReplicas({ replicas }: Observation, leader: StatusReport): readonly Finding[] {
+export function silentReplicas(observed: Observation, leader: StatusReport): readonly Finding[] {
+  const { replicas } = observed
   const { silent: silentToLeader = [] } = leader
   const down = replicas.flatMap((each) => {
     const leaderView = silentToLeader.find(({ replica }) => replica === each.replica)
@@ -115,9 +117,11 @@ export function silentReplicas({ replicas }: Observation, leader: StatusReport):
     Math.floor((voters - 1) / 2) > lost
       ? 'None.'
       : 'None. If one more replica fails, transactions across several services cannot commit.'
+  const apart = replicasBehindCuts(observed)
+  const isUnexplained = ({ replica }: { readonly replica: string }): boolean => !apart.includes(replica)
   return [
-    ...down.map((each) => silentReplica(each, blocked, deploymentOf(replicas))),
-    ...cutOff.map(({ replica, silentMs }) => ({
+    ...down.filter(isUnexplained).map((each) => silentReplica(each, blocked, deploymentOf(replicas))),
+    ...cutOff.filter(isUnexplained).map(({ replica, silentMs }) => ({
       key: `cut off ${replica}`,
       level: 'act' as const,
       summary: `${leader.replica} receives no messages from ${replica}, although that replica is running. The group works without it.`,
@@ -137,6 +141,24 @@ export function silentReplicas({ replicas }: Observation, leader: StatusReport):
       ...readinessAdvice(each),
     })),
   ]
+}
+
+/** The replicas whose servers run, but are cut from the leader. */
+function replicasBehindCuts(observed: Observation): readonly string[] {
+  const network = networkOf(observed)
+  const apart = cutFrom(network, network.leader)
+  return network.servers.filter(({ name }) => apart.includes(name)).flatMap(({ replicas }) => replicas)
+}
+
+/** The servers that are down, in a group that has no leader because of broken links. */
+export function downReplicas(observed: Observation): readonly Finding[] {
+  return networkOf(observed)
+    .servers.filter(({ isRunning }) => !isRunning)
+    .flatMap(({ replicas }) => observed.replicas.filter(({ replica }) => replicas.includes(replica)))
+    .map((each) => ({
+      ...silentReplica({ ...each, farewell: undefined }, blockedWithoutLeader, deploymentOf(observed.replicas)),
+      summary: `${each.replica} does not answer.`,
+    }))
 }
 
 /** Why a replica has stopped by itself, by the code of its farewell, and what an operator does before it is started again. */
@@ -170,7 +192,9 @@ function silentReplica(
     ...(silentMs !== undefined && { sinceMs: silentMs }),
     data: 'Safe.',
     recovery: `Once ${replica} is back, it catches up.`,
-    action: `Start ${replica}.`,
+    action: deployment.isServer
+      ? `If ${replica} is running, check the network to its machine. Otherwise start it.`
+      : `Start ${replica}.`,
     manual: 'docs/operate/runbooks/replica-silent.md',
     command: startReplica(
       replica,

@@ -2,7 +2,9 @@ import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
 import type { FailureCause, KnownService, RecentFailures } from '@verdict/protocol/internal'
 import { concernsToken } from '@verdict/runtime/internal'
 import { describeAffected, describeAffectedByDatabase } from './affected-instances.ts'
-import { count, type Finding, manualFinishWarning } from './finding.ts'
+import { count, type Finding, list, manualFinishWarning } from './finding.ts'
+import { asLinkSymptom } from './links.ts'
+import { cutFrom, networkOf } from './network.ts'
 import { leaderReport, type Observation } from './observation.ts'
 import { pausedInstances } from './stores.ts'
 
@@ -30,6 +32,9 @@ const urgentTries = 8
 /** Codes that clients usually retry, so that the transaction commits after all. */
 const contention: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.deadlock, reasonCodes.notSerializable]
 
+/** Codes with which a transaction fails if a broken link separates its services. */
+const separation: readonly string[] = [reasonCodes.unreachable, reasonCodes.budgetSpent]
+
 /** Everything that is known of one service. */
 export interface ObservedService extends KnownService {
   readonly instances: readonly RunningInstance[]
@@ -37,6 +42,8 @@ export interface ObservedService extends KnownService {
   readonly transactions?: RecentFailures
   /** The number of outcomes and votes that the group awaits from it. */
   readonly awaited: number
+  /** Present while a link between servers is broken: the servers that are cut from the leader, which cannot hear their services. */
+  readonly hiddenServers?: readonly string[]
 }
 
 /** The services that the group knows, and those that clients have failed to reach. Undefined if the leader has not listed them. */
@@ -49,6 +56,7 @@ export function servicesOf(observed: Observation): readonly ObservedService[] | 
   const unseen = [...new Set(survey.known > survey.services.length ? [] : names)]
     .filter((name) => survey.services.every(({ participant }) => participant !== name))
     .map((participant) => ({ participant, reporting: 0, silent: 0, isConnected: false, isRetired: false }))
+  const network = networkOf(observed)
   return [...survey.services, ...unseen].map((service) => {
     const isSame = ({ participant }: { readonly participant: string }): boolean => participant === service.participant
     const transactions = called.find(isSame)
@@ -58,6 +66,7 @@ export function servicesOf(observed: Observation): readonly ObservedService[] | 
       instances: instances.filter(isSame),
       awaited: (awaited.find(isSame)?.count ?? 0) + votes.length,
       ...(transactions && { transactions }),
+      ...(network.cuts.length > 0 && { hiddenServers: cutFrom(network, network.leader) }),
     }
   })
 }
@@ -86,15 +95,18 @@ export function findingsOfService(service: ObservedService): readonly Finding[] 
   const working = service.instances.filter(({ isStopping }) => !isStopping)
   const isListed = service.instances.length >= service.reporting
   if (working.length === 0 && isListed) {
-    if ((service.isConnected && service.reporting === 0) || service.silent > 0) return [silent(service)]
+    if ((service.isConnected && service.reporting === 0) || service.silent > 0)
+      return [unlessHidden(service, silent(service))]
     const isExpected = service.isRetired || service.hasStopped === true
-    return isExpected && service.awaited === 0 && !isFailing(service.transactions) ? [] : [stopped(service)]
+    return isExpected && service.awaited === 0 && !isFailing(service.transactions)
+      ? []
+      : [unlessHidden(service, stopped(service))]
   }
   const causes = [
     ...pausedInstances(service.participant, working),
     ...lacking(service),
     ...databaseErrors(service),
-    ...(service.silent > 0 ? [silent(service)] : []),
+    ...(service.silent > 0 ? [unlessHidden(service, silent(service))] : []),
     ...unexamined(service),
   ]
   return [
@@ -104,6 +116,14 @@ export function findingsOfService(service: ObservedService): readonly Finding[] 
     ...unchecked(service),
     ...(service.isRetired ? [stillRunning(service)] : []),
   ]
+}
+
+/** The leader cannot tell a service that has stopped from one that is connected to a server behind a broken link. */
+function unlessHidden({ participant, reporting, hiddenServers = [] }: ObservedService, finding: Finding): Finding {
+  if (hiddenServers.length === 0) return finding
+  const subject = reporting === 0 ? `the ${participant} service` : `some instances of ${participant}`
+  const summary = `The leader does not hear ${subject}, which may reach only ${list(hiddenServers, 'or')}. Transactions across several services cannot commit from there.`
+  return asLinkSymptom({ ...finding, services: [participant] }, summary)
 }
 
 /** Whether so many of the latest samples have failed that it is worth a finding. */
@@ -335,19 +355,20 @@ function failing(service: ObservedService): readonly Finding[] {
   // Clients of this release would have reported that their retries fail.
   const isHandled = mayBeRetried && service.transactions !== undefined
   const affected = describeAffected(service.instances, ({ branches }) => branches?.cause?.code === cause.code)
-  return [
-    {
-      key: `errors ${participant}`,
-      level: failed >= urgentShare * total && !isHandled ? 'act' : 'wait',
-      summary: `${describeShare(failures)} ${of} have failed in ${participant} (${cause.code}).${affected}`,
-      quote: { by: participant, text: cause.message },
-      data: safe,
-      blocked: isHandled ? 'Clients retry these transactions, which makes them slower.' : 'Their callers get errors.',
-      recovery: cause.retryable ? 'Transactions succeed again once the cause has ended.' : 'None.',
-      action: remedyFor(cause, participant, affected !== ''),
-      manual: 'docs/operate/runbooks/transactions-failing.md',
-    },
-  ]
+  const finding: Finding = {
+    key: `errors ${participant}`,
+    level: failed >= urgentShare * total && !isHandled ? 'act' : 'wait',
+    summary: `${describeShare(failures)} ${of} have failed in ${participant} (${cause.code}).${affected}`,
+    quote: { by: participant, text: cause.message },
+    data: safe,
+    blocked: isHandled ? 'Clients retry these transactions, which makes them slower.' : 'Their callers get errors.',
+    recovery: cause.retryable ? 'Transactions succeed again once the cause has ended.' : 'None.',
+    action: remedyFor(cause, participant, affected !== ''),
+    manual: 'docs/operate/runbooks/transactions-failing.md',
+  }
+  if (service.hiddenServers === undefined || !separation.includes(cause.code)) return [finding]
+  const summary = `${describeShare(failures)} ${of} with ${participant} have failed (${cause.code}), possibly because of the broken link.`
+  return [asLinkSymptom({ ...finding, services: [participant] }, summary)]
 }
 
 function failingCall({ participant, instances }: ObservedService): readonly Finding[] {

@@ -2,6 +2,7 @@ import { createServer, type Server } from 'node:http'
 import type { Coordinator } from '@verdict/coordinator'
 import type { StatusReport } from '@verdict/protocol'
 import type { NatsBus } from '@verdict/runtime'
+import { heardMs } from '../findings/network.ts'
 
 /** Entries that a ready leader may have committed but not applied yet. */
 const maxApplyLag = 10_000
@@ -45,7 +46,8 @@ export function serveHealth(observe: () => ProcessState): Server {
  * `/readyz` succeeds if the replica takes part: it has a vote, knows a leader, has applied what was committed a second ago, and has its NATS
  * permissions. Rolling updates and node drains wait for it before they stop the next replica: one without a vote or without the log cannot replace
  * another.
- * `?verbose` lists all checks. `/status` returns the replica's status as JSON.
+ * `?verbose` lists all checks, and the servers that this one does not hear. They do not fail it, because the other servers would then be unready too.
+ * `/status` returns the replica's status as JSON.
  */
 export function answer(method: string | undefined, url: string, state: ProcessState): Answer {
   const [path, query] = url.split('?', 2)
@@ -92,17 +94,29 @@ function readiness(state: ProcessState): Check[] {
       found: `${appliedIndex} of ${Math.max(commitIndex, catchingUpTo ?? 0)}`,
     },
     { name: 'permissions', ok: lacking === undefined, found: lacking ?? 'complete' },
+    ...(report.server ? [{ name: 'peers', ok: true, found: describeSilentPeers(report) ?? 'all are heard' }] : []),
   ]
+}
+
+/** Undefined if the replica's server hears all its peers, or if the replica runs without a server. */
+function describeSilentPeers({ server }: StatusReport): string | undefined {
+  const silent = (server?.peers ?? [])
+    .filter(({ silentMs }) => silentMs >= heardMs)
+    .map(({ name, silentMs }) => `${name} for ${Math.floor(silentMs / 1_000)} s`)
+  return silent.length === 0 ? undefined : `no message from ${silent.join(', ')}`
 }
 
 /**
  * A replica that was replaced still has itself as a member in its store. If it is started again, it gets no replies, like a replica whose group has
  * no majority.
  */
-function describeLeaderless({ replica, term, voters = [] }: StatusReport, trouble: string | undefined): string {
+function describeLeaderless(report: StatusReport, trouble: string | undefined): string {
+  const { replica, term, voters = [] } = report
   const known = `none known in term ${term}`
   if (trouble !== undefined) return `${known}: ${trouble}`
   if (!voters.includes(replica)) return known
+  if (describeSilentPeers(report) !== undefined)
+    return `${known}: other servers are down, or the links to them are broken`
   return `${known}: a majority of the replicas are down or unreachable, or this replica has been replaced and must be stopped permanently`
 }
 

@@ -17,9 +17,10 @@ import {
   subjects,
   WireError,
 } from '@verdict/protocol'
-import type { BusMessage, Subscription, World } from '@verdict/runtime'
+import type { Bus, BusMessage, Subscription, World } from '@verdict/runtime'
 import { concernsToken } from '@verdict/runtime/internal'
 import { CommandError } from '../terminal/exit-codes.ts'
+import type { SideConnections } from './side-connections.ts'
 
 /** A request is sent again at a constant interval. Messages may be lost, and a new leader gets none from before its election. */
 const timing: ResendTiming = { resendMs: 300, maxResendMs: 300, unreachableMs: 300, unreachableTimeoutMs: Infinity }
@@ -47,6 +48,8 @@ export interface GroupRequest<T extends Answer['type']> {
   readonly from: (replica: AnsweringReplica) => boolean
   /** Whether this reply ends the request, if not every one does. */
   readonly isEnough?: (reply: GroupReply<T>) => boolean
+  /** Whether the request is repeated through each server's own address, so that it also reaches a replica behind a broken link. */
+  readonly usesEveryServer?: true
   /** That of the client by default. */
   readonly timeoutMs?: number | undefined
 }
@@ -68,13 +71,21 @@ export class GroupClient {
   readonly timeoutMs: number
   /** Subject of the subscription for replies. */
   readonly filter: string
+  readonly sides: Pick<SideConnections, 'open'> | undefined
   readonly #inbox: string
-  readonly #subscription: Subscription
+  readonly #subscriptions = new Map<Bus, Subscription>()
   readonly #waiting = new Map<number, PendingRequest>()
   readonly #decodeErrors = new DecodeErrors<AnsweringReplica>()
   #lastRequest = 0
 
-  constructor(world: World, namespace: Namespace, owner: OwnerName, timeoutMs: number = defaultTimeoutMs) {
+  constructor(
+    world: World,
+    namespace: Namespace,
+    owner: OwnerName,
+    timeoutMs: number = defaultTimeoutMs,
+    sides?: Pick<SideConnections, 'open'>,
+  ) {
+    this.sides = sides
     this.world = world
     this.timeoutMs = timeoutMs
     this.owner = owner
@@ -83,7 +94,7 @@ export class GroupClient {
     const token = makeToken<InboxToken>(world.random.bytes(12))
     this.#inbox = this.subjects.inbox(owner, token)
     this.filter = this.subjects.answers(owner, token)
-    this.#subscription = world.bus.subscribe(this.filter, (message) => this.#received(message))
+    this.#listenOn(world.bus)
   }
 
   /**
@@ -113,10 +124,15 @@ export class GroupClient {
       if (decodeError === undefined) resolve(undefined)
       else reject(unreadable(decodeError.message, message))
     }
+    const send = (isRepeated: boolean): void => {
+      const sides = isRepeated && options.usesEveryServer ? (this.sides?.open() ?? []) : []
+      for (const side of sides) this.#listenOn(side)
+      for (const each of [bus, ...sides]) each.publish(subject, packet, { replyTo: this.#inbox })
+    }
     const advance = (kind: 'begun' | 'timer'): void => {
       for (const effect of advanceResending(resending, { kind }, clock.nowMs(), noSpread, timing)) {
         if (effect.kind === 'giveUp') giveUp()
-        else bus.publish(subject, packet, { replyTo: this.#inbox })
+        else send(kind === 'timer')
       }
       if (resending.over) return
       const wakeAtMs = Math.min(resending.resendAtMs, resending.deadlineMs)
@@ -141,7 +157,15 @@ export class GroupClient {
   }
 
   close(): void {
-    this.#subscription.unsubscribe()
+    for (const subscription of this.#subscriptions.values()) subscription.unsubscribe()
+  }
+
+  #listenOn(bus: Bus): void {
+    if (this.#subscriptions.has(bus)) return
+    this.#subscriptions.set(
+      bus,
+      bus.subscribe(this.filter, (message) => this.#received(message)),
+    )
   }
 
   #received({ subject, payload }: BusMessage): void {

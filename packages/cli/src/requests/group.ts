@@ -55,6 +55,7 @@ export async function findReplicas(client: GroupClient, name: GroupName, wanted?
   const last = await client.request({
     subject: client.subjects.hello(name, client.owner),
     message: { type: 'hello', leaderless: true },
+    usesEveryServer: true,
     answer: 'welcome',
     from: ({ group }) => (wanted === undefined ? parseGroupId(group).name === name : group === wanted),
     isEnough: (reply) => {
@@ -88,6 +89,7 @@ export async function requestStatus(
   const response = await client.request({
     subject: client.subjects.status(group, replica, client.owner),
     message: { type: 'status', ...more },
+    usesEveryServer: true,
     answer: 'statusReport',
     from: (by) => by.group === group && by.replica === replica,
   })

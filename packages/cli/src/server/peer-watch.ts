@@ -1,4 +1,5 @@
 import { type Namespace, parseGroupId } from '@verdict/protocol'
+import type { ServerLinks } from '@verdict/protocol/internal'
 import type { Subscription, World } from '@verdict/runtime'
 import { cardSubject, serviceSubjects } from './access/roles.ts'
 import { type Card, cardSchema } from './core/card.ts'
@@ -18,19 +19,32 @@ export class PeerWatch {
   readonly #namespace: Namespace
   readonly #groupName: string
   readonly #heard = new Map<string, { readonly card: Card; readonly atMs: number }>()
+  /** When each of the other servers in `--peers` was last heard. One that was never heard counts from the start. */
+  readonly #heardAtMs: Map<string, number>
+  readonly #name: string
+  readonly #startMs: number
   #wanted: { readonly group: string; readonly atMs: number } | undefined
   #listeners: readonly Subscription[] = []
   /** When another process was first heard. Only from then on do the messages of its services arrive here. */
   lastNewcomerAtMs: number = Number.NEGATIVE_INFINITY
 
-  /** @param process that of this server's own cards */
-  constructor(world: Pick<World, 'bus' | 'clock'>, namespace: Namespace, groupName: string, process: string) {
+  /** @param own this server's own card */
+  constructor(
+    world: Pick<World, 'bus' | 'clock'>,
+    namespace: Namespace,
+    groupName: string,
+    own: Pick<Card, 'name' | 'process' | 'peers'>,
+  ) {
     this.#world = world
     this.#namespace = namespace
     this.#groupName = groupName
+    this.#name = own.name
+    this.#startMs = world.clock.nowMs()
+    this.#heardAtMs = new Map(own.peers.filter((name) => name !== own.name).map((name) => [name, this.#startMs]))
     world.bus.subscribe(cardSubject(namespace, groupName), ({ payload }) => {
       const card = readCard(payload)
-      if (card === undefined || card.process === process) return
+      if (card === undefined || card.process === own.process) return
+      if (this.#heardAtMs.has(card.name)) this.#heardAtMs.set(card.name, world.clock.nowMs())
       if (!this.#heard.has(card.process)) this.lastNewcomerAtMs = world.clock.nowMs()
       if (this.#heard.has(card.process) || this.#heard.size < maxCards)
         this.#heard.set(card.process, { card, atMs: world.clock.nowMs() })
@@ -42,6 +56,13 @@ export class PeerWatch {
     const nowMs = this.#world.clock.nowMs()
     for (const [process, { atMs }] of this.#heard) if (nowMs - atMs >= heardMs) this.#heard.delete(process)
     return [...this.#heard.values()].map(({ card }) => card)
+  }
+
+  /** How well this server hears the others, for operators. */
+  get links(): ServerLinks {
+    const since = (atMs: number): number => Math.round(this.#world.clock.nowMs() - atMs)
+    const peers = [...this.#heardAtMs].map(([name, atMs]) => ({ name, silentMs: since(atMs) }))
+    return { name: this.#name, runningMs: since(this.#startMs), peers }
   }
 
   /** The group with this name that a service has addressed lately. */

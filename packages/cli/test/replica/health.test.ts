@@ -34,6 +34,26 @@ describe('/livez', () => {
 })
 
 describe('/readyz', () => {
+  const peers = [
+    { name: 'b', silentMs: 42_500 },
+    { name: 'c', silentMs: 400 },
+  ]
+  const server = { name: 'a', runningMs: 60_000, peers }
+
+  test('lists the peers that a server does not hear, and still succeeds', () => {
+    expect(answer('GET', '/readyz?verbose', serving({ leader: 'c', server }))).toMatchObject({
+      code: 200,
+      body: expect.stringMatching(/\nok peers: no message from b for 42 s\n$/),
+    })
+  })
+
+  test('does not advise a permanent stop to a server that is cut from its leader', () => {
+    const { code, body } = answer('GET', '/readyz', serving({ replica: 'n1', voters, server }))
+    expect(code).toBe(503)
+    expect(body).toContain('the links to them are broken')
+    expect(body).not.toContain('permanently')
+  })
+
   test('succeeds for a replica that knows its leader and has applied the committed entries', () => {
     expect(answer('GET', '/readyz', following)).toMatchObject({ code: 200, body: 'ok\n' })
   })

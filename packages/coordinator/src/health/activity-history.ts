@@ -13,6 +13,7 @@ import {
   percentileMs,
   type RecentFailures,
 } from '@verdict/protocol/internal'
+import { ClientReaches } from './client-reaches.ts'
 import { CommitHistory } from './commit-history.ts'
 import { setBounded } from './set-bounded.ts'
 
@@ -67,6 +68,7 @@ class Period {
 
 /** The reports of all clients in the last 15 minutes. It is kept in memory, and does no I/O. */
 export class ActivityHistory {
+  readonly reaches: ClientReaches = new ClientReaches()
   readonly #startMs: number
   /** By their number since the start. */
   readonly #periods = new Map<number, Period>()
@@ -83,7 +85,10 @@ export class ActivityHistory {
   }
 
   add(nowMs: number, report: ActivityReport, owner?: OwnerName): void {
-    if (owner !== undefined) this.#commits.add(nowMs, owner, report)
+    if (owner !== undefined) {
+      this.#commits.add(nowMs, owner, report)
+      this.reaches.add(nowMs, owner, report)
+    }
     const { logged, onePhase, readOnly, inDoubt, latencies, aborts, commits, lockTimeouts, labelled } = report
     const reasons = aborts.map(({ code, count, cause }) => ({ code, count, isFailure: cause !== undefined }))
     this.#periodAt(nowMs).add(report, latencies, reasons)

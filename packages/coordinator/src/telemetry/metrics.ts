@@ -7,6 +7,7 @@ import {
   type ObservableResult,
 } from '@opentelemetry/api'
 import type { DecisionRecord, HazardKind, Outcome, ParticipantName, TroubleKind, Vote } from '@verdict/protocol'
+import type { ServerLinks } from '@verdict/protocol/internal'
 import {
   BoundedLabel,
   codeLabel,
@@ -34,6 +35,8 @@ export interface CoordinatorGauges {
   /** Sessions of clients, and all their claims. */
   readonly sessions: () => number
   readonly claims: () => number
+  /** How well the replica's server hears the others, if it runs in one. */
+  readonly links?: () => ServerLinks | undefined
 }
 
 /** The labels of a decided transaction. */
@@ -120,6 +123,7 @@ export class CoordinatorMetrics {
     troubles,
     sessions,
     claims,
+    links,
   }: CoordinatorGauges): () => void {
     const counter = ({ name, options }: MetricDefinition) => this.#meter.createObservableUpDownCounter(name, options)
     const gauges = [
@@ -146,7 +150,15 @@ export class CoordinatorMetrics {
           result.observe(troubles(kind), { ...this.#replicaLabels, [labels.trouble]: kind })
       },
     }
-    const all = [...gauges, troubled]
+    const silences = {
+      gauge: this.#meter.createObservableGauge(metrics.peerSilence.name, metrics.peerSilence.options),
+      report: (result: ObservableResult) => {
+        const { name: server, peers = [] } = links?.() ?? {}
+        for (const { name, silentMs } of peers)
+          result.observe(silentMs / msPerSecond, { [labels.server]: server, [labels.peer]: name })
+      },
+    }
+    const all = [...gauges, troubled, silences]
     for (const { gauge, report } of all) gauge.addCallback(report)
     return () => {
       for (const { gauge, report } of all) gauge.removeCallback(report)

@@ -6,6 +6,7 @@ import {
   maxStoreFindings,
   type StoreCondition,
 } from '@verdict/protocol'
+import { reachField } from '@verdict/protocol/internal'
 import { withTimeLimit } from '@verdict/runtime/internal'
 import type { FailedAttempt, OutboxBacklog } from '../core/job-types.ts'
 import type { InstanceContext } from '../instance/instance-context.ts'
@@ -123,6 +124,7 @@ export class InstanceReporter {
       ...(pause && { pause }),
       ...(schedules.length > 0 && { schedules }),
       ...(orphans && { orphans }),
+      ...reachField(world.bus.reach?.()),
       ...(lacking !== undefined && { lacking: cutText(lacking) }),
       ...(calls && {
         calls: {

@@ -81,6 +81,10 @@ export const labels = {
   participant: 'verdict.participant',
   /** Name of the replica. */
   replica: 'verdict.replica',
+  /** Name of a server in `--peers`. */
+  server: 'verdict.server',
+  /** Name of another server in `--peers`. */
+  peer: 'verdict.peer',
   /** `interactive`, `one-shot`. */
   mode: 'verdict.mode',
   /** `committed` or `aborted`. On a client it can also be `in-doubt`, or `hazard` (committed, but not applied everywhere). */
@@ -236,6 +240,7 @@ export type MetricKey =
   | 'coordinatorTroubled'
   | 'coordinatorSessions'
   | 'coordinatorClaims'
+  | 'peerSilence'
   | 'participantCall'
   | 'participantVotes'
   | 'participantPrepare'
@@ -317,6 +322,11 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'verdict.coordinator.claims',
     '{claim}',
     'Locks, leaderships and registrations that clients hold or are waiting for.',
+  ),
+  peerSilence: amount(
+    'verdict.server.peer.silence',
+    's',
+    'Time since this `verdict server` last heard another one, which sends it a message twice a second.',
   ),
 
   participantCall: duration('rpc.server.call.duration', 'Duration of operations, including the wait for admission.'),

@@ -1,0 +1,105 @@
+import type { ServerLinks } from '@verdict/protocol/internal'
+import { hasName, nameOf } from '../replica/replica-id.ts'
+import { leaderReport, type Observation } from './observation.ts'
+
+/** A server that was heard within this time is running. */
+export const heardMs = 3_000
+
+/** A link is broken after this silence. It is longer than `heardMs`, because the peers of a server that has stopped do not report at the same moment. */
+const brokenMs = 5_000
+
+/** One `verdict server`, as it and its peers describe it. */
+export interface NetworkServer {
+  readonly name: string
+  /** The ids of its replicas: two while it replaces a lost store. */
+  readonly replicas: readonly string[]
+  readonly isVoter: boolean
+  /** It has answered, or another server hears it. */
+  readonly isRunning: boolean
+  /** Absent if it has not answered, or runs a release before 0.6. */
+  readonly links: ServerLinks | undefined
+}
+
+/** A broken link between two running servers. */
+export interface Cut {
+  readonly ends: readonly [string, string]
+  readonly sinceMs: number
+}
+
+/** The servers of a group and the broken links between them. Both lists are empty if no replica reports its links. */
+export interface Network {
+  readonly servers: readonly NetworkServer[]
+  readonly cuts: readonly Cut[]
+  /** The name of the leader's server. */
+  readonly leader: string | undefined
+}
+
+/** Combines what the servers report of each other. */
+export function networkOf(observed: Observation): Network {
+  const { replicas } = observed
+  const reported = replicas.flatMap(({ report }) => report?.server ?? [])
+  const names = [...new Set(reported.flatMap((links) => [links, ...links.peers]).map(({ name }) => name))]
+  const serverOf = (id: string): string => names.find((name) => hasName(id, name)) ?? nameOf(id)
+  const members = reported.length === 0 ? [] : replicas
+  const servers = [...Map.groupBy(members, ({ replica }) => serverOf(replica))]
+    .map(([name, own]) => ({
+      name,
+      replicas: own.map(({ replica }) => replica),
+      isVoter: own.some(({ isLearner }) => !isLearner),
+      isRunning:
+        own.some(({ report }) => report !== undefined) ||
+        reported.some((links) => (silenceOf(links, name) ?? Infinity) < heardMs),
+      links: reported.find((links) => links.name === name),
+    }))
+    .toSorted((one, other) => one.name.localeCompare(other.name))
+  const running = servers.filter(({ isRunning }) => isRunning)
+  const cuts = running.flatMap((one, at) =>
+    running.slice(at + 1).flatMap((other): Cut[] => {
+      const sinceMs = Math.max(silenceBetween(one, other), silenceBetween(other, one))
+      return sinceMs < brokenMs ? [] : [{ ends: [one.name, other.name], sinceMs }]
+    }),
+  )
+  const leader = leaderReport(observed)?.replica
+  return { servers, cuts, leader: leader && serverOf(leader) }
+}
+
+function silenceOf(links: ServerLinks | undefined, peer: string): number | undefined {
+  return links?.peers.find(({ name }) => name === peer)?.silentMs
+}
+
+/** The time for which the sender was down does not count. */
+function silenceBetween(listener: NetworkServer, sender: NetworkServer): number {
+  return Math.min(silenceOf(listener.links, sender.name) ?? 0, sender.links?.runningMs ?? Infinity)
+}
+
+/** The running servers that this server cannot reach. */
+export function cutFrom({ cuts }: Pick<Network, 'cuts'>, name: string | undefined): readonly string[] {
+  return cuts.flatMap(({ ends: [one, other] }) => (one === name ? [other] : other === name ? [one] : []))
+}
+
+/** Whether some server can lead. NATS forwards a message over one link at most, so a leader needs its own links to a majority. */
+export function canLead(network: Network): boolean {
+  const voters = network.servers.filter(({ isVoter }) => isVoter)
+  const running = voters.filter(({ isRunning }) => isRunning).map(({ name }) => name)
+  return running.some((name) => {
+    const lost = cutFrom(network, name)
+    return 2 * running.filter((other) => !lost.includes(other)).length > voters.length
+  })
+}
+
+/** The servers, and the working links, whose failure would leave no server that can lead. */
+export function weakPoints(network: Network): {
+  readonly servers: readonly string[]
+  readonly links: readonly Cut['ends'][]
+} {
+  const running = network.servers.filter(({ isRunning }) => isRunning).map(({ name }) => name)
+  const without = (failed: string): Network => ({
+    ...network,
+    servers: network.servers.map((server) => (server.name === failed ? { ...server, isRunning: false } : server)),
+  })
+  const links = running.flatMap((one, at) => running.slice(at + 1).map((other) => [one, other] as const))
+  return {
+    servers: running.filter((name) => !canLead(without(name))),
+    links: links.filter((ends) => !canLead({ ...network, cuts: [...network.cuts, { ends, sinceMs: 0 }] })),
+  }
+}

@@ -1,0 +1,24 @@
+import type { OwnerName } from '@verdict/protocol'
+import type { ActivityReport, ClientReach } from '@verdict/protocol/internal'
+import { setBounded } from './set-bounded.ts'
+
+/** A report counts for this long. A busy client sends one every 5 s. */
+const shownMs = 15_000
+
+/** Clients that are remembered. They must fit into every status of a replica. */
+const maxClients = 32
+
+/** Remembers the clients that cannot reach all servers. A follower also hears those of its own server, which may be cut from the leader. */
+export class ClientReaches {
+  readonly #latest = new Map<string, { readonly reach: ClientReach; readonly atMs: number }>()
+
+  add(nowMs: number, owner: OwnerName, { reach, process, isLast }: ActivityReport): void {
+    const key = `${owner} ${process}`
+    if (reach === undefined || reach.unreachable.length === 0 || isLast) this.#latest.delete(key)
+    else setBounded(this.#latest, key, { reach: { ...reach, owner }, atMs: nowMs }, maxClients)
+  }
+
+  list(nowMs: number): readonly ClientReach[] {
+    return [...this.#latest.values()].filter(({ atMs }) => nowMs - atMs < shownMs).map(({ reach }) => reach)
+  }
+}
