@@ -28,6 +28,7 @@ import { journalText } from './journal-text.ts'
 import { mysqlJournalText } from './mysql-journal-text.ts'
 import { raftMessages } from './raft-messages.ts'
 import { recordBackup } from './record-backup.ts'
+import { recordServers } from './record-servers.ts'
 import { hexOf, type RecordedMessages, type RecordedRows, Recording, recordedLog } from './recording.ts'
 import { LoneReplica } from './replica.ts'
 import { commands, everyKind, filler, inventory, noteOf, otherGroup, payments, replica } from './samples.ts'
@@ -64,6 +65,7 @@ try {
   await recordJournal()
   await recordMysqlJournal()
   await recordBackup(recording, draft)
+  await recordServers(recording)
 } catch (error) {
   rmSync(recording.path, { recursive: true })
   throw error

@@ -125,6 +125,10 @@ const forgettingAndRecords: readonly Command[] = [
   { kind: 'stand', participant: p, store: { mark: token(p), text: 'the store of p' } },
   { kind: 'stand', participant: q, store: { mark: token(q), text: 'the store of q' } },
   { kind: 'leave', participant: p, from: token(p), resolution },
+  // A move that was completed and then taken back, so the second store counts as left.
+  { kind: 'leave', participant: q, from: token(q), resolution },
+  { kind: 'stand', participant: q, store: { mark: token(q, 2), text: 'the second store of q' } },
+  { kind: 'return', participant: q, from: token(q, 2), to: token(q), resolution },
 ]
 
 const coordination: readonly Command[] = [
