@@ -1,19 +1,21 @@
 import { execFile, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { systemRandom } from '@verdict/runtime'
 import { type MysqlServer, mariaDbPrograms, startMysql } from '../../infra/servers/mysql.ts'
+import { natsProgram } from '../../infra/servers/nats.ts'
 import { cleanEnvironment, ended, Guard, lineOf } from '../../infra/servers/process.ts'
 import { runProgram } from '../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../packages/cli/src/requests/connection.ts'
 
 export { startConfiguredNats } from '../../infra/servers/configured-nats.ts'
-export { startNats } from '../../infra/servers/nats.ts'
+export { startNats, whyNoNatsServer } from '../../infra/servers/nats.ts'
 export { makeCertificates, makeNkey, makeOperator } from '../../infra/servers/nats-keys.ts'
 export { freePort } from '../../infra/servers/port.ts'
 export { postgresPrograms, startPostgres } from '../../infra/servers/postgres.ts'
+export { freePorts } from '../processes/server/servers.ts'
 
 const replicaProgram = [
   '--conditions=@verdict/source',
@@ -119,6 +121,12 @@ export interface Running {
 /** Starts `verdict` as a process of its own, and waits for a line of its output. */
 export function startVerdict(args: readonly string[], environment: Environment, until: RegExp): Promise<Running> {
   return start(['--conditions=@verdict/source', commandLine, ...args], environment, until)
+}
+
+/** Starts `verdict server` with `nats-server` on its path, and waits until its replica votes. It founds its group sooner than it would by default. */
+export function startVerdictServer(args: readonly string[], environment: Environment): Promise<Running> {
+  const PATH = [dirname(natsProgram()), process.env['PATH']].join(delimiter)
+  return startVerdict(['server', ...args, '--founding-wait', '1'], { PATH, ...environment }, /^.*Voting as .*$/)
 }
 
 /** Starts a program, as a file beside the tests is one, and waits for a line of its output. */

@@ -277,7 +277,7 @@ async function isListening(port: number): Promise<boolean> {
 const taken = new Set<number>()
 
 /** Returns the first of three free ports in a row. They are below the range of outgoing connections, so they stay free while a server is down. */
-async function freePorts(): Promise<number> {
+export async function freePorts(): Promise<number> {
   for (;;) {
     const port = 21_000 + 3 * randomInt(3_000)
     if (taken.has(port)) continue

@@ -1,0 +1,2 @@
+export type { BoundHttp, JoinHttpOptions } from 'verdict/http'
+export { bindHttp, joinAgent, joinDispatcher, joinHttp } from 'verdict/http'

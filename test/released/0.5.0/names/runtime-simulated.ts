@@ -1,0 +1,20 @@
+export type {
+  ArrivingMessage,
+  DepartingMessage,
+  Disk,
+  DiskChanges,
+  DiskConditions,
+  Fate,
+  Main,
+  NetworkConditions,
+  SimulatedDisk,
+  SimulatedNetwork,
+  SimulatedProcess,
+  SimulatedWorld,
+  SimulationOptions,
+  Trace,
+  TraceEntry,
+  TraceKind,
+  TraceOptions,
+} from 'verdict/runtime/simulated'
+export { calmNetwork, SeededRandom, Simulation, SimulationError } from 'verdict/runtime/simulated'
