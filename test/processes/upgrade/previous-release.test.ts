@@ -6,7 +6,7 @@ import type { Commands } from './previous-release.ts'
 import { hasCommit, startRelease } from './released-sources.ts'
 import type { Name, Visit } from './visited-service.ts'
 
-const [version, commit] = ['0.4.0', 'd049d837']
+const [version, commit] = ['0.5.0', '41ad3b33']
 
 const chains: readonly { readonly owner: Name; readonly path: readonly Name[] }[] = [
   { owner: 'new', path: ['old', 'new'] },
