@@ -21,7 +21,7 @@ const parts = {
   conformance: 'packages/testing/test/conformance/**/*.test.ts',
   'end-to-end': 'test/processes/end-to-end/**/*.test.ts',
 }
-const others = ['{packages,services}/*/test/**/*.test.ts', 'test/{lab,mutants,processes,repository}/**/*.test.ts']
+const others = ['{packages,services}/*/test/**/*.test.ts', 'test/{hosts,lab,mutants,processes,repository}/**/*.test.ts']
 /** Released programs that call `joinHttp`, which changes their process permanently. */
 const joiningHttp = 'test/released/**/*.http.test.ts'
 /** Tests of a project that the test of installing makes, and runs there. */

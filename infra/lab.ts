@@ -41,6 +41,10 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
       run: 'kills -- --kills 100',
       what: 'kills leaders, checks that nothing aborts or runs twice, and reports the longest pause',
     },
+    {
+      run: 'hosts -- each-link',
+      what: 'breaks links between servers and services on separate hosts, and reports pauses and failed orders (needs root)',
+    },
     { run: 'endurance:raft -- --seconds 120', what: 'kills replicas of the consensus log repeatedly' },
     {
       run: 'joining -- --megabytes 60',
@@ -67,6 +71,10 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
     {
       run: 'bench:coordination',
       what: 'measures locks and settings, and how soon a lock is handed over after kill -9',
+    },
+    {
+      run: 'hosts -- --costs',
+      what: 'compares idle CPU and throughput through `verdict server` with the previous release (needs root)',
     },
     { run: 'bench:rest', what: 'measures the resource use of an idle group' },
   ],

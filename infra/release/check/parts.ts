@@ -25,6 +25,9 @@ export interface Part {
 }
 
 const mutantShares = 6
+/** Each share has about 22 days, which take less than a minute each. */
+const hostShares = 6
+const natsVersions = ['2.9.10', '2.10.27']
 const search = { usesSeed: true, isTimed: true }
 
 function tests(name: string, script: string, args: () => readonly string[], env: Command['env'] = {}): Part {
@@ -100,8 +103,15 @@ export const parts: readonly Part[] = [
   ...[...slowFolders, 'other'].map((group) =>
     tests(`slow-${group}`, 'test:slow', () => slowTests().filter((file) => slowGroupOf(file) === group)),
   ),
-  ...['2.9.10', '2.10.27'].map((version) =>
+  ...natsVersions.map((version) =>
     tests(`nats-${version}`, 'test', () => testsMatching(dependsOnNats), { NATS_VERSION: version }),
+  ),
+  ...natsVersions.flatMap((version) =>
+    Array.from({ length: hostShares }, (_, index) => {
+      const args = ['all', '--nats', version, '--share', `${index + 1}/${hostShares}`]
+      const commands = (): Command[] => [{ script: 'hosts', args, count: countTests }]
+      return { name: `hosts-${version}-${index + 1}`, unit: 'days', commands }
+    }),
   ),
   simulator('system', [[]]),
   simulator('mixes', [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),

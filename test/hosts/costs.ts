@@ -1,0 +1,85 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { loadavg } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { arrange } from './arrange.ts'
+import { faultsOfBooks, readBooks } from './books.ts'
+import { median } from './figures.ts'
+import type { Layout } from './layout.ts'
+import { Load } from './load.ts'
+import { isCommitted } from './order.ts'
+import { Site, type SiteOptions } from './site.ts'
+
+/** Node collects the garbage of its start during the first seconds of rest. */
+const restMs = 12_000
+const idleMs = 10_000
+const warmUpMs = 15_000
+const loadMs = 15_000
+const atOnce = 32
+
+const layouts = {
+  previous: { previousServers: ['a', 'b', 'c'], hasPreviousServices: true },
+  current: {},
+} satisfies Record<string, Layout>
+
+export const layoutOfPreviousRelease: Layout = layouts.previous
+
+/** Figures by their names, which include the unit. */
+type Figures = ReadonlyMap<string, number>
+
+/** Measures this checkout and the previous release in turns, each time on a new site, and prints each run and the medians. */
+export async function compareCosts(rounds: number, options: SiteOptions): Promise<void> {
+  const runs: Record<keyof typeof layouts, Figures[]> = { previous: [], current: [] }
+  const releases = ['previous', 'current'] as const
+  for (let round = 0; round < rounds; round += 1)
+    for (const release of round % 2 === 0 ? releases : releases.toReversed()) {
+      await using site = await Site.start(layouts[release], options)
+      await arrange(site, { leader: 'c' })
+      const figures = new Map([...(await measureIdle(site)), ...(await measureThroughput(site))])
+      runs[release].push(figures)
+      const used = site.instances.map((each) => site.hostsUsedBy(each).join('+')).join(' and ')
+      console.log(`${release}: ${format(figures)}; services at ${used}; load ${loadavg()[0]?.toFixed(1)}`)
+    }
+  for (const release of releases) console.log(`median of ${release}: ${format(mediansOf(runs[release]))}`)
+}
+
+async function measureIdle({ orders, stock, c }: Site): Promise<Figures> {
+  const pids = { orders: orders.program.pid, stock: stock.program.pid, leader: c.program.pid, 'its NATS': c.natsPid() }
+  await sleep(restMs)
+  const before = Object.entries(pids).map(([name, pid]) => ({ name, pid, usedMs: processorMs(pid) }))
+  await sleep(idleMs)
+  return new Map(
+    before.map(({ name, pid, usedMs }) => [`ms/s idle CPU of ${name}`, (1_000 * (processorMs(pid) - usedMs)) / idleMs]),
+  )
+}
+
+async function measureThroughput(site: Site): Promise<Figures> {
+  const load = new Load(site, { pace: { atOnce } })
+  await sleep(warmUpMs)
+  const fromMs = Date.now()
+  await sleep(loadMs)
+  await load.stop()
+  const faults = faultsOfBooks(await readBooks(site), site.history)
+  if (faults.length > 0) throw new Error(`The books are wrong: ${faults.join('; ')}`)
+  const measured = load.orders.filter(({ endedMs }) => endedMs >= fromMs && endedMs < fromMs + loadMs)
+  const commits = measured.filter(isCommitted).length
+  return new Map([
+    [`orders/s with ${atOnce} at a time`, (1_000 * commits) / loadMs],
+    ['failed', measured.length - commits],
+  ])
+}
+
+/** The processor time that all threads of a process have used. */
+function processorMs(pid: number): number {
+  return readdirSync(`/proc/${pid}/task`)
+    .map((task) => Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'), 10) / 1e6)
+    .reduce((sum, ms) => sum + ms, 0)
+}
+
+function mediansOf(runs: readonly Figures[]): Figures {
+  const names = [...(runs[0]?.keys() ?? [])]
+  return new Map(names.map((name) => [name, median(runs.flatMap((run) => run.get(name) ?? []))]))
+}
+
+function format(figures: Figures): string {
+  return [...figures].map(([name, value]) => `${Number(value.toFixed(1))} ${name}`).join(', ')
+}

@@ -1,0 +1,82 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Namespace } from './namespaces.ts'
+import { type Environment, Program } from './program.ts'
+import type { Command } from './run-sync.ts'
+import { type Socket, socketsOf } from './sockets.ts'
+
+const domain = 'verdict.test'
+
+/** How long a command that ends by itself may take, such as `verdict doctor` during a fault. */
+const commandLimitMs = 90_000
+
+export interface CommandResult {
+  readonly exitCode: number | null
+  readonly output: string
+}
+
+/** A machine with its own network, host name and mounts. It shares the files of the real machine. */
+export class Host {
+  readonly name: string
+  /** Its name in DNS. */
+  readonly fullName: string
+  readonly namespace: Namespace
+  /** Its IPv4 address, which the network assigns. */
+  address = ''
+  readonly #log: (line: string) => void
+  /** A process that keeps the host name and the mounts. */
+  readonly #holder: Program
+
+  /** `folder` contains the file `resolv.conf`. */
+  constructor(name: string, namespace: Namespace, folder: string, log: (line: string) => void) {
+    this.name = name
+    this.fullName = `${name}.${domain}`
+    this.namespace = namespace
+    this.#log = log
+    // As on Debian, a machine's own name leads to a loopback address.
+    writeFileSync(join(folder, `hosts-${name}`), `127.0.0.1 localhost\n127.0.1.1 ${this.fullName} ${name}\n`)
+    const script = `set -e
+      echo "$1" > /proc/sys/kernel/hostname
+      mount --bind "$2/hosts-$1" /etc/hosts
+      mount --bind "$2/resolv.conf" /etc/resolv.conf
+      echo ready
+      exec cat`
+    this.#holder = new Program(
+      namespace.enter(['unshare', '--uts', '--mount', '--ipc', 'sh', '-c', script, 'sh', name, folder]),
+    )
+  }
+
+  async booted(): Promise<void> {
+    await this.#holder.line(/^ready$/)
+  }
+
+  /** The command that runs `command` on this host. */
+  enter(command: Command): Command {
+    return ['nsenter', `--target=${this.#holder.pid}`, '--net', '--uts', '--mount', '--ipc', ...command]
+  }
+
+  /** Starts a program, whose output also goes to the log of this host. */
+  start(command: Command, env?: Environment): Program {
+    return new Program(this.enter(command), env, this.#log)
+  }
+
+  /** Runs a command to its end. The exit code is null if the command took too long. */
+  async run(command: Command, env?: Environment, limitMs = commandLimitMs): Promise<CommandResult> {
+    const program = new Program(this.enter(command), env)
+    const timer = setTimeout(() => program.signal('SIGKILL'), limitMs)
+    await program.closed
+    clearTimeout(timer)
+    return { exitCode: await program.exited, output: program.lines.join('\n').trim() }
+  }
+
+  /** Like `run`, but returns only the output, and throws if the command fails. */
+  async output(command: Command, env?: Environment): Promise<string> {
+    const { exitCode, output } = await this.run(command, env)
+    if (exitCode !== 0) throw new Error(`${command.join(' ')} failed on ${this.name}:\n${output}`)
+    return output
+  }
+
+  sockets(): Socket[] {
+    return socketsOf(this.#holder.pid)
+  }
+}

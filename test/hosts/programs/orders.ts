@@ -1,0 +1,29 @@
+// The README's orders service. Each order has a number, so that the two databases can be compared.
+import express, { type ErrorRequestHandler } from 'express'
+import pg from 'pg'
+import { startService } from 'verdict'
+import { blockOnSignal } from './block-on-signal.ts'
+import type { Stock } from './stock.ts'
+
+const pool = new pg.Pool({ connectionString: process.env['DATABASE_URL'] })
+const stockUrl = process.env['STOCK_URL'] ?? ''
+const verdict = await startService<{ stock: Stock }>({ name: 'orders', database: pool, calls: { stock: stockUrl } })
+
+const app = express()
+app.post('/orders/:kind/:id', async (request, response) => {
+  const id = Number(request.params.id)
+  await verdict.transaction(async (tx) => {
+    await pool.query('insert into book values ($1)', [id])
+    if (request.params.kind === 'operation') await tx.on('stock').reserve({ id })
+    else await fetch(`${stockUrl}/reservations/${id}`, { method: 'POST' })
+  })
+  response.sendStatus(201)
+})
+
+const handleError: ErrorRequestHandler = (error, _request, response, _next) => {
+  response.status(error.status ?? 500).json({ outcome: error.name, message: error.message })
+}
+app.use(handleError)
+
+blockOnSignal()
+app.listen(3000, () => console.log('listening'))

@@ -1,0 +1,71 @@
+import { type Day, promisedPauseMs } from './day.ts'
+import { longestPauseMs, seconds, slowMs, slowShare } from './figures.ts'
+import { isCommitted, type Order } from './order.ts'
+
+const shownHolders = 3
+
+/** What happened on a day. Times are those of `Date.now()`. */
+export interface DayReport {
+  /** The orders that ended after the fault began. */
+  readonly orders: readonly Order[]
+  readonly beganMs: number
+  /** When the last order was sent. */
+  readonly endedMs: number
+  /** Whether commits flowed while the fault lasted. */
+  readonly flowed: boolean
+  /** The leader and the services' servers at the end of the fault. */
+  readonly positions: string
+  /** The time from the repair until all servers were ready and had all routes. */
+  readonly recoveryMs: number
+  /** What was still wrong long after the repair. */
+  readonly remainingFaults: readonly string[]
+  readonly replacedConnections: number
+  readonly repeatedRuns: number
+  readonly faultsOfHolders: readonly string[]
+  readonly faultsOfBooks: readonly string[]
+}
+
+/** The broken rules that hold however slow the machine is. */
+export function brokenConditions(day: Day, report: DayReport): string[] {
+  const broken = [...report.faultsOfBooks, ...report.remainingFaults.map((fault) => `after the repair, ${fault}`)]
+  if (report.repeatedRuns > 0) broken.push(`routes or operations that ran twice at an instance: ${report.repeatedRuns}`)
+  if (!report.flowed && day.mayPause !== 'until repaired') broken.push('commits did not resume while the fault lasted')
+  return broken
+}
+
+/** The broken rules that hold only on a machine that is not overloaded. */
+export function brokenPromises(day: Day, report: DayReport): string[] {
+  const { mayPause = promisedPauseMs, failsNoOrder, replacesNoConnection } = day
+  const { orders, beganMs, endedMs, replacedConnections, faultsOfHolders } = report
+  const broken: string[] = []
+  if (mayPause !== 'until repaired' && longestPauseMs(orders, beganMs, endedMs) > mayPause)
+    broken.push(`commits paused for more than ${seconds(mayPause)}`)
+  const failed = orders.find((order) => !isCommitted(order))
+  if (failsNoOrder && failed) broken.push(`no order may fail, but order ${failed.id} did: ${failed.message}`)
+  if (replacesNoConnection && replacedConnections > 0) broken.push(`connections replaced: ${replacedConnections}`)
+  if (faultsOfHolders.length > 0)
+    broken.push(
+      `faults of clients: ${faultsOfHolders.length}, such as ${faultsOfHolders.slice(0, shownHolders).join('; ')}`,
+    )
+  return broken
+}
+
+/** The figures of a day, in one line. */
+export function summaryOf(day: Day, report: DayReport): string {
+  const { orders, beganMs, endedMs } = report
+  const failed = orders.filter((order) => !isCommitted(order))
+  const causes = [...Map.groupBy(failed, ({ outcome }) => outcome)].map(([name, all]) => ` (${all.length} ${name})`)
+  const parts = [
+    `longest pause ${seconds(longestPauseMs(orders, beganMs, endedMs))}`,
+    `${failed.length} of ${orders.length} orders failed${causes.join('')}`,
+  ]
+  if (day.countsSlowOrders && day.lastsMs !== undefined) {
+    const all = slowShare(orders, beganMs, beganMs + day.lastsMs)
+    const late = slowShare(orders, beganMs + promisedPauseMs, beganMs + day.lastsMs)
+    parts.push(
+      `in the first ${seconds(day.lastsMs)}, ${all} took over ${seconds(slowMs)} (${late} sent after ${seconds(promisedPauseMs)})`,
+    )
+  }
+  if (report.remainingFaults.length === 0) parts.push(`whole again ${seconds(report.recoveryMs)} after the repair`)
+  return [...parts, report.positions].join('; ')
+}

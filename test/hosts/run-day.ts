@@ -1,0 +1,102 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { arrange, type Positions } from './arrange.ts'
+import { faultsOfBooks, readBooks } from './books.ts'
+import type { Day } from './day.ts'
+import { slowMs } from './figures.ts'
+import { checkHolders, startHolders } from './holders.ts'
+import { Load } from './load.ts'
+import type { DayReport } from './report.ts'
+import type { Site } from './site.ts'
+import { patienceMs, until } from './until.ts'
+
+const defaultPositions: Positions = { leader: 'c', orders: 'a', stock: 'b' }
+/** How long a day on which commits may stop looks for commits. */
+const stoppedMs = 12_000
+
+export interface RunOptions {
+  /** A service that has just started is slow. A day waits so long for fast orders, and then begins anyway. */
+  readonly warmUpMs: number
+  /** How long a fault lasts at least. It also lasts until commits flow. */
+  readonly lastsMs: number
+  /** How long to wait for commits during the fault. */
+  readonly flowsWithinMs: number
+  /** Runs at the end of the fault, before the repair. */
+  readonly duringFault?: (site: Site) => Promise<void>
+}
+
+/** Puts a site of the day's layout under load, causes the fault, repairs it, and reports what happened. After an error, the site cannot be used again. */
+export async function runDay(site: Site, day: Day, options: RunOptions): Promise<DayReport> {
+  const note = (event: string): void => site.network.log('days', event)
+  await arrange(site, day.positions ?? defaultPositions)
+  const holders = await startHolders(site, day.holders ?? 0)
+  const load = new Load(site, day.load)
+  if (!(await load.flows(patienceMs)))
+    throw new Error(`Nothing commits before the fault. The last order: ${JSON.stringify(load.orders.at(-1))}`)
+  // Only a connection that outlasts the warm-up counts, because a service also connects briefly to see which servers it reaches.
+  const earlier = connectionsOf(site)
+  await load.flows(options.warmUpMs, slowMs)
+  const connectionsBefore = connectionsOf(site).filter((each) => earlier.includes(each))
+  const repeatedBefore = repeatedRunsOf(site)
+
+  note(`the fault begins: ${await describePositions(site)}`)
+  const beganMs = Date.now()
+  await day.begin(site)
+  const flowed = await load.flows(day.mayPause === 'until repaired' ? stoppedMs : options.flowsWithinMs)
+  await sleep(Math.max(0, beganMs + Math.max(options.lastsMs, day.lastsMs ?? 0) - Date.now()))
+  const connectionsAfter = connectionsOf(site)
+  const positions = await describePositions(site)
+  await options.duringFault?.(site)
+
+  note(`the fault ends: ${positions}`)
+  await day.end?.(site)
+  site.network.heal()
+  const repairedMs = Date.now()
+  let remainingFaults: string[] = []
+  await until(async () => {
+    remainingFaults = await remainingFaultsOf(site)
+    return remainingFaults.length === 0
+  })
+  const recoveryMs = Date.now() - repairedMs
+  if (!(await load.flows(options.flowsWithinMs))) remainingFaults.push('nothing commits')
+  const endedMs = Date.now()
+  await load.stop()
+
+  return {
+    orders: load.orders.filter((order) => order.endedMs >= beganMs),
+    beganMs,
+    endedMs,
+    flowed,
+    positions,
+    recoveryMs,
+    remainingFaults,
+    replacedConnections: connectionsBefore.filter((each) => !connectionsAfter.includes(each)).length,
+    repeatedRuns: repeatedRunsOf(site) - repeatedBefore,
+    faultsOfHolders: await checkHolders(holders),
+    faultsOfBooks: faultsOfBooks(await readBooks(site), site.history),
+  }
+}
+
+/** The local ends of the services' connections to NATS. A connection that was replaced has another one. */
+function connectionsOf({ instances }: Site): string[] {
+  return instances.flatMap((each) => each.connections()).map(({ local }) => `${local.address}:${local.port}`)
+}
+
+function repeatedRunsOf({ instances }: Site): number {
+  return instances.reduce((sum, { repeatedRuns }) => sum + repeatedRuns, 0)
+}
+
+async function describePositions(site: Site): Promise<string> {
+  const leaders = (await site.leaders()).map(({ name }) => name)
+  const uses = site.instances.map((each) => `${each.host.name} at ${site.hostsUsedBy(each).join('+') || 'no server'}`)
+  return [`${leaders.join('+') || 'no server'} leads`, ...uses].join(', ')
+}
+
+async function remainingFaultsOf({ servers, instances }: Site): Promise<string[]> {
+  const faults = instances.filter(({ isRunning }) => !isRunning).map(({ host }) => `${host.name} has crashed`)
+  for (const server of servers) {
+    if (!(await server.isReady())) faults.push(`${server.name} is not ready`)
+    for (const other of servers)
+      if (other !== server && !server.hasRouteTo(other)) faults.push(`${server.name} has no route to ${other.name}`)
+  }
+  return faults
+}

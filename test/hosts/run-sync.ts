@@ -1,0 +1,9 @@
+import { execFileSync } from 'node:child_process'
+
+/** A program and its arguments. */
+export type Command = readonly string[]
+
+/** Runs a command that takes milliseconds, and returns its output. It throws, with the command's message, if the command fails. */
+export function runSync([program = '', ...args]: Command): string {
+  return execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' })
+}

@@ -1,0 +1,27 @@
+import { delimiter, dirname } from 'node:path'
+import { natsProgram } from '../../infra/servers/nats.ts'
+import type { Host } from './host.ts'
+import type { Environment, Program } from './program.ts'
+import type { Release } from './release.ts'
+
+export interface ServerStart {
+  readonly host: Host
+  /** The arguments of `verdict`, beginning with `server`. */
+  readonly args: readonly string[]
+  readonly env: Environment
+  /** The folder that contains every path in `args`. */
+  readonly folder: string
+}
+
+/**
+ * Starts `verdict server` in the network namespace of a host. The returned program must pass SIGTERM on to the server, and end with the server's exit code.
+ * A site can be given another launcher, for example one that runs a container image.
+ */
+export type ServerLauncher = (start: ServerStart) => Program
+
+/** Runs the server from the sources of a release, with the nats-server that `NATS_VERSION` chooses. */
+export function launcherOf(release: Release): ServerLauncher {
+  const PATH = [dirname(natsProgram()), process.env['PATH']].join(delimiter)
+  return ({ host, args, env, folder }) =>
+    host.start([...release.verdict, ...args], { ...release.env, PATH, TMPDIR: folder, ...env })
+}

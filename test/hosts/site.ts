@@ -1,0 +1,223 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type Database, startDatabase } from './database.ts'
+import type { CommandResult, Host } from './host.ts'
+import { Instance, type ServiceName } from './instance.ts'
+import { type Layout, type ServerName, serverNamesOf, usesPreviousRelease } from './layout.ts'
+import { Network } from './network.ts'
+import type { Order } from './order.ts'
+import type { Environment } from './program.ts'
+import { checkOutPreviousRelease, currentRelease, type Release } from './release.ts'
+import { Server } from './server.ts'
+import { launcherOf, type ServerLauncher } from './server-launcher.ts'
+
+const serviceNames = ['orders', 'stock'] as const
+
+export interface SiteOptions {
+  /** How the servers of this checkout are started. Default: from the sources. */
+  readonly launcher?: ServerLauncher
+  /** Where the servers keep their data. Default: the temporary folder. */
+  readonly parentFolder?: string
+  /** A folder that gets a log for each host, and is kept. */
+  readonly logs?: string
+}
+
+/**
+ * The README's shop as the manual deploys it: servers `a`, `b`, `c`, the services `orders` and `stock` with a database each, and a `desk` for the operator
+ * and the customers. Second instances run on the hosts `orders2` and `stock2`.
+ */
+export class Site implements AsyncDisposable {
+  readonly layout: Layout
+  readonly network: Network
+  /** Starts a server of this checkout. */
+  readonly launcher: ServerLauncher
+  readonly servers: Server[] = []
+  readonly instances: Instance[] = []
+  /** Every order that has ended on this site. */
+  readonly history: Order[] = []
+  /** The servers' list of revoked tokens. */
+  readonly revokedFile: string
+  /** The value of `VERDICT_SECRET` for later commands and starts. */
+  secret = ''
+  readonly #hosts = new Map<string, Host>()
+  readonly #databases = new Map<string, Database>()
+  readonly #tokens = new Map<string, string>()
+  readonly #end = new AsyncDisposableStack()
+  /** The oldest release on this site. It makes the secret and the tokens, as it would have before an upgrade. */
+  #oldest: Release = currentRelease
+
+  private constructor(layout: Layout, options: SiteOptions) {
+    this.layout = layout
+    this.launcher = options.launcher ?? launcherOf(currentRelease)
+    this.network = this.#end.use(new Network(options.parentFolder ?? tmpdir(), options.logs))
+    this.revokedFile = join(this.network.folder, 'revoked')
+  }
+
+  /** Starts the hosts, servers and databases. `arrange` starts the services. */
+  static async start(layout: Layout = {}, options: SiteOptions = {}): Promise<Site> {
+    const site = new Site(layout, options)
+    try {
+      await site.#start()
+      return site
+    } catch (error) {
+      await site[Symbol.asyncDispose]()
+      throw error
+    }
+  }
+
+  get a(): Server {
+    return this.server('a')
+  }
+
+  get b(): Server {
+    return this.server('b')
+  }
+
+  get c(): Server {
+    return this.server('c')
+  }
+
+  get orders(): Instance {
+    return this.instance('orders')
+  }
+
+  get stock(): Instance {
+    return this.instance('stock')
+  }
+
+  get desk(): Host {
+    return this.host('desk')
+  }
+
+  host(name: string): Host {
+    return this.#hosts.get(name) ?? missing(`host ${name}`)
+  }
+
+  server(name: ServerName): Server {
+    return this.servers.find((server) => server.name === name) ?? missing(`server ${name}`)
+  }
+
+  instance(hostName: string): Instance {
+    return this.instances.find(({ host }) => host.name === hostName) ?? missing(`instance ${hostName}`)
+  }
+
+  database(service: ServiceName): Database {
+    return this.#databases.get(service) ?? missing(`database of ${service}`)
+  }
+
+  token(service: ServiceName): string {
+    return this.#tokens.get(service) ?? missing(`token of ${service}`)
+  }
+
+  /** Runs `verdict` of this checkout with the secret and the peers, by default on the desk. */
+  verdict(args: readonly string[], env: Environment = {}, host: Host = this.desk): Promise<CommandResult> {
+    return host.run([...currentRelease.verdict, ...args], { ...this.#settings(), ...env })
+  }
+
+  /** Makes new tokens, which the services use from their next start on. */
+  async makeTokens(): Promise<void> {
+    const peers = this.layout.hasBalancer ? ['--peers', this.host('balancer').fullName] : []
+    const { verdict, env } = this.#oldest
+    for (const name of serviceNames)
+      this.#tokens.set(
+        name,
+        await this.desk.output([...verdict, 'token', name, ...peers], { ...env, ...this.#settings() }),
+      )
+  }
+
+  /** The servers that take themselves for the leader. */
+  async leaders(): Promise<Server[]> {
+    const statuses = await Promise.all(this.servers.map((server) => server.status()))
+    return this.servers.filter((_, index) => statuses[index]?.role === 'leader')
+  }
+
+  async transferTo(server: Server): Promise<CommandResult> {
+    const { replica = server.name } = await server.status()
+    return this.verdict(['group', 'transfer', replica])
+  }
+
+  /** The names of the hosts to which an instance has connections to NATS. */
+  hostsUsedBy(instance: Instance): string[] {
+    return [...this.#hosts.values()]
+      .filter(({ address }) => instance.connections().some(({ remote }) => remote.address === address))
+      .map(({ name }) => name)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // The services end first, or they would fill their logs with errors of the databases.
+    for (const instance of this.instances) if (instance.isRunning) instance.program.signal('SIGKILL')
+    await this.#end.disposeAsync()
+  }
+
+  #settings(): Environment {
+    const peers = serverNamesOf(this.layout).map((name) => this.host(name).fullName)
+    return { VERDICT_PEERS: peers.join(), VERDICT_SECRET: this.secret }
+  }
+
+  async #start(): Promise<void> {
+    const { layout, network } = this
+    if (usesPreviousRelease(layout)) this.#oldest = checkOutPreviousRelease(join(network.folder, 'previous'))
+    await this.#addHosts()
+    this.secret = await this.desk.output([...this.#oldest.verdict, 'secret'], this.#oldest.env)
+    writeFileSync(this.revokedFile, '')
+    for (const name of serverNamesOf(layout)) await this.#startServer(name)
+    for (const service of serviceNames) {
+      this.#databases.set(service, this.#end.use(await startDatabase(this.host(service), network.folder)))
+      for (const name of this.#hostNamesOf(service)) this.#addInstance(service, this.host(name))
+    }
+    if (layout.hasBalancer) {
+      const targets = this.servers.map(({ host }) => host.fullName)
+      await this.host('balancer')
+        .start([...currentRelease.program('balancer'), ...targets])
+        .line(/^listening$/)
+    }
+    await this.makeTokens()
+    for (const server of this.servers) await server.ready()
+  }
+
+  #hostNamesOf(service: ServiceName): string[] {
+    return this.layout.instances === 2 ? [service, `${service}2`] : [service]
+  }
+
+  async #addHosts(): Promise<void> {
+    const { layout, network } = this
+    await network.start()
+    const members = [...serverNamesOf(layout), ...serviceNames.flatMap((service) => this.#hostNamesOf(service))]
+    const names = [...members, 'desk', ...(layout.hasBalancer ? ['balancer'] : [])]
+    for (const host of await Promise.all(names.map((name) => network.addHost(name)))) this.#hosts.set(host.name, host)
+    // A packet crosses the links of two hosts.
+    if (layout.delayMs !== undefined)
+      for (const name of members) await network.delay(this.host(name), layout.delayMs / 2)
+  }
+
+  async #startServer(name: ServerName): Promise<void> {
+    const { previousServers = [], hasDefaultFoundingWait, smallVolume } = this.layout
+    const server = new Server(this.host(name), {
+      launcher: previousServers.includes(name) ? launcherOf(this.#oldest) : this.launcher,
+      folder: this.network.folder,
+      args: ['--revoked', this.revokedFile, ...(hasDefaultFoundingWait ? [] : ['--founding-wait', '1'])],
+      env: () => this.#settings(),
+    })
+    this.servers.push(this.#end.use(server))
+    if (name === smallVolume) {
+      mkdirSync(server.data)
+      await server.host.output(['mount', '-t', 'tmpfs', '-o', 'size=32m', 'volume', server.data])
+    }
+    server.start()
+  }
+
+  #addInstance(service: ServiceName, host: Host): void {
+    const release = this.layout.hasPreviousServices ? this.#oldest : currentRelease
+    const env = (): Environment => ({
+      VERDICT_NATS_URL: this.token(service),
+      DATABASE_URL: this.database(service).urlFrom(host),
+      STOCK_URL: `http://${this.host('stock').fullName}:3000`,
+    })
+    this.instances.push(new Instance(host, service, release, env))
+  }
+}
+
+function missing(what: string): never {
+  throw new Error(`This site has no ${what}.`)
+}
