@@ -1,0 +1,91 @@
+import { type Bus, connectNats } from '@verdict/runtime'
+import { connectFollowing, eachAddressOf } from '@verdict/runtime/internal'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { Fleet, type Machine, verdict } from './servers.ts'
+
+// The bus of a service against three real servers on loopback. test/hosts breaks the links between them.
+
+const stack = new AsyncDisposableStack()
+afterAll(() => stack.disposeAsync())
+
+describe.skipIf(whyNoNatsServer() !== undefined)('a process with a token of three servers', () => {
+  let fleet: Fleet
+  let servers: string
+  let operator: string
+
+  beforeAll(async () => {
+    fleet = stack.use(await Fleet.create('a', 'b', 'c'))
+    ;[servers, operator] = await Promise.all([
+      fleet.token('stock'),
+      fleet.token('ada', '--role', 'operator'),
+      fleet.start(),
+    ])
+  })
+
+  async function leader(): Promise<Machine | undefined> {
+    const statuses = await Promise.all(fleet.servers.map((server) => server.status()))
+    return fleet.servers[statuses.findIndex(({ replica, leader }) => replica !== undefined && replica === leader)]
+  }
+
+  const follower = async (): Promise<Machine> =>
+    (await leader())?.name === 'a' ? fleet.server('b') : fleet.server('a')
+
+  const arrivesAtLeader = (bus: Bus): Promise<void> =>
+    expect.poll(async () => bus.reach?.()?.server === ((await leader())?.name ?? 'no leader')).toBe(true)
+
+  async function connect(): Promise<Bus> {
+    const bus = await connectFollowing({ servers, name: 'stock' })
+    onTestFinished(() => bus.close())
+    return bus
+  }
+
+  test('loses no message while it follows transfers of the leadership', async () => {
+    const [sender, receiver] = await Promise.all([connect(), connect()])
+    const subject = 'verdict.v1.call.stock.instance.stock'
+    const received = new Set<string>()
+    receiver.subscribe(subject, ({ payload }) => received.add(Buffer.from(payload).toString()))
+    await receiver.flush()
+    await Promise.all([sender, receiver].map(arrivesAtLeader))
+    let sent = 0
+    const sending = setInterval(() => sender.publish(subject, Buffer.from(String(sent++))), 2)
+    onTestFinished(() => clearInterval(sending))
+    for (let transfers = 0; transfers < 3; transfers++) {
+      const { replica = '' } = await (await follower()).status()
+      await verdict({ VERDICT_NATS_URL: operator }, 'group', 'transfer', replica)
+      await Promise.all([sender, receiver].map(arrivesAtLeader))
+    }
+    clearInterval(sending)
+    await expect.poll(() => received.size).toBe(sent)
+  })
+
+  test('may not publish a beacon', async () => {
+    await using bus = await connectNats({ servers, name: 'stock', onStatus: () => undefined })
+    bus.publish('_leader.99.a', new Uint8Array())
+    expect(await bus.refusalOf?.(['_leader.99.a'])).toMatchObject({ code: 'may-not-publish' })
+  })
+
+  test('can connect to each address alone', async () => {
+    const addresses = eachAddressOf({ servers })
+    expect(addresses.map(({ address }) => address)).toEqual(fleet.servers.map(({ port }) => `127.0.0.1:${port}`))
+    await using bus = await connectNats({ ...addresses[2]?.access, name: 'stock' })
+    expect(bus.address).toBe(`verdict://${addresses[2]?.address}`)
+  })
+
+  test('leaves a leader that hangs, and reports that it cannot reach it', async () => {
+    const bus = await connect()
+    await arrivesAtLeader(bus)
+    const hanging = fleet.server(bus.reach?.()?.server ?? '')
+    hanging.freeze()
+    onTestFinished(() => hanging.thaw())
+    await expect
+      .poll(() => bus.reach?.())
+      .toEqual({
+        server: expect.not.stringMatching(`^${hanging.name}$`),
+        hearsLeader: true,
+        reached: fleet.servers.flatMap(({ name }) => (name === hanging.name ? [] : name)),
+        unreachable: [`127.0.0.1:${hanging.port}`],
+      })
+    for (const server of fleet.servers) if (server !== hanging) expect(server.said(/TLS handshake/)).toBeUndefined()
+  })
+})
