@@ -36,9 +36,10 @@ export const currentRelease: Release = releaseIn(root, {})
 export function checkOutPreviousRelease(folder: string): Release {
   mkdirSync(folder)
   checkOutSources(previousCommit, folder)
-  // With this manifest, the programs can import the folder's packages as `verdict`.
+  // With this manifest and this link, the programs and the packages can import the folder as `verdict`.
   const { name, type, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ name, type, exports }))
+  symlinkSync(folder, join(folder, 'node_modules', 'verdict'))
   cpSync(join(root, programs), join(folder, programs), { recursive: true })
   for (const library of ['express', 'pg', 'undici'])
     symlinkSync(join(root, 'test', 'node_modules', library), join(folder, 'node_modules', library))
