@@ -1,4 +1,4 @@
-# Publishes the package and the image from a tag such as v0.6.0. CONTRIBUTING.md lists the variables and secrets.
+# Publishes the package and the image from a tag such as v0.6.0. docs/internals/releasing.md lists the variables and secrets.
 name: Release
 
 on:
@@ -51,7 +51,7 @@ jobs:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
         run: |
           for name in IMAGE IMAGE_USER IMAGE_TOKEN NPM_TOKEN; do
-            [ -n "${!name}" ] || { echo "Set $name in the environment 'release'. See CONTRIBUTING.md."; exit 1; }
+            [ -n "${!name}" ] || { echo "Set $name in the environment 'release'. See docs/internals/releasing.md."; exit 1; }
           done
           echo "VERSION=${GITHUB_REF_NAME#v}" >> "$GITHUB_ENV"
       - uses: actions/checkout@v4
