@@ -1,7 +1,5 @@
-import { once } from 'node:events'
-import { connect as connectTcp } from 'node:net'
 import { type Bus, connectNats, type NatsAccess } from '@verdict/runtime'
-import { eachAddressOf } from '@verdict/runtime/internal'
+import { eachAddressOf, readGreeting } from '@verdict/runtime/internal'
 
 /** A NATS server sends its greeting at once. */
 const greetingMs = 3_000
@@ -10,21 +8,12 @@ const greetingMs = 3_000
 export function sideConnectionsOf(access: NatsAccess): SideConnections {
   const all = eachAddressOf(access)
   const connectors = all.map(({ address, access: own }) => async (): Promise<Bus> => {
-    await waitForGreeting(address)
+    // An attempt of the NATS client at a silent host cannot be cancelled, and would keep the command from exiting.
+    const server = await readGreeting(`verdict://${address}`, { limitMs: greetingMs })
+    if (server === undefined) throw new Error(`No server answers at ${address}.`)
     return await connectNats({ ...own, name: 'verdict', onStatus: () => undefined })
   })
   return new SideConnections(all.length > 1 ? connectors : [])
-}
-
-/** An attempt of the NATS client at a silent host cannot be cancelled, and would keep the command from exiting. This one does not. */
-async function waitForGreeting(address: string): Promise<void> {
-  const { hostname, port } = new URL(`verdict://${address}`)
-  const socket = connectTcp({ host: hostname.replaceAll(/[[\]]/g, ''), port: Number(port) }).unref()
-  try {
-    await once(socket, 'data', { signal: AbortSignal.timeout(greetingMs) })
-  } finally {
-    socket.destroy()
-  }
 }
 
 /**

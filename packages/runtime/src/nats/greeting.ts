@@ -11,7 +11,7 @@ const defaultPort = 4222
 
 export interface GreetingOptions {
   readonly limitMs: number
-  readonly signal: AbortSignal
+  readonly signal?: AbortSignal
   /** Whether the attempt keeps the process alive. Default: false. */
   readonly keepsAlive?: boolean
 }
@@ -29,7 +29,7 @@ export async function readGreeting(address: string, options: GreetingOptions): P
   const late = new AbortController()
   // An event loop that was blocked reads the socket once more before it gives up.
   const timer = setTimeout(() => setImmediate(() => late.abort()), options.limitMs).unref()
-  const signal = AbortSignal.any([options.signal, late.signal])
+  const signal = AbortSignal.any([options.signal ?? [], late.signal].flat())
   const greet = (at: string): Promise<string | undefined> =>
     readFrom(at, Number(port || defaultPort), signal, options.keepsAlive === true)
   try {
