@@ -8,6 +8,7 @@ import {
   type ChoiceEffect,
   type ChoiceEvent,
   hearsLeader,
+  isSettled,
   type LinkId,
   needsTicks,
   newChoice,
@@ -15,8 +16,8 @@ import {
 import { MovingSubscription } from './moving-subscription.ts'
 import type { Dialer, ServerConnection } from './server-connection.ts'
 
-/** A single address may be that of a load balancer, which gives each connection another server. So it is dialled this many times at once. */
-const dialsOfSingleAddress = 3
+/** How late a beacon may be before an idle process wakes for a tick. */
+const beaconSlackMs = 25
 
 /** How long the server of an earlier connection may take to confirm that it has our last messages, and that we have its last ones. */
 const confirmationMs = 1_000
@@ -36,8 +37,6 @@ export interface FollowingOptions<Connection extends ServerConnection> {
  */
 export class FollowingBus<Connection extends ServerConnection = ServerConnection> implements Bus {
   readonly #options: FollowingOptions<Connection>
-  /** The address of each slot of the choice. */
-  readonly #addresses: readonly string[]
   readonly #choice: Choice
   readonly #links = new Map<LinkId, Connection>()
   readonly #subscriptions = new Set<MovingSubscription>()
@@ -57,13 +56,10 @@ export class FollowingBus<Connection extends ServerConnection = ServerConnection
 
   constructor(options: FollowingOptions<Connection>) {
     const { connection, dialer } = options
-    const { addresses } = dialer
     this.#options = options
-    this.#addresses =
-      addresses.length > 1 ? addresses : addresses.flatMap((one) => Array(dialsOfSingleAddress).fill(one))
     this.#current = connection
-    this.#choice = newChoice(this.#adopt(connection), connection.server, this.#addresses.length)
-    this.#planTick()
+    this.#choice = newChoice(this.#adopt(connection), connection.server, dialer.addresses.length)
+    this.#planTick(beaconMs)
   }
 
   /** The connection on which the bus publishes. */
@@ -189,19 +185,21 @@ export class FollowingBus<Connection extends ServerConnection = ServerConnection
   #advance(event: ChoiceEvent): void {
     if (this.#closing !== undefined) return
     for (const effect of advanceChoice(this.#choice, event)) this.#carryOut(effect)
-    this.#planTick()
+    if (event.kind === 'beacon' && isSettled(this.#choice)) this.#planTick(beaconMs + beaconSlackMs)
+    else if (this.#timer === undefined) this.#planTick(beaconMs)
   }
 
-  #planTick(): void {
-    if (this.#timer !== undefined || !needsTicks(this.#choice)) return
-    this.#timer = this.#options.clock.after(beaconMs, () => {
+  #planTick(delayMs: number): void {
+    if (!needsTicks(this.#choice)) return
+    this.#timer?.cancel()
+    this.#timer = this.#options.clock.after(delayMs, () => {
       this.#timer = undefined
       this.#advance({ kind: 'tick' })
     })
   }
 
   #carryOut(effect: ChoiceEffect): void {
-    if (effect.kind === 'dial') void this.#dial(effect.slot, effect.wanted)
+    if (effect.kind === 'dial') void this.#dial(effect)
     else if (effect.kind === 'move') this.#move(this.#connectionOf(effect.link), effect.wasSilent)
     else if (effect.kind === 'weigh') {
       this.#isWeighted = effect.isWeighted
@@ -209,9 +207,10 @@ export class FollowingBus<Connection extends ServerConnection = ServerConnection
     } else void this.#leave(effect.link, effect.kind === 'drain')
   }
 
-  async #dial(slot: number, wanted: string | undefined): Promise<void> {
-    const connection = await this.#options.dialer.dial(this.#addresses[slot] as string, wanted)
-    if (connection === undefined) return
+  async #dial({ slot, address, wanted }: Extract<ChoiceEffect, { kind: 'dial' }>): Promise<void> {
+    const { dialer } = this.#options
+    const connection = await dialer.dial(dialer.addresses[address] as string, wanted)
+    if (connection === undefined) return this.#advance({ kind: 'dialFailed', slot })
     if (this.#closing !== undefined) return connection.abandon()
     connection.keepAlive?.(false)
     this.#advance({ kind: 'opened', link: this.#adopt(connection), slot, server: connection.server })

@@ -18,9 +18,14 @@ const servers = [a, b, c]
 const released = natsNameOf('a', '00ff00', false)
 
 /** A choice whose first connection has the number 0. Each method returns the effects. */
-function start(server: string) {
-  const choice = newChoice(0, server, servers.length)
+function start(server: string, { addresses = servers.length, dialsHang = false } = {}) {
+  const choice = newChoice(0, server, addresses)
   const send = (event: ChoiceEvent) => advanceChoice(choice, event)
+  /** Unless dials hang, those that have not opened a connection fail before the next tick. */
+  const failDials = () =>
+    choice.slots.flatMap(({ openDials }, slot) =>
+      openDials > 0 && !dialsHang ? send({ kind: 'dialFailed', slot }) : [],
+    )
   const beacon = (link: number, leader: string, term = 1) =>
     send({ kind: 'beacon', link, beacon: { term, server: leader } })
   return {
@@ -32,6 +37,7 @@ function start(server: string) {
     ticks: (count: number, ...hearing: number[]) =>
       Array.from({ length: count }, () => [
         ...hearing.flatMap((link) => beacon(link, choice.leader?.server ?? '', choice.leader?.term)),
+        ...failDials(),
         ...send({ kind: 'tick' }),
       ]).flat(),
   }
@@ -70,7 +76,7 @@ test('a process at a server without beacons never looks for another, and needs n
 describe('while the leader is heard through another server', () => {
   test('the process moves to the leader, and drains the previous connection later', () => {
     const { beacon, opened, ticks } = start(a)
-    expect(beacon(0, c)).toEqual([0, 1, 2].map((slot) => ({ kind: 'dial', slot, wanted: c })))
+    expect(beacon(0, c)).toEqual([0, 1, 2].map((slot) => ({ kind: 'dial', slot, address: slot, wanted: c })))
     expect(opened(1, c)).toEqual([])
     expect(beacon(1, c)).toEqual([{ kind: 'move', link: 1, wasSilent: false }])
     expect(ticks(overlapTicks - 1, 1)).toEqual([])
@@ -82,7 +88,7 @@ describe('while the leader is heard through another server', () => {
     beacon(0, c)
     opened(1, b, 0)
     expect(beacon(1, c)).toEqual([{ kind: 'close', link: 1 }])
-    expect(ticks(3, 0)).toContainEqual({ kind: 'dial', slot: 0, wanted: c })
+    expect(ticks(3, 0)).toContainEqual({ kind: 'dial', slot: 0, address: 0, wanted: c })
   })
 
   test('an unreachable leader is dialled about once a minute in the end, but at once after silence', () => {
@@ -90,12 +96,13 @@ describe('while the leader is heard through another server', () => {
     beacon(0, c)
     ticks(3_000, 0)
     expect(only('dial', ticks(3_000, 0))).toHaveLength(10 * servers.length)
-    expect(ticks(silentTicks)).toContainEqual({ kind: 'dial', slot: 1, wanted: undefined })
+    expect(ticks(silentTicks)).toContainEqual({ kind: 'dial', slot: 1, address: 1, wanted: undefined })
   })
 
   test('a server that announces its stop is left for a follower, without a loss', () => {
     const { beacon, opened, send, ticks } = start(a)
     beacon(0, c)
+    ticks(1, 0)
     expect(only('dial', send({ kind: 'stopping', link: 0 }))).toHaveLength(3)
     opened(1, b)
     expect(only('move', ticks(2, 0, 1))).toEqual([{ kind: 'move', link: 1, wasSilent: false }])
@@ -106,8 +113,16 @@ describe('while no leader is heard', () => {
   test('the process keeps its connection, and one to each other server', () => {
     const { ticks } = afterSilence()
     expect(new Set(ticks(1_000).map((effect) => JSON.stringify(effect)))).toEqual(
-      new Set([JSON.stringify({ kind: 'dial', slot: 2 })]),
+      new Set([JSON.stringify({ kind: 'dial', slot: 2, address: 2 })]),
     )
+  })
+
+  test.each([
+    ['each address is dialled once', 3, [0, 1, 2]],
+    ['a load balancer is dialled six times', 1, [0, 0, 0, 0, 0, 0]],
+  ])('%s while the handshakes take long', (_, addresses, dialled) => {
+    const { ticks } = start(c, { addresses, dialsHang: true })
+    expect(ticks(100).map(({ address }) => address)).toEqual(dialled)
   })
 
   test('a second connection to a server is closed, so that a load balancer gets another try', () => {
@@ -150,11 +165,12 @@ describe('while no leader is heard', () => {
 })
 
 test('a deposed leader is ignored, but a restored group with a lower term is not', () => {
-  const { beacon, ticks } = start(a)
+  const { choice, beacon, ticks } = start(a)
   beacon(0, a, 9)
   expect(beacon(0, c, 8)).toEqual([])
   ticks(silentTicks)
-  expect(beacon(0, c, 1)).toContainEqual({ kind: 'dial', slot: 2, wanted: c })
+  beacon(0, c, 1)
+  expect(choice.leader).toMatchObject({ term: 1, server: c })
 })
 
 test('queue subscriptions have extra weight for a while after the last change of leader', () => {

@@ -181,3 +181,8 @@ test('closing ends the ticks, and a connection that opens later', async () => {
   await setImmediate()
   expect([first.isClosed, second.isClosed, pending()]).toEqual([true, true, []])
 })
+
+test('at the leader, each beacon puts off the next tick until after the next beacon', () => {
+  const { pending } = start()
+  expect(pending()).toEqual([225])
+})

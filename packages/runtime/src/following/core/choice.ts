@@ -18,11 +18,20 @@ export const overlapTicks = 5
 /** How long a server that fell silent must be heard before a working connection is left for it. Otherwise each flap of a link would cause a pause. */
 export const probationTicks = 25
 
-/** The pause before an address is dialled again doubles from this. The earlier attempt may still be under way then. */
+/** The pause before an address is dialled again doubles from this. */
 const firstRedialTicks = 3
 
 /** The longest such pause while the process does not hear the leader, and while it hears the leader through another server. */
 const maxRedialTicks = { silent: 25, hearsLeader: 300 } as const
+
+/** A single address may be that of a load balancer, which gives each connection another server. So it has several slots. */
+const slotsOfSingleAddress = 3
+
+/**
+ * How many attempts of one slot may be under way. After a failure all processes connect at once, and further attempts would only slow those handshakes down.
+ * But a load balancer may have passed the first attempt to a silent server.
+ */
+const maxOpenDials = { direct: 1, balanced: 2 } as const
 
 /** How long queue subscriptions have extra weight after a change of leader. NATS needs up to 20 s to drop the route to a dead host. */
 export const weightedTicks = 150
@@ -55,6 +64,10 @@ interface Candidate extends Link {
 
 /** The attempts to connect to one address. */
 interface Slot {
+  /** The index of the address. */
+  readonly address: number
+  readonly maxOpenDials: number
+  openDials: number
   attempts: number
   waitTicks: number
 }
@@ -78,16 +91,17 @@ export interface Choice {
 
 export type ChoiceEvent =
   | { readonly kind: 'tick' }
-  /** A `dial` has succeeded. A failure needs no event. */
+  /** Each `dial` ends with one of these two. */
   | { readonly kind: 'opened'; readonly link: LinkId; readonly slot: number; readonly server: string }
+  | { readonly kind: 'dialFailed'; readonly slot: number }
   | { readonly kind: 'beacon'; readonly link: LinkId; readonly beacon: Beacon }
   /** The connection is lost, or its server has announced that it will stop. */
   | { readonly kind: 'disconnected' | 'stopping'; readonly link: LinkId }
   | { readonly kind: 'reconnected'; readonly link: LinkId; readonly server: string }
 
 export type ChoiceEffect =
-  /** Opens a connection to the address of a slot. If `wanted` is set, a connection to any other server is of no use. */
-  | { readonly kind: 'dial'; readonly slot: number; readonly wanted: string | undefined }
+  /** Opens a connection to the address with this index. If `wanted` is set, a connection to any other server is of no use. */
+  | { readonly kind: 'dial'; readonly slot: number; readonly address: number; readonly wanted: string | undefined }
   /** Subscribes on this connection, and publishes on it from now on. If the previous one `wasSilent`, messages may have been lost. */
   | { readonly kind: 'move'; readonly link: LinkId; readonly wasSilent: boolean }
   /** Closes a connection. `drain` first delivers the messages that are on their way to it. */
@@ -95,13 +109,20 @@ export type ChoiceEffect =
   /** Gives the queue subscriptions extra weight, or takes it away. */
   | { readonly kind: 'weigh'; readonly isWeighted: boolean }
 
-/** @param slots how many addresses there are to dial */
-export function newChoice(link: LinkId, server: string, slots: number): Choice {
+/** @param addresses how many addresses there are to dial */
+export function newChoice(link: LinkId, server: string, addresses: number): Choice {
+  const isSingle = addresses === 1
   return {
     current: newLink(link, server),
     candidates: [],
     previous: [],
-    slots: Array.from({ length: slots }, () => ({ attempts: 0, waitTicks: 0 })),
+    slots: Array.from({ length: isSingle ? slotsOfSingleAddress : addresses }, (_, index) => ({
+      address: isSingle ? 0 : index,
+      maxOpenDials: isSingle ? maxOpenDials.balanced : maxOpenDials.direct,
+      openDials: 0,
+      attempts: 0,
+      waitTicks: 0,
+    })),
     leader: undefined,
     searchReason: undefined,
     onProbation: undefined,
@@ -119,6 +140,13 @@ export function needsTicks({ current, previous, weightedTicksLeft }: Choice): bo
   return hasBeacons(current.server) || previous.length > 0 || weightedTicksLeft > 0
 }
 
+/** Whether a tick could only notice that beacons have stopped. The shell may then put the tick off at each beacon, which wakes an idle process less often. */
+export function isSettled(choice: Choice): boolean {
+  return (
+    rankOf(choice, choice.current) === ranks.atLeader && choice.previous.length === 0 && choice.weightedTicksLeft === 0
+  )
+}
+
 /** Whether the current connection leads to the leader, or is too new to tell. */
 export function hearsLeader({ current }: Choice): boolean {
   return !isSilent(current)
@@ -130,7 +158,10 @@ function newLink(id: LinkId, server: string): Link {
 
 function record(choice: Choice, event: ChoiceEvent): readonly ChoiceEffect[] {
   if (event.kind === 'tick') return tick(choice)
-  if (event.kind === 'opened') {
+  if (event.kind === 'opened' || event.kind === 'dialFailed') {
+    const slot = choice.slots[event.slot] as Slot
+    slot.openDials -= 1
+    if (event.kind === 'dialFailed') return []
     choice.candidates.push({ ...newLink(event.link, event.server), slot: event.slot, goodTicks: 0, betterTicks: 0 })
     return []
   }
@@ -237,11 +268,13 @@ function dial(choice: Choice): readonly ChoiceEffect[] {
   if (candidates.some(({ server }) => server === wanted)) return []
   const effects: ChoiceEffect[] = []
   for (const [index, slot] of slots.entries()) {
-    if (slot.waitTicks > 0 || candidates.some((candidate) => candidate.slot === index)) continue
+    if (slot.waitTicks > 0 || slot.openDials >= slot.maxOpenDials) continue
+    if (candidates.some((candidate) => candidate.slot === index)) continue
     const maxTicks = wanted === undefined ? maxRedialTicks.silent : maxRedialTicks.hearsLeader
     slot.waitTicks = Math.min(firstRedialTicks * 2 ** slot.attempts, maxTicks)
     slot.attempts += 1
-    effects.push({ kind: 'dial', slot: index, wanted })
+    slot.openDials += 1
+    effects.push({ kind: 'dial', slot: index, address: slot.address, wanted })
   }
   return effects
 }
