@@ -1,6 +1,7 @@
 // The client library tries one address after another, and waits for its whole timeout at a server that is silent. These functions avoid that wait.
 import type { NatsConnection } from '@nats-io/transport-node'
 import { clearTimeout, setTimeout } from '../timers.ts'
+import { attemptUntil } from './cancellable-attempt.ts'
 import { firstToGreet } from './greeting.ts'
 
 /** If no server greets in this time, the client library tries all of them, and reports why that fails. */
@@ -22,16 +23,16 @@ export async function connectToResponsive(addresses: readonly string[], connect:
 /** Returns the first connection that is made, or the first error. */
 async function connectRepeatedly(connect: () => Promise<NatsConnection>): Promise<NatsConnection> {
   const { promise, resolve, reject } = Promise.withResolvers<NatsConnection>()
-  let isOver = false
+  const over = new AbortController()
   const attempt = async (): Promise<void> => {
     try {
-      const connection = await connect()
-      if (isOver) return await connection.close()
+      const connection = await attemptUntil(over.signal, connect)
+      if (over.signal.aborted) return await connection.close()
       resolve(connection)
     } catch (error) {
       reject(error)
     }
-    isOver = true
+    over.abort()
   }
   const timers = furtherAttemptsMs.map((delayMs) => setTimeout(() => void attempt(), delayMs))
   void attempt()

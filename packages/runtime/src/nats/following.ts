@@ -4,6 +4,7 @@ import { FollowingBus } from '../following/following-bus.ts'
 import { systemClock } from '../system.ts'
 import { type Access, tokenTiming } from './access.ts'
 import { accessOf, ConnectedBus, connectFirst, type NatsOptions, openConnection, warnings } from './bus.ts'
+import { attemptUntil } from './cancellable-attempt.ts'
 import { readGreeting } from './greeting.ts'
 import { ReachProbe } from './reach-probe.ts'
 
@@ -79,7 +80,7 @@ interface Dialling {
   readonly signal: AbortSignal
 }
 
-/** Reads the greeting first, because an attempt of the client library at a silent host cannot be cancelled, and would keep the process alive for minutes. */
+/** Reads the greeting first, which saves the TLS handshake and the login at a server that is of no use. */
 async function dial(
   { access, options, signal }: Dialling,
   address: string,
@@ -91,7 +92,7 @@ async function dial(
     if (server === undefined || !hasBeacons(server) || server !== (wanted ?? server)) return undefined
   }
   try {
-    const connection = await openConnection(access, options.name, [address])
+    const connection = await attemptUntil(signal, () => openConnection(access, options.name, [address]))
     return new ConnectedBus(connection, access, () => undefined, options.permissions ?? [])
   } catch {
     return undefined // the current connection reports lasting problems, such as a revoked token

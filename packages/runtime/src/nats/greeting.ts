@@ -1,5 +1,5 @@
 // A NATS server sends its name as soon as it has accepted a TCP connection, before TLS. Reading that greeting shows cheaply whether an address answers, and
-// which server it leads to. Unlike an attempt of the client library, it can be cancelled. The name is not authenticated, so it is only a hint.
+// which server it leads to. The name is not authenticated, so it is only a hint.
 import { Resolver } from 'node:dns/promises'
 import { connect, isIP } from 'node:net'
 import { clearTimeout, setImmediate, setTimeout } from '../timers.ts'
@@ -75,7 +75,9 @@ function nameIn(greeting: string): string | undefined {
 
 async function resolveInDns(host: string, signal: AbortSignal): Promise<string | undefined> {
   const resolver = new Resolver()
-  signal.addEventListener('abort', () => resolver.cancel())
+  const cancel = (): void => resolver.cancel()
+  signal.addEventListener('abort', cancel)
   const [address] = await resolver.resolve4(host).catch(() => [])
+  signal.removeEventListener('abort', cancel) // Node keeps a combined signal for as long as it has a listener
   return address
 }

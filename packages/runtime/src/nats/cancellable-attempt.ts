@@ -1,0 +1,36 @@
+// The client library cannot cancel an attempt to connect, and leaves its socket open after a timeout. At a silent server, that socket would keep the process
+// alive. The library does not expose it, so it is taken from Node's diagnostics channel.
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Socket } from 'node:net'
+import { queueMicrotask } from '../timers.ts'
+
+const newSockets = 'net.client.socket'
+
+/** Tells the sockets of an attempt from all others that the process opens meanwhile. */
+const currentAttempt = new AsyncLocalStorage<readonly Socket[]>()
+
+/** Runs an attempt to connect, and closes its sockets if it fails or is cancelled. The signal has no effect on a connection that has been made. */
+export async function attemptUntil<T>(signal: AbortSignal, connect: () => Promise<T>): Promise<T> {
+  const sockets: Socket[] = []
+  const cancelled = AbortSignal.any([signal]) // Node warns of many listeners on one signal
+  const closeSockets = (): void => {
+    for (const socket of sockets) socket.destroy()
+  }
+  const onSocket = (message: unknown): void => {
+    if (currentAttempt.getStore() !== sockets) return
+    sockets.push((message as { readonly socket: Socket }).socket)
+    if (cancelled.aborted) queueMicrotask(closeSockets) // the socket has not begun to connect yet
+  }
+  subscribe(newSockets, onSocket)
+  cancelled.addEventListener('abort', closeSockets)
+  try {
+    return await currentAttempt.run(sockets, connect)
+  } catch (error) {
+    closeSockets()
+    throw error
+  } finally {
+    unsubscribe(newSockets, onSocket)
+    cancelled.removeEventListener('abort', closeSockets)
+  }
+}
