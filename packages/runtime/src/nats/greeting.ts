@@ -40,6 +40,7 @@ export async function readGreeting(address: string, options: GreetingOptions): P
     return inDns === undefined ? undefined : await greet(inDns)
   } finally {
     clearTimeout(timer)
+    late.abort() // otherwise Node keeps the combined signal, and with it the socket
   }
 }
 

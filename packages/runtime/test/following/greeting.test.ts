@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { firstToGreet, hostAndPortOf, readGreeting } from '../../src/nats/greeting.ts'
 
 /** Returns the address of a server that sends this text to each client, and keeps the connection. */
@@ -34,6 +34,14 @@ test('gives up on a silent server at the time limit, or when it is cancelled', a
   const silent = await serverSending('')
   expect(await readGreeting(silent, { ...patient, limitMs: 10 })).toBeUndefined()
   expect(await readGreeting(silent, { limitMs: never, signal: AbortSignal.abort() })).toBeUndefined()
+})
+
+test('aborts its combined signal, which Node would otherwise keep with the socket', async () => {
+  const address = await serverSending(greeting)
+  const combine = vi.spyOn(AbortSignal, 'any')
+  onTestFinished(() => combine.mockRestore())
+  await readGreeting(address, patient)
+  expect(combine.mock.results.map(({ value }) => value.aborted)).toEqual([true])
 })
 
 test('finds the server that answers without waiting for a silent one', async () => {
