@@ -9,6 +9,7 @@ const newSockets = 'net.client.socket'
 
 /** Tells the sockets of an attempt from all others that the process opens meanwhile. */
 const currentAttempt = new AsyncLocalStorage<readonly Socket[]>()
+let openAttempts = 0
 
 /** Runs an attempt to connect, and closes its sockets if it fails or is cancelled. The signal has no effect on a connection that has been made. */
 export async function attemptUntil<T>(signal: AbortSignal, connect: () => Promise<T>): Promise<T> {
@@ -24,12 +25,15 @@ export async function attemptUntil<T>(signal: AbortSignal, connect: () => Promis
   }
   subscribe(newSockets, onSocket)
   cancelled.addEventListener('abort', closeSockets)
+  openAttempts += 1
   try {
     return await currentAttempt.run(sockets, connect)
   } catch (error) {
     closeSockets()
     throw error
   } finally {
+    // In Node 22, a storage that is enabled makes every promise of the process slower.
+    if (--openAttempts === 0) currentAttempt.disable()
     unsubscribe(newSockets, onSocket)
     cancelled.removeEventListener('abort', closeSockets)
   }

@@ -41,7 +41,12 @@ class TokenBus extends FollowingBus<ConnectedBus> {
       clock: systemClock,
       dialer: {
         addresses,
-        dial: (address, wanted) => dial({ access, options, signal: closed.signal }, address, wanted),
+        dial: (address, wanted) => {
+          // A stalled leader makes all processes dial at once, and a second login at its server would only stall it further.
+          const isUseful = (server: string): boolean =>
+            wanted === undefined ? hasBeacons(server) && server !== this.current.server : server === wanted
+          return dial({ access, options, signal: closed.signal }, address, isUseful)
+        },
       },
       onMove: (from, to) => {
         from.reportTo(() => undefined)
@@ -84,12 +89,12 @@ interface Dialling {
 async function dial(
   { access, options, signal }: Dialling,
   address: string,
-  wanted: string | undefined,
+  isUseful: (server: string) => boolean,
 ): Promise<ConnectedBus | undefined> {
   // Behind a load balancer, the connection would not reach the server that has greeted.
   if (access.addresses.length > 1) {
     const server = await readGreeting(address, { limitMs: tokenTiming.timeout, signal })
-    if (server === undefined || !hasBeacons(server) || server !== (wanted ?? server)) return undefined
+    if (server === undefined || !isUseful(server)) return undefined
   }
   try {
     const connection = await attemptUntil(signal, () => openConnection(access, options.name, [address]))
