@@ -9,7 +9,7 @@ const root = join(import.meta.dirname, '..', '..')
  */
 const slow = [
   '{packages,services}/*/test/**/*.release.test.ts',
-  'test/{mutants,processes}/**/*.release.test.ts',
+  'test/{mutants,processes,simulation}/**/*.release.test.ts',
   'packages/testing/test/conformance/mysql.test.ts',
   'packages/testing/test/crash-kit/postgres.test.ts',
   'services/{loyalty,orders,payments}/test/crash.test.ts',

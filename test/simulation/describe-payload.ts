@@ -1,8 +1,10 @@
 import { decodePacket, type Message } from '@verdict/protocol'
 import { decodeMessage } from '@verdict/raft/internal'
+import { isBeacon } from './read-message.ts'
 
 /** Describes one message in a few words for the trace. Ids appear as the last four characters of their random part. */
 export function describePayload(payload: Uint8Array, subject: string): string {
+  if (isBeacon({ subject })) return 'beacon'
   try {
     if (subject.includes('.raft.'))
       return JSON.stringify(decodeMessage(payload), (key, value) => (key === 'entries' ? value.length : value))

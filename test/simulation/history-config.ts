@@ -21,6 +21,15 @@ export interface HistoryConfig {
 /** Values that replace those drawn from the seed, by name. */
 export type Overrides = readonly (readonly [name: string, value: number])[]
 
+/** The name that gives a history of any kind this many replicas, each with its own NATS server. */
+export const serversName = 'servers'
+
+/** Applies the given number of servers, if there is one. */
+export function withServers(size: Size, given: Overrides = []): Size {
+  const [, servers = 0] = given.find(([name]) => name === serversName) ?? []
+  return servers > 0 ? { ...size, replicas: servers, hasServers: true } : size
+}
+
 /** @throws Error when there is no value of that name. */
 export function drawConfig(random: SeededRandom, given: Overrides = []): HistoryConfig {
   const drawn = drawMix(random)
@@ -29,10 +38,12 @@ export function drawConfig(random: SeededRandom, given: Overrides = []): History
     ...Object.fromEntries(given.filter(([name]) => name in part)),
   })
   const { faultRates, workload, size } = drawn
-  const unknown = given.find(([name]) => ![faultRates, workload, size].some((part) => name in part))
+  const unknown = given.find(
+    ([name]) => name !== serversName && ![faultRates, workload, size].some((part) => name in part),
+  )
   if (unknown !== undefined)
     throw new Error(`There is no fault and no value of the workload or the size named ${unknown[0]}.`)
-  return { ...drawn, faultRates: of(faultRates), workload: of(workload), size: of(size) }
+  return { ...drawn, faultRates: of(faultRates), workload: of(workload), size: withServers(of(size), given) }
 }
 
 function drawMix(random: SeededRandom): HistoryConfig {

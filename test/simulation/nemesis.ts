@@ -5,6 +5,7 @@ import { DatabaseFaults, databaseFaults } from './database-faults.ts'
 import type { DelegationFaultRates, DetectorFaultRates, FaultRates, SnapshotFaultRates } from './fault-rates.ts'
 import { outcomesIn, readMessage } from './read-message.ts'
 import { Replayer, replayerName } from './replayer.ts'
+import { ServerFaults } from './servers/server-faults.ts'
 import type { System } from './system.ts'
 
 const tickMs = 50
@@ -60,6 +61,7 @@ export class Nemesis {
   readonly #random: SeededRandom
   readonly #databaseFaults: DatabaseFaults
   readonly #replayer: Replayer
+  readonly #serverFaults: ServerFaults | undefined
   /** Faults that wait for the next vote `prepared`. Each hits the bank that sends it. */
   readonly #atVote: ((bank: Bank) => unknown)[] = []
   #stopped = false
@@ -71,6 +73,7 @@ export class Nemesis {
     const later = (repair: () => unknown): void => this.#later(repair)
     this.#databaseFaults = new DatabaseFaults(system, rates, later)
     this.#replayer = new Replayer(system)
+    this.#serverFaults = system.cluster && new ServerFaults(system, system.cluster, (what) => this.#count(what))
   }
 
   start(): void {
@@ -83,6 +86,7 @@ export class Nemesis {
       maxDelayMs,
     })
     this.#databaseFaults.start()
+    this.#serverFaults?.start()
     for (const bank of this.#system.banks) bank.diesAtStore = () => this.happens('dieAtStore', dieAtStore)
     this.#setClocks()
     network.observe((message) => {
@@ -134,6 +138,7 @@ export class Nemesis {
     network.heal()
     for (const { disk } of this.#system.replicas) disk.conditions.maxFlushMs = 3
     this.#databaseFaults.stop()
+    this.#serverFaults?.stop()
     this.#system.revive()
     this.#system.isCalm = true
   }

@@ -14,9 +14,9 @@ export interface SentOutcome {
 /** Decoded messages: several observers read each one when it leaves and arrives. */
 const read = new WeakMap<Uint8Array, { readonly message: Message | undefined }>()
 
-/** The decoded message; undefined for Raft's own messages and unreadable ones. */
+/** The decoded message; undefined for Raft's own messages, beacons and unreadable ones. */
 export function readMessage({ payload, subject }: Pick<DepartingMessage, 'payload' | 'subject'>): Message | undefined {
-  if (isRaftMessage({ subject })) return undefined
+  if (isRaftMessage({ subject }) || isBeacon({ subject })) return undefined
   const before = read.get(payload)
   if (before !== undefined) return before.message
   const message = decoded(payload)
@@ -26,6 +26,10 @@ export function readMessage({ payload, subject }: Pick<DepartingMessage, 'payloa
 
 export function isRaftMessage({ subject }: Pick<DepartingMessage, 'subject'>): boolean {
   return subject.includes('.raft.')
+}
+
+export function isBeacon({ subject }: Pick<DepartingMessage, 'subject'>): boolean {
+  return subject.startsWith('_leader.')
 }
 
 function decoded(payload: Uint8Array): Message | undefined {

@@ -28,6 +28,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
              --transaction END  the one whose id has this end (default: the first that the group decides)
              --transcript NAME  the scenario of test/protocol/transcripts whose name begins so, instead of a seed
   --with N=V set a fault's rate, or a value of the workload or the size (fault-rates.ts, clients.ts, system.ts)
+  --with servers=3  give each of so many replicas its own NATS server, and break their links; not for bursts
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
   --with http=1  run histories of HTTP requests instead; further --with set the rates of their faults
   --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults

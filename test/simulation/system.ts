@@ -12,9 +12,12 @@ import { Losses } from './losses.ts'
 import { Members } from './members.ts'
 import { Operator } from './operator.ts'
 import type { RoleSettings } from './role-settings.ts'
+import { Cluster } from './servers/cluster.ts'
 
 export interface Size {
   readonly replicas: number
+  /** Whether each replica has its own NATS server, instead of one broker for all. */
+  readonly hasServers?: boolean
   /** Whether the group is on Paxos, above 0, or on Raft, the default. */
   readonly paxos: number
   readonly banks: number
@@ -57,6 +60,8 @@ export class System {
   readonly simulation: Simulation
   readonly group: Group
   readonly members: Members
+  /** The NATS servers, in histories that have several. */
+  readonly cluster: Cluster | undefined
   readonly banks: readonly Bank[]
   readonly clients: readonly ObservedClient[]
   readonly operator: Operator
@@ -83,6 +88,9 @@ export class System {
     // If replicas join, some get the log, and others a state image.
     const raft = areReplaced ? { retainedEntries: simulation.random.fork('log').pick([1, 20, 100_000]) } : {}
     this.group = new Group(simulation, size, roles, raft)
+    if (size.hasServers && areReplaced)
+      throw new Error('A group with servers cannot change its members or be restored.')
+    this.cluster = size.hasServers ? new Cluster(simulation, this.group) : undefined
     this.members = new Members(this.group)
     const isCustom = 'serve' in workload
     const custom = isCustom ? workload : undefined

@@ -116,6 +116,20 @@ export const parts: readonly Part[] = [
   simulator('system', [[]]),
   simulator('mixes', [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
   ...['chains', 'http', 'deadlocks', 'bursts', 'snapshots'].map((kind) => simulator(kind, [[[kind, 1]]])),
+  simulator('servers', [
+    [['servers', 3]],
+    [['servers', 5]],
+    [
+      ['servers', 3],
+      ['guarded', 0.8],
+    ],
+    ...['chains', 'http', 'deadlocks', 'snapshots'].map(
+      (kind): Overrides => [
+        ['servers', 3],
+        [kind, 1],
+      ],
+    ),
+  ]),
   ...['raft', 'paxos'].map((consensus) =>
     batches(`simulate-${consensus}`, 'histories', 10, (from, seeds) => ({
       script: 'simulate:raft',

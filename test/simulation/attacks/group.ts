@@ -1,5 +1,6 @@
 import {
   type Coordinator,
+  type CoordinatorEvent,
   type CoordinatorOptions,
   groupIdOf,
   type Manifest,
@@ -46,6 +47,7 @@ export class Group {
   readonly #coordinators = new Map<string, Coordinator>()
   /** The replicas that consider themselves leader, with their terms. */
   readonly #leading = new Map<string, number>()
+  readonly #listeners: ((replica: string, event: CoordinatorEvent) => void)[] = []
 
   /** `prefix` begins the names of the replicas' processes. */
   constructor(
@@ -66,6 +68,10 @@ export class Group {
 
   get id(): GroupId {
     return groupIdOf(this.manifest)
+  }
+
+  onEvent(listener: (replica: string, event: CoordinatorEvent) => void): void {
+    this.#listeners.push(listener)
   }
 
   /** Running replicas that have started. */
@@ -167,6 +173,7 @@ export class Group {
       ...(this.#retention && { settings: { epochMs: this.#retention.epochMs } }),
       raft: this.raft,
       onEvent: (event) => {
+        for (const listener of this.#listeners) listener(world.name, event)
         if (event.kind === 'leading') this.#leading.set(world.name, event.term)
         if (event.kind === 'steppedDown') this.#leading.delete(world.name)
         if (event.kind === 'raft' && event.event.kind === 'failed') this.failures.set(world.name, event.event.error)

@@ -2,6 +2,7 @@ import { logParticipant, type Outcome, type TransactionId } from '@verdict/proto
 import { type DepartingMessage, type SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import { describePayload } from '../describe-payload.ts'
 import { outcomesIn } from '../read-message.ts'
+import { Cluster, type ClusterOptions } from '../servers/cluster.ts'
 import { Client } from './client.ts'
 import { Group, type GroupOptions } from './group.ts'
 import { Service, type ServiceOptions } from './service.ts'
@@ -26,6 +27,8 @@ export interface Cast extends GroupOptions {
   readonly seed?: number
   /** Called before any process starts. */
   readonly onSimulation?: (simulation: Simulation) => void
+  /** Gives each replica its own NATS server. The default is one broker for all. */
+  readonly servers?: ClusterOptions
   /** Names of services, with what is special about each. */
   readonly services?: Readonly<Record<string, ServiceOptions>>
 }
@@ -39,16 +42,18 @@ export class Stage {
   readonly wire: Wire
   readonly group: Group
   readonly client: Client
+  readonly #cluster: Cluster | undefined
   readonly #services = new Map<string, Service>()
   readonly #sentOutcomes = new Map<TransactionId, Outcome>()
   /** The first failure that a check found inside a role's callback. If it were thrown there, the role would catch it and continue. */
   #failure: unknown
   readonly #lone = new Set<TransactionId>()
 
-  private constructor({ seed = 1, services = { alpha: {}, beta: {} }, ...group }: Cast) {
+  private constructor({ seed = 1, servers, services = { alpha: {}, beta: {} }, ...group }: Cast) {
     this.simulation = new Simulation({ seed, trace: { describe: describePayload } })
     this.wire = new Wire(this.simulation)
     this.group = new Group(this.simulation, 'main', 'n', group)
+    this.#cluster = servers && new Cluster(this.simulation, this.group, servers)
     for (const [name, options] of Object.entries(services)) {
       const shared = options.shares === undefined ? undefined : this.service(options.shares).database
       this.#services.set(name, new Service(this.simulation, name, options, shared))
@@ -86,6 +91,11 @@ export class Stage {
     return found
   }
 
+  get cluster(): Cluster {
+    if (this.#cluster === undefined) throw new Error('This stage has one broker: set `servers` in its cast.')
+    return this.#cluster
+  }
+
   get alpha(): Service {
     return this.service('alpha')
   }
@@ -121,6 +131,7 @@ export class Stage {
   /** Starts whatever is dead, ends all partitions, and waits until nothing is open, prepared, locked or unsettled any more. */
   async rest(): Promise<void> {
     this.group.heal()
+    this.#cluster?.links.healAll()
     for (const { database, instances } of this.#all()) {
       database.restart()
       for (const instance of instances) if (!instance.running) instance.start()

@@ -13,6 +13,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import type { DepartingMessage, SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
+import { isBeacon } from '../read-message.ts'
 
 /** The subjects that all roles of a stage use. */
 export const under: Subjects = subjects(namespace())
@@ -149,7 +150,7 @@ export class Wire {
   }
 
   #read({ from, subject, payload, replyTo }: DepartingMessage): Sent | undefined {
-    if (from === this.#hand.name || subject.includes('.raft.')) return undefined
+    if (from === this.#hand.name || subject.includes('.raft.') || isBeacon({ subject })) return undefined
     return { from, subject, replyTo, payload, ...decodePacket(payload) }
   }
 }

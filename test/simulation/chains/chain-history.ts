@@ -2,7 +2,7 @@ import { localInstances } from '@verdict/protocol/internal'
 import { Simulation } from '@verdict/runtime/simulated'
 import { describePayload } from '../describe-payload.ts'
 import { type History, rest, restWithinMs } from '../history.ts'
-import type { Overrides } from '../history-config.ts'
+import { type Overrides, withServers } from '../history-config.ts'
 import { Invariants } from '../invariants.ts'
 import { Nemesis } from '../nemesis.ts'
 import { System } from '../system.ts'
@@ -41,7 +41,12 @@ export async function runChainHistory(
   const config = (options.hasHttp ? drawHttpConfig : drawChainConfig)(simulation.random.fork('chains'), options.given)
   const { size, workload, roles, rates, isMild } = config
   const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined, rates.delegationLost > 0)
-  const system = new System(simulation, size, new ChainWorkload(simulation, checker, workload), roles)
+  const system = new System(
+    simulation,
+    withServers(size, options.given),
+    new ChainWorkload(simulation, checker, workload),
+    roles,
+  )
   checker.banks = system.banks
   const coverage = options.hasHttp ? new HttpCoverage(system) : new ChainCoverage(system)
   const invariants = new Invariants(system)

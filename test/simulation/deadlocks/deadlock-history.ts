@@ -4,7 +4,7 @@ import { describePayload } from '../describe-payload.ts'
 import type { DetectorFaultRates } from '../fault-rates.ts'
 import { Group } from '../group.ts'
 import { type History, rest, restWithinMs } from '../history.ts'
-import type { Overrides } from '../history-config.ts'
+import { type Overrides, withServers } from '../history-config.ts'
 import { Invariants } from '../invariants.ts'
 import { Nemesis } from '../nemesis.ts'
 import { readMessage } from '../read-message.ts'
@@ -35,7 +35,7 @@ export async function runDeadlockHistory(
   const config = drawDeadlockConfig(simulation.random.fork('deadlocks'), options.given)
   const { size, roles, rates, otherGroup } = config
   const workload = new DeadlockWorkload(simulation, config.plans)
-  const system = new System(simulation, size, workload, roles)
+  const system = new System(simulation, withServers(size, options.given), workload, roles)
   const other = otherGroup === undefined ? undefined : new Group(simulation, size, roles, {}, otherGroup)
   const checker = new DeadlockChecker(system, workload, config.isFaultless)
   const invariants = other === undefined ? new Invariants(system) : undefined

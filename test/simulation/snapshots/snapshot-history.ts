@@ -3,7 +3,7 @@ import { type SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import { noFaults } from '@verdict/testing'
 import { describePayload } from '../describe-payload.ts'
 import { type History, restWithinMs } from '../history.ts'
-import type { Overrides } from '../history-config.ts'
+import { type Overrides, withServers } from '../history-config.ts'
 import { Nemesis } from '../nemesis.ts'
 import { System } from '../system.ts'
 import { SnapshotChecker } from './snapshot-checker.ts'
@@ -30,7 +30,7 @@ export async function runSnapshotHistory(
   const { size, roles, rates, level } = config
   const checker = new SnapshotChecker(simulation, level === 'none' || level === 'readers')
   const workload = new SnapshotWorkload(simulation, checker, config)
-  const system = new System(simulation, size, workload, roles)
+  const system = new System(simulation, withServers(size, options.given), workload, roles)
   const nemesis = new Nemesis(system, rates)
   const faults = new SnapshotFaults(system, nemesis, rates, (lateBank) => workload.cue(lateBank))
   checker.banks = system.banks

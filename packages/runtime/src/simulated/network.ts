@@ -1,4 +1,5 @@
-import { assertFilter, type BusMessage, matches, type SubscribeOptions, type Subscription } from '../bus.ts'
+import { assertFilter, type Bus, type BusMessage, matches, type SubscribeOptions, type Subscription } from '../bus.ts'
+import type { Clock } from '../world.ts'
 import type { SeededRandom } from './random.ts'
 import type { ProcessRun, Timeline } from './timeline.ts'
 import type { Trace } from './trace.ts'
@@ -49,6 +50,8 @@ export interface Departure {
   readonly payload: Uint8Array
   readonly replyTo: string | undefined
   readonly onNoResponders: (() => void) | undefined
+  /** Chooses the receivers instead of the single broker. */
+  readonly route?: () => Receivers
 }
 
 /** The connection of one run of a process. */
@@ -58,7 +61,7 @@ export interface Endpoint {
 }
 
 /** A subscription at the broker. */
-interface Interest {
+export interface Interest {
   readonly endpoint: Endpoint
   readonly filter: string
   readonly tokens: readonly string[]
@@ -72,6 +75,20 @@ interface Route {
   readonly listeners: readonly Interest[]
   readonly queues: readonly (readonly Interest[])[]
 }
+
+/** Replaces the single broker with several servers, in this project's own simulator. The network still applies its faults, and reports to its observers. */
+export interface Topology {
+  /** Returns the bus of a run that starts, or undefined if the process needs none. */
+  connect(endpoint: Endpoint, clock: Clock): Bus | undefined
+  /** Called when the sockets of a run are closed: at a crash, or at the next start after a power cut. */
+  leave(run: ProcessRun): void
+}
+
+/** The subscriptions that receive one message. An empty list loses the message without a report. */
+export type Receivers = readonly Interest[] | 'no responders'
+
+/** The topology of each network that has one. It must be set before any process that uses the bus starts. */
+export const topologies = new WeakMap<SimulatedNetwork, Topology>()
 
 /** Most cached routes. Inboxes come and go, so the cache is cleared at this size. */
 const maxRoutes = 10_000
@@ -196,17 +213,24 @@ export class SimulatedNetwork {
 
   /** Ends all subscriptions of a run. */
   leave(run: ProcessRun): void {
+    topologies.get(this)?.leave(run)
     for (const regaining of this.#regaining) if (regaining.endpoint.run === run) this.#regaining.delete(regaining)
     this.#forget(this.#interests.filter(({ endpoint }) => endpoint.run === run))
   }
 
   /** Delivers a message. The caller has checked subject and size, and gives up the payload's bytes. */
-  carry(from: Endpoint, { subject, payload, replyTo, onNoResponders }: Departure): void {
+  carry(from: Endpoint, { subject, payload, replyTo, onNoResponders, route }: Departure): void {
     const message = { from: from.name, subject, payload, replyTo }
     for (const observer of this.#observers) observer(message)
     const fate = this.#offline.has(from.name) ? 'lose' : this.#decideFate(message)
     if (fate === 'lose' || (fate === 'pass' && this.#random.chance(this.conditions.lossProbability))) {
       this.#trace.record({ atMs: this.#timeline.nowMs, kind: 'lose', from: from.name, text: subject, payload })
+      return
+    }
+    if (route !== undefined) {
+      const receivers = route()
+      if (receivers === 'no responders') this.#reportNoResponders(from, message, onNoResponders)
+      else for (const interest of receivers) this.#send(from, interest, message, fate)
       return
     }
     const { listeners, queues } = this.#routeOf(subject)

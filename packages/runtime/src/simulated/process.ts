@@ -2,7 +2,7 @@ import type { World } from '../world.ts'
 import { SimulatedBus } from './bus.ts'
 import { SimulatedClock } from './clock.ts'
 import { type Disk, SimulatedDisk } from './disk.ts'
-import type { SimulatedNetwork } from './network.ts'
+import { type SimulatedNetwork, topologies } from './network.ts'
 import type { SeededRandom } from './random.ts'
 import type { ProcessRun, ScheduledEvent, Timeline } from './timeline.ts'
 import type { Trace, TraceKind } from './trace.ts'
@@ -42,7 +42,8 @@ class Incarnation implements ProcessRun {
     const owner = { name, run: this }
     // Clocks start at different times, because readings of two machines must not be compared.
     this.clock = new SimulatedClock(around.timeline, around.trace, owner, random.integer(1_000, 1_000_000))
-    const bus = new SimulatedBus(around.network, around.timeline, owner)
+    const { network, timeline } = around
+    const bus = topologies.get(network)?.connect(owner, this.clock) ?? new SimulatedBus(network, timeline, owner)
     this.world = { clock: this.clock, random, bus, disk: disk.open(this), name, incarnation }
   }
 }

@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest'
+import { runHttpHistory } from '../chains/chain-history.ts'
+import { runHistory } from '../history.ts'
+import { runSnapshotHistory } from '../snapshots/snapshot-history.ts'
+
+test.each([
+  ['transactions', runHistory],
+  ['call chains with HTTP requests', runHttpHistory],
+  ['snapshots', runSnapshotHistory],
+])('histories of %s keep every promise with three servers whose links break', async (_, run) => {
+  let committed = 0
+  for (const seed of [1, 2, 3]) committed += (await run(seed, { given: [['servers', 3]] })).committed
+  expect(committed).toBeGreaterThan(0)
+})
