@@ -17,7 +17,7 @@ export async function transferLeadership(stage: Stage): Promise<void> {
 }
 
 /** Stops a server gracefully, starts it again after a second, and waits until it has caught up. */
-export async function restart(stage: Stage, replica: SimulatedProcess): Promise<void> {
+async function restart(stage: Stage, replica: SimulatedProcess): Promise<void> {
   const { cluster, group } = stage
   void cluster.stopGracefully(replica)
   await stage.until(() => !replica.running)
