@@ -122,7 +122,7 @@ describe('while no leader is heard', () => {
     ['a load balancer is dialled six times', 1, [0, 0, 0, 0, 0, 0]],
   ])('%s while the handshakes take long', (_, addresses, dialled) => {
     const { ticks } = start(c, { addresses, dialsHang: true })
-    expect(ticks(100).map(({ address }) => address)).toEqual(dialled)
+    expect(ticks(100)).toMatchObject(dialled.map((address) => ({ kind: 'dial', address })))
   })
 
   test('a second connection to a server is closed, so that a load balancer gets another try', () => {
