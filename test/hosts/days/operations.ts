@@ -24,7 +24,7 @@ async function rotateSecret(site: Site): Promise<void> {
 async function revokeToken(site: Site): Promise<void> {
   const { output: token } = await site.verdict(['token', 'leaver', '--role', 'operator'])
   const works = async (): Promise<boolean> =>
-    (await site.verdict(['group', 'status'], { VERDICT_NATS_URL: token })).exitCode === 0
+    (await site.verdict(['status'], { VERDICT_NATS_URL: token })).exitCode === 0
   if (!(await works())) throw new Error('The token does not work before it is revoked.')
   writeFileSync(site.revokedFile, `leaver ${new Date().toISOString()}\n`)
   if (!(await until(async () => !(await works())))) throw new Error('The revoked token still works.')
