@@ -9,7 +9,14 @@ const clientsPerProcess = 20
 export async function startHolders(site: Site, clients: number): Promise<Program[]> {
   const programs: Program[] = []
   for (let left = clients; left > 0; left -= clientsPerProcess) {
-    const command = [...currentRelease.program('holders'), String(Math.min(left, clientsPerProcess))]
+    // Real clients have their own machines, and take no processor time from the servers.
+    const command = [
+      'nice',
+      '-n',
+      '10',
+      ...currentRelease.program('holders'),
+      String(Math.min(left, clientsPerProcess)),
+    ]
     programs.push(site.desk.start(command, { VERDICT_NATS_URL: site.token('orders') }))
   }
   for (const program of programs) await program.line(/^holding$/)

@@ -105,6 +105,7 @@ export class Cluster {
     this.#connections.set(name, connection)
     if (this.#options.follows === false) return connection
     return new FollowingBus({
+      chance: this.#around.random.fraction(),
       connection,
       clock,
       dialer: { addresses: this.hosts, dial: (host, wanted) => this.#dial(holder, host, wanted) },

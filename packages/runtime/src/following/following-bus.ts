@@ -27,6 +27,8 @@ export interface FollowingOptions<Connection extends ServerConnection> {
   readonly connection: Connection
   readonly dialer: Dialer<Connection>
   readonly clock: Clock
+  /** A random number from [0, 1), so that processes do not all move at the same moment. */
+  readonly chance: number
   /** Called after each move. */
   readonly onMove?: (from: Connection, to: Connection) => void
 }
@@ -58,7 +60,7 @@ export class FollowingBus<Connection extends ServerConnection = ServerConnection
     const { connection, dialer } = options
     this.#options = options
     this.#current = connection
-    this.#choice = newChoice(this.#adopt(connection), connection.server, dialer.addresses.length)
+    this.#choice = newChoice(this.#adopt(connection), connection.server, dialer.addresses.length, options.chance)
     this.#planTick(beaconMs)
   }
 

@@ -1,7 +1,7 @@
 import type { Bus, Reach } from '../bus.ts'
 import { hasBeacons, peerNameOf } from '../following/core/beacon.ts'
 import { FollowingBus } from '../following/following-bus.ts'
-import { systemClock } from '../system.ts'
+import { systemClock, systemRandom } from '../system.ts'
 import { type Access, tokenTiming } from './access.ts'
 import { accessOf, ConnectedBus, connectFirst, type NatsOptions, openConnection, warnings } from './bus.ts'
 import { attemptUntil } from './cancellable-attempt.ts'
@@ -39,6 +39,7 @@ class TokenBus extends FollowingBus<ConnectedBus> {
     super({
       connection,
       clock: systemClock,
+      chance: systemRandom.fraction(),
       dialer: {
         addresses,
         dial: (address, wanted) => {

@@ -10,6 +10,7 @@ import {
   overlapTicks,
   probationTicks,
   silentTicks,
+  spreadTicks,
   weightedTicks,
 } from '../../src/following/core/choice.ts'
 
@@ -18,8 +19,8 @@ const servers = [a, b, c]
 const released = natsNameOf('a', '00ff00', false)
 
 /** A choice whose first connection has the number 0. Each method returns the effects. */
-function start(server: string, { addresses = servers.length, dialsHang = false } = {}) {
-  const choice = newChoice(0, server, addresses)
+function start(server: string, { addresses = servers.length, dialsHang = false, chance = 0 } = {}) {
+  const choice = newChoice(0, server, addresses, chance)
   const send = (event: ChoiceEvent) => advanceChoice(choice, event)
   /** Unless dials hang, those that have not opened a connection fail before the next tick. */
   const failDials = () =>
@@ -81,6 +82,24 @@ describe('while the leader is heard through another server', () => {
     expect(beacon(1, c)).toEqual([{ kind: 'move', link: 1, wasSilent: false }])
     expect(ticks(overlapTicks - 1, 1)).toEqual([])
     expect(ticks(1, 1)).toEqual([{ kind: 'drain', link: 0 }])
+  })
+
+  test('the process waits for its turn, unless its server stops or falls silent', () => {
+    const [patient, stopping, silent] = [
+      start(a, { chance: 0.5 }),
+      start(a, { chance: 0.5 }),
+      start(a, { chance: 0.5 }),
+    ]
+    for (const { beacon } of [patient, stopping, silent]) expect(beacon(0, c)).toEqual([])
+    expect(patient.ticks(spreadTicks / 2 - 1, 0)).toEqual([])
+    expect(only('dial', patient.ticks(1, 0))).toHaveLength(3)
+    expect(stopping.send({ kind: 'stopping', link: 0 })).toContainEqual({
+      kind: 'dial',
+      slot: 2,
+      address: 2,
+      wanted: c,
+    })
+    expect(only('dial', silent.ticks(silentTicks))).toHaveLength(3)
   })
 
   test('a connection that a load balancer gave to a follower is closed, and dialled again', () => {

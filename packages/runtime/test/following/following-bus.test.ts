@@ -82,6 +82,7 @@ function start() {
   const [first, second] = [new FakeConnection(a), new FakeConnection(b)]
   const bus = new FollowingBus({
     connection: first,
+    chance: 0,
     clock: { ...clock, wallMs: () => 0 },
     dialer: { addresses: [a, b], dial: async (address) => (address === b ? second : undefined) },
   })

@@ -24,6 +24,12 @@ const firstRedialTicks = 3
 /** The longest such pause while the process does not hear the leader, and while it hears the leader through another server. */
 const maxRedialTicks = { silent: 25, hearsLeader: 300 } as const
 
+/**
+ * While the leader is heard through another server, the processes spread their moves over this time. A hundred logins at once can delay the heartbeats of
+ * the new leader until it steps down.
+ */
+export const spreadTicks = 20
+
 /** A single address may be that of a load balancer, which gives each connection another server. So it has several slots. */
 const slotsOfSingleAddress = 3
 
@@ -80,6 +86,8 @@ export interface Choice {
   /** Earlier connections that are still subscribed. */
   previous: { readonly id: LinkId; readonly wasSilent: boolean; leftTicks: number }[]
   readonly slots: readonly Slot[]
+  /** How long this process waits before a move that is not urgent. */
+  readonly patienceTicks: number
   /** The last leader that any connection has heard. */
   leader: (Beacon & { quietTicks: number }) | undefined
   /** The leader and the rank for which the slots count their attempts. */
@@ -109,8 +117,11 @@ export type ChoiceEffect =
   /** Gives the queue subscriptions extra weight, or takes it away. */
   | { readonly kind: 'weigh'; readonly isWeighted: boolean }
 
-/** @param addresses how many addresses there are to dial */
-export function newChoice(link: LinkId, server: string, addresses: number): Choice {
+/**
+ * @param addresses how many addresses there are to dial
+ * @param chance a random number from [0, 1)
+ */
+export function newChoice(link: LinkId, server: string, addresses: number, chance: number): Choice {
   const isSingle = addresses === 1
   return {
     current: newLink(link, server),
@@ -123,6 +134,7 @@ export function newChoice(link: LinkId, server: string, addresses: number): Choi
       attempts: 0,
       waitTicks: 0,
     })),
+    patienceTicks: Math.floor(chance * spreadTicks),
     leader: undefined,
     searchReason: undefined,
     onProbation: undefined,
@@ -261,16 +273,18 @@ function closeCandidates(choice: Choice, isClosed: (candidate: Candidate) => boo
 
 function dial(choice: Choice): readonly ChoiceEffect[] {
   const { current, candidates, slots, leader } = choice
-  const wanted = rankOf(choice, current) === ranks.hearsLeader ? leader?.server : undefined
-  const reason = wanted ?? 'silence'
-  if (reason !== choice.searchReason) for (const slot of slots) Object.assign(slot, { attempts: 0, waitTicks: 0 })
+  const wanted = isSilent(current) || leader?.server === current.server ? undefined : leader?.server
+  const isUrgent = rankOf(choice, current) === ranks.silent
+  const reason = `${wanted} ${isUrgent}`
+  if (reason !== choice.searchReason)
+    for (const slot of slots) Object.assign(slot, { attempts: 0, waitTicks: isUrgent ? 0 : choice.patienceTicks })
   choice.searchReason = reason
   if (candidates.some(({ server }) => server === wanted)) return []
   const effects: ChoiceEffect[] = []
   for (const [index, slot] of slots.entries()) {
     if (slot.waitTicks > 0 || slot.openDials >= slot.maxOpenDials) continue
     if (candidates.some((candidate) => candidate.slot === index)) continue
-    const maxTicks = wanted === undefined ? maxRedialTicks.silent : maxRedialTicks.hearsLeader
+    const maxTicks = isUrgent ? maxRedialTicks.silent : maxRedialTicks.hearsLeader
     slot.waitTicks = Math.min(firstRedialTicks * 2 ** slot.attempts, maxTicks)
     slot.attempts += 1
     slot.openDials += 1
