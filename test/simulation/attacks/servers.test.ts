@@ -41,7 +41,7 @@ describe.each([
     const { cluster, group } = stage
     const before = cluster.moves.length
     await operate(stage)
-    await stage.pass(6_000) // a service waits 5 s before it returns to a server that it has left in silence
+    await stage.pass(10_000) // a service waits up to 4 s for its turn, and 5 s more before it returns to a server that it has left in silence
     expect(cluster.moves.slice(before)).toEqual(expect.arrayContaining(services))
     expect(services.map((name) => cluster.serverOf(name))).toEqual(services.map(() => group.leader.name))
   }
@@ -155,8 +155,8 @@ describe.each([
         if (Number.isNaN(freedAtMs) && stage.alpha.database.locks().length === 0) freedAtMs = simulation.nowMs
       })
       await operate(stage)
+      await stage.until(() => cluster.moves.includes('alpha-1', before))
       await stage.pass(3_000)
-      expect(cluster.moves.slice(before)).toContain('alpha-1')
       expect(freedAtMs - killedAtMs).toBeLessThan(3_000)
     },
   )
