@@ -111,7 +111,8 @@ export function lateCalls(instances: readonly RunningInstance[]): readonly Findi
   return [...found.values()]
 }
 
-function conditionsOf({
+/** The conditions that instances have reported, and those of `--database`. */
+export function conditionsOf({
   instances = [],
   databases = [],
 }: Examination): readonly { readonly name: string; readonly condition: StoreCondition }[] {

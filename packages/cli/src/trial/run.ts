@@ -81,7 +81,8 @@ export async function runTrial<Session extends object>(
   notChecked.push(...remaining.map(({ sentence }) => ({ rule: sentence, reason: 'the trial ended early' })))
   if (remaining.length > 0) unfailed = 'interrupted'
   const result = failed.length > 0 ? 'failed' : unfailed
-  return { result, ...(server !== undefined && { server }), passed, failed, notChecked, limits: [limit], leftovers }
+  const reached = { ...(server !== undefined && { server }), ...(scratch.tls && { tls: scratch.tls }) }
+  return { result, ...reached, passed, failed, notChecked, limits: [limit], leftovers }
 }
 
 /** Removes what this trial has created, and resolves only once the server lists nothing of it. */

@@ -3,6 +3,7 @@ import type { Resource } from '@verdict/participant'
 import { type ParticipantName, participantName } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import type { Capability, StoreUnderTest } from '@verdict/testing'
+import type { Tls } from '../findings/tls.ts'
 import type { Leftover } from './report.ts'
 
 /** The command line's options for a trial. */
@@ -18,6 +19,8 @@ export type Lacks = Readonly<Partial<Record<Capability, string>>>
 /** The database in which one trial runs: a new one, or an empty one that the user has provided. */
 export interface Scratch<Session extends object> {
   readonly run: string
+  /** How the connection is protected. It is known once `connect` has resolved. */
+  readonly tls?: Tls | undefined
   /** How the rules read and write. */
   readonly access: Omit<StoreUnderTest<Session>, 'isShared' | 'instance' | 'crash' | 'dispose'>
   /** Connects without changing anything, and returns the server's product and version. */
