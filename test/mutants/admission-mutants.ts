@@ -13,8 +13,8 @@ export const admissionMutants: readonly Mutant[] = [
   {
     fault: 'admission keeps no slot for higher ranks',
     package: 'participant',
-    code: 'held >= capacity - (topRank - upTo)',
-    replacement: 'held >= capacity',
+    code: 'held >= total - (topRank - upTo)',
+    replacement: 'held >= total',
     caughtBy: [ring('chain')],
   },
   {

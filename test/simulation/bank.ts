@@ -236,7 +236,7 @@ export class Bank {
   ) {
     this.#custom = custom
     this.name = name
-    this.#settings = settings
+    this.#settings = { callerGoneMs: 2_000, ...settings } // as under startService
     this.#logins = logins
     // The database has its own clock and random numbers, and outlives every instance.
     const machine = simulation.process(`database-${name}`)

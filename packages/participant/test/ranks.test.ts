@@ -5,11 +5,11 @@ import { defaultSettings } from '../src/core/settings.ts'
 import { AdmissionQueue, type Admittable } from '../src/instance/admission-queue.ts'
 import type { InstanceContext } from '../src/instance/instance-context.ts'
 
-function instanceWith(capacity: number) {
+function instanceWith(capacity: number, extraCapacity = 0) {
   const simulation = new Simulation({ seed: 1 })
   const process = simulation.process('stock')
   process.start()
-  const context = { facts: { capacity }, settings: defaultSettings, world: process.world }
+  const context = { facts: { capacity, extraCapacity }, settings: defaultSettings, world: process.world }
   const queue = new AdmissionQueue(context as unknown as InstanceContext)
   const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
   /** Returns the branches that are admitted, in a list that grows. */
@@ -33,6 +33,26 @@ test.each([
 ])('a capacity of %i keeps one slot for each higher rank', async (capacity, expected) => {
   const { arrive } = instanceWith(capacity)
   for (const [rank, slots] of expected.entries()) expect(await arrive(capacity, rank)).toHaveLength(slots)
+})
+
+test.each([
+  [10, 2, [10, 1, 1, 0]],
+  [10, 1, [9, 1, 1, 0]],
+  [10, 50, [10, 1, 1, 0]],
+  [64, 7, [64, 1, 1, 1, 1, 1, 1, 1, 0]],
+])('a capacity of %i keeps its slots on top if there is room for %i more', async (capacity, extra, expected) => {
+  const { arrive } = instanceWith(capacity, extra)
+  for (const [rank, slots] of expected.entries()) expect(await arrive(capacity + 3, rank)).toHaveLength(slots)
+})
+
+test.each([
+  [10, 10],
+  [11, 8],
+])('of %i new transactions, a capacity of 10 without further room admits %i within 200 ms', async (count, expected) => {
+  const { arrive, pass } = instanceWith(10)
+  const admitted = await arrive(count, 0)
+  await pass(200)
+  expect(admitted).toHaveLength(expected)
 })
 
 test('the share of an owner does not keep its higher ranks from their slots', async () => {

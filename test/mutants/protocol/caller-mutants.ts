@@ -7,7 +7,7 @@ export const callerMutants: readonly ProtocolMutant[] = [
     rule: 'R7',
     fault: 'a client is given up after one probe without responders',
     package: 'participant',
-    code: '* probeIntervalMs < goneAfterMs',
+    code: '* probeIntervalMs < callerGoneMs',
     replacement: '< 0',
     caughtBy: [attack('callers', 'each of its reconnections takes less than 2 s')],
   },

@@ -5,6 +5,8 @@ import type { OwnerName } from '@verdict/protocol'
 // The *rank* of a branch is the number of branches that its transaction already has at other participants. The branches up to a rank must leave one slot to each
 // higher rank. Transactions therefore cannot deadlock on slots: a waiting branch of the highest rank anywhere is kept out only while a branch of at least that
 // rank holds a slot, and the transaction of that holder cannot be waiting, because it would wait with a still higher rank.
+//
+// The slots for higher ranks come on top of the capacity, as far as the resource has room for them (`extraCapacity`). The others are part of the capacity.
 
 /** The most slots that are kept for higher ranks. They are enough for transactions with eight participants. */
 const maxReserved = 7
@@ -27,18 +29,35 @@ export function rankOf(capacity: number, otherBranches: number = maxReserved): n
   return Math.min(otherBranches, maxReserved, Math.floor(capacity * maxReservedShare))
 }
 
+/** How many slots an instance with this capacity keeps for higher ranks. A resource should offer as many as its `extraCapacity`. */
+export function reservedSlots(capacity: number): number {
+  return rankOf(capacity)
+}
+
+/** The limits of a resource. */
+export interface Room {
+  readonly capacity: number
+  readonly extraCapacity?: number
+}
+
+/** All slots of an instance, including the reserved ones. */
+export function totalSlots({ capacity, extraCapacity = 0 }: Room): number {
+  return capacity + Math.min(extraCapacity, reservedSlots(capacity))
+}
+
 /** The slots that an owner holds. */
 export function heldBy(shares: readonly Share[], owner: OwnerName): number {
   return shares.reduce((sum, share) => (share.owner === owner ? sum + share.held : sum), 0)
 }
 
 /** Whether a further branch of this rank leaves one slot to each higher rank. */
-export function fitsRank(capacity: number, shares: readonly Share[], rank: number): boolean {
-  const topRank = rankOf(capacity)
+export function fitsRank(room: Room, shares: readonly Share[], rank: number): boolean {
+  const topRank = rankOf(room.capacity)
+  const total = totalSlots(room)
   for (let upTo = rank; upTo <= topRank; upTo += 1) {
     let held = 0
     for (const share of shares) if (share.rank <= upTo) held += share.held
-    if (held >= capacity - (topRank - upTo)) return false
+    if (held >= total - (topRank - upTo)) return false
   }
   return true
 }

@@ -56,9 +56,10 @@ export const openRules: readonly Rule[] = [
     sentence: 'open has room for as many branches as start said, and refuses more of them with a reason',
     async check(fixture, resource) {
       const { facts } = fixture
-      const count = Math.min(facts.capacity, mostOpened)
+      const room = facts.capacity + (facts.extraCapacity ?? 0)
+      const count = Math.min(room, mostOpened)
       const branches = await Promise.all(Array.from({ length: count }, () => fixture.open(resource)))
-      if (count === facts.capacity) {
+      if (count === room) {
         await fixture.open(resource).then(
           (extra) => extra.rollback(),
           (error: unknown) => {
