@@ -69,7 +69,7 @@ export const guardMutants: readonly Mutant[] = [
   {
     fault: 'guard: code of an aborted branch leaves its transaction although the resource is strict',
     package: 'participant',
-    code: ' && !resource.isStrict && ',
+    code: ' && !isOfService(resource) && ',
     replacement: ' && ',
     caughtBy: everywhere('code of aborted work never returns to the pool, in: job'),
   },

@@ -327,7 +327,7 @@ export const httpMutants: readonly Mutant[] = [
     code: ' || isStrict()) return url',
     replacement: ') return url',
     caughtBy: requests(
-      'takes part by its Host header only beside an IP address that is not allowed, and not in strict mode',
+      'takes part by its Host header only beside an address that is not allowed, and not in strict mode',
     ),
   },
   {
@@ -378,6 +378,20 @@ export const httpMutants: readonly Mutant[] = [
     code: 'call.strictHttp ?? strictHttpToSend()',
     replacement: 'call.strictHttp',
     caughtBy: requests('at the end of a chain if the owner is strict'),
+  },
+  {
+    fault: 'H9: startService is only as strict as joinHttp',
+    package: 'service',
+    code: '  declarations.isOfService = true\n',
+    replacement: '',
+    caughtBy: [test('service/protections.http', 'the strict mode of a service applies in the services that it calls')],
+  },
+  {
+    fault: 'H1: a Host header that was passed on chooses the service',
+    package: 'http',
+    code: '!hasAddress(url) && mayBePassedOn(named)',
+    replacement: 'false',
+    caughtBy: requests('may be that of the request which its own service has received'),
   },
   {
     fault: 'H9: a delegation does not carry strict mode',

@@ -5,9 +5,9 @@ export const runtimeMutants: readonly Mutant[] = [
   {
     fault: 'an untested runtime starts because it passes the probes',
     package: 'protocol',
-    code: 'fault = faultInOtherRuntime()',
+    code: "fault = faultInOtherRuntime('Bun')",
     replacement: '',
-    caughtBy: [test('testing/runtime-check', 'Deno is refused even if it passes every probe')],
+    caughtBy: [test('testing/runtime-check', 'Bun is refused even if it passes every probe')],
   },
   {
     fault: 'no probe of the runtime returns a query builder after await',

@@ -15,4 +15,41 @@ export interface Difference {
  * Each reason names a wrong result or a needless refusal that this release corrects, a new warning, or a mock that cannot reach a packed file. Any other failure
  * breaks a user's program, so fix the code.
  */
-export const differences: readonly Difference[] = []
+export const differences: readonly Difference[] = [
+  {
+    file: 'packages/http/test/requests.test.ts',
+    titles: [
+      'is refused if its agent would choose an inner agent with overrides',
+      'is refused in strict mode if it would skip',
+      'takes part by its Host header only beside an IP address',
+      'is refused if an interceptor sends it to another URL',
+      'refuses a writing request at the end of a chain if the owner is strict',
+      'refuses a writing request at the end of a chain if a service in the middle is strict',
+      'reaches a process that has never loaded verdict/http',
+      'cannot write to a declared service in strict mode',
+    ],
+    reason:
+      'These checks also refused correct programs of 0.4.0. They now refuse with startService, and otherwise warn.',
+  },
+  {
+    file: 'packages/http/test/snapshots.test.ts',
+    titles: ['with strict, a GET to an undeclared origin ends a snapshot'],
+    reason: 'This also refused independent reads. It now refuses with startService, and otherwise warns.',
+  },
+  {
+    file: 'test/processes/libraries/guards.test.ts',
+    titles: ['code of aborted work never returns to the pool'],
+    reason: 'This also stopped the long-lived timers of correct programs. It now holds only with startService.',
+    isSkipped: true,
+  },
+  {
+    file: 'packages/participant/test/misuse.test.ts',
+    titles: ['a duplicate key was caught'],
+    reason: 'A deferred call that had lost a race failed permanently, although its next attempt would succeed.',
+  },
+  {
+    file: 'packages/testing/test/runtime-check.test.ts',
+    titles: ['Deno is refused even if it passes every probe'],
+    reason: 'No fault of Deno is known. It is now refused by startService, and otherwise causes a warning.',
+  },
+]

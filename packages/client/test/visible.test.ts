@@ -59,6 +59,13 @@ describe('a transaction without the option wait', () => {
     expect(peers.commits).toMatchObject([{ wait: 'decided', holdMs: 100 }])
   })
 
+  test('learns the outcome without delay if it has a signal, which could fire while the reply is held back', async () => {
+    const peers = newPeers()
+    peers.onCommit = onRepeatedRequest(committed(true))
+    await peers.run((verdict) => transfer(verdict, { signal: new AbortController().signal }))
+    expect(peers.commits.map(({ holdMs }) => holdMs)).toEqual([undefined, undefined])
+  })
+
   test('counts the time for which the leader has held its reply back towards the limit', async () => {
     const peers = newPeers()
     const took = { messages: 4, votesMs: 0, logMs: 0, heldMs: 100 }

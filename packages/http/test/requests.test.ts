@@ -13,7 +13,7 @@ import { promisify } from 'node:util'
 import { context, createContextKey } from '@opentelemetry/api'
 import { afterCommit, connect, outside } from '@verdict/client'
 import { currentSession, defineParticipant } from '@verdict/participant'
-import { currentCalls, maxHttpBytes } from '@verdict/protocol/internal'
+import { currentCalls, declarations, maxHttpBytes } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import axios from 'axios'
 import * as undici from 'undici'
@@ -122,6 +122,7 @@ const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(ignore)
 
 beforeEach(() => {
   joinHttp(services, { strict: false, allow: [] })
+  declarations.isOfService = true // `strict` then means the mode of startService
   arrived = 0
   row += 1
   slow = Promise.withResolvers()
@@ -622,7 +623,8 @@ describe('a request goes where its URL says, with what its agent adds (H1)', () 
     expect(await tokenWith(made)).toBe('network')
   })
 
-  test('is refused if its agent would choose an inner agent with overrides', async () => {
+  test('is refused in strict mode if its agent would choose an inner agent with overrides', async () => {
+    joinHttp({}, { strict: true })
     const outer = Object.assign(agent(new Agent()), { inner: tokenAgent() })
     expect(await abortOf(() => tokenWith(outer))).toMatch('an agent that chooses among other agents')
     expect([arrived, await written()]).toEqual([0, 0])
@@ -688,12 +690,11 @@ describe('a request goes where its URL says, with what its agent adds (H1)', () 
     expect(await verdict.join(() => postBy(joinDispatcher(dispatcher(create()))))).toBe('branch')
   })
 
-  test('takes part by its Host header only beside an IP address that is not allowed, and not in strict mode', async () => {
+  test('takes part by its Host header only beside an address that is not allowed, and not in strict mode', async () => {
     const request = (url = undeclared): Promise<string> => send(url, { headers: { host: new URL(namedStock).host } })
     expect(await verdict.join(() => request())).toBe('branch')
     expect(warnings).toHaveBeenCalledWith(expect.stringMatching('Host header'), { code: 'VERDICT_REQUEST_DIFFERS' })
     const refusal = 'Its Host header names that service, but its URL does not'
-    expect(await abortOf(() => request(undeclared.replace('127.0.0.1', 'localhost')))).toMatch(refusal)
     for (const options of [{ allow: [undeclared] }, { strict: true, allow: [] }]) {
       joinHttp({}, options)
       expect(await abortOf(() => request())).toMatch(refusal)
@@ -701,7 +702,16 @@ describe('a request goes where its URL says, with what its agent adds (H1)', () 
     expect([arrived, await written()]).toEqual([0, 1])
   })
 
-  test('is refused if an interceptor sends it to another URL', async () => {
+  test('is refused if its Host header may be that of the request which its own service has received', async () => {
+    const host = 'orders.internal'
+    joinHttp({ orders: [ordersUrl, `http://${host}`] })
+    const request = (): Promise<string> => send(undeclared.replace('127.0.0.1', 'localhost'), { headers: { host } })
+    expect(await abortOf(request, 'a route')).toMatch('Its Host header names that service, but its URL does not')
+    expect(arrived).toBe(0)
+  })
+
+  test('is refused in strict mode if an interceptor sends it to another URL', async () => {
+    joinHttp({}, { strict: true })
     const made = joinDispatcher(
       dispatcher(new undici.Agent()).compose(changing({ origin: undeclared, path: '/other' })),
     )

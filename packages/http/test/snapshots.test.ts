@@ -2,6 +2,7 @@
 import http from 'node:http'
 import { connect } from '@verdict/client'
 import { defineParticipant, outside } from '@verdict/participant'
+import { declarations } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { joinHttp } from '../src/index.ts'
@@ -10,6 +11,8 @@ import { listen, send } from './network.ts'
 const cleanup = new AsyncDisposableStack()
 afterAll(() => cleanup.disposeAsync())
 cleanup.defer(() => joinHttp({}, { strict: false, allow: [] }))
+declarations.isOfService = true // `strict` then means the mode of startService
+cleanup.defer(() => void Object.assign(declarations, { isOfService: false }))
 cleanup.use(await startInProcess())
 const url = await listen(
   cleanup,

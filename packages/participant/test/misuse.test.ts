@@ -15,7 +15,14 @@ test.each([
   ['a guard has refused the branch', reason('operation-failed'), [], true],
   ['a wait ran out', reason('operation-failed', true), [], false],
   ['a deferred constraint is violated', reason('resource-refused'), [], false],
-  ['a duplicate key was caught', reason('resource-refused'), [reason('resource-refused')], true],
+  ['a duplicate key was caught', reason('resource-refused'), [reason('resource-refused')], false],
+  [
+    'a guard has refused the handling of a duplicate key',
+    reason('operation-failed'),
+    [reason('resource-refused')],
+    false,
+  ],
+  ['the error of a guard was caught', reason('operation-failed'), [reason('operation-failed')], true],
   ['a lock timeout was caught', reason('lock-timeout'), [reason('lock-timeout', true)], false],
 ])('a refused commit ends a job only if its code is at fault: %s', (_, refusal, caught, expected) => {
   expect(isRefusedForMisuse(refusal, caught)).toBe(expected)

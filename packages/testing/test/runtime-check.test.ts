@@ -54,8 +54,18 @@ test('the check names the pattern in which the context is lost', async () => {
 const withVersion = (entry: string) => () =>
   vi.stubGlobal('process', Object.create(process, { versions: { value: { ...process.versions, [entry]: '9.1.0' } } }))
 
-test.each(['Bun', 'Deno'])('%s is refused even if it passes every probe', async (name) => {
-  expect(await faultWith({}, withVersion(name.toLowerCase()))).toContain(`does not run on ${name} (version 9.1.0)`)
+test('Bun is refused even if it passes every probe', async () => {
+  expect(await faultWith({}, withVersion('bun'))).toContain('does not run on Bun (version 9.1.0)')
+})
+
+test('Deno passes the check with a warning', async () => {
+  const emitWarning = vi.fn()
+  const onDeno = (): void => {
+    withVersion('deno')()
+    Object.assign(process, { emitWarning })
+  }
+  expect(await faultWith({}, onDeno)).toBeUndefined()
+  expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining('Deno'), { code: 'VERDICT_UNTESTED_RUNTIME' })
 })
 
 test('Electron passes the check, because it contains Node.js', async () => {

@@ -21,9 +21,16 @@ export function isMisuse(error: unknown): boolean {
 
 /**
  * Whether the resource has refused the commit for such a mistake, after the operation had returned.
- * @param caught the reasons of the statement errors that the operation has caught. A database may be unable to commit after one.
+ * @param caught the reasons of the statement errors that the operation has caught
  */
 export function isRefusedForMisuse({ code, retryable }: Reason, caught: readonly Reason[]): boolean {
-  if (retryable) return false
-  return code === reasonCodes.operationFailed || caught.some((one) => one.code === code && !one.retryable)
+  return !retryable && code === reasonCodes.operationFailed && !dependsOnData(caught)
+}
+
+/**
+ * Whether the database itself has failed a statement, as after a lost race for a unique key. The next attempt may then find other data, and take a path
+ * without the mistake.
+ */
+export function dependsOnData(statementErrors: readonly Reason[]): boolean {
+  return statementErrors.some(({ code }) => code !== reasonCodes.operationFailed && !misuseCodes.has(code))
 }

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import { warnOnce } from '../warning.ts'
 
 /** The timers that Verdict uses, as the package `runtime` has them. */
 type Timers = Pick<typeof globalThis, 'setTimeout' | 'setImmediate'>
@@ -6,17 +7,11 @@ type Timers = Pick<typeof globalThis, 'setTimeout' | 'setImmediate'>
 /** Calls `observe` once, in a callback to which the asynchronous context must be carried. */
 type Probe = (observe: () => void, storage: AsyncLocalStorage<string>) => unknown
 
-/**
- * Runtimes that imitate Node.js, by their entries in `process.versions`. Each has its own implementation of `AsyncLocalStorage`, and probes can find only the
- * faults that someone has thought of. Electron, Jest and bundled programs use the implementation of Node.js, and have none of these entries.
- */
-const otherRuntimes: Readonly<Record<string, string>> = { bun: 'Bun', deno: 'Deno' }
-
 let isStarted = false
 let fault: string | undefined
 
 /**
- * Checks that the JavaScript runtime is Node.js, and carries the asynchronous context wherever Verdict relies on that. Code that lost it would count as
+ * Checks that the JavaScript runtime carries the asynchronous context wherever Verdict relies on that. Code that lost it would count as
  * outside of its transaction, and its writes would stay after an abort.
  *
  * The first call starts the probes, and each call returns what they have found so far. So call it when a startup begins, and again when it ends. Nothing
@@ -27,16 +22,25 @@ let fault: string | undefined
 export function faultInRuntime(timers: Timers): string | undefined {
   if (isStarted) return fault
   isStarted = true
-  fault = faultInOtherRuntime()
+  fault = faultInOtherRuntime('Bun') // it is known to lose the context
+  if (faultInServiceRuntime() !== undefined) warnOnce(untestedRuntime, { code: 'VERDICT_UNTESTED_RUNTIME' })
   for (const [pattern, probe] of probes(timers)) runProbe(pattern, probe)
   return fault
 }
 
-function faultInOtherRuntime(): string | undefined {
-  const found = Object.entries(otherRuntimes).find(([entry]) => process.versions[entry] !== undefined)
-  if (found === undefined) return undefined
-  const [entry, name] = found
-  return `Verdict does not run on ${name} (version ${process.versions[entry]}), because it cannot rely on the AsyncLocalStorage of that runtime. If a query lost its context, its write would stay after an abort. Run the service on Node.js: docs/start/requirements.md#javascript-runtimes.`
+/** Returns why `startService` refuses a runtime in which the probes may find nothing. They find only the faults that someone has thought of. */
+export function faultInServiceRuntime(): string | undefined {
+  return faultInOtherRuntime('Deno')
+}
+
+const untestedRuntime =
+  'Verdict has not been tested with the AsyncLocalStorage of Deno. If a query lost its context, its write would stay after an abort. Run the service on Node.js: docs/start/requirements.md#javascript-runtimes.'
+
+/** These runtimes have their own implementations of `AsyncLocalStorage`. Electron, Jest and bundled programs use that of Node.js. */
+function faultInOtherRuntime(name: 'Bun' | 'Deno'): string | undefined {
+  const version = process.versions[name.toLowerCase()]
+  if (version === undefined) return undefined
+  return `Verdict does not run on ${name} (version ${version}), because it cannot rely on the AsyncLocalStorage of that runtime. If a query lost its context, its write would stay after an abort. Run the service on Node.js: docs/start/requirements.md#javascript-runtimes.`
 }
 
 function runProbe(pattern: string, probe: Probe): void {

@@ -1,5 +1,5 @@
 /**
- * Without the option `strict`, code that a failed unit has left running is refused for this long after the unit's time limit. The code may be the rest of the
+ * Without `startService`, code that a failed unit has left running is refused for this long after the unit's time limit. The code may be the rest of the
  * aborted work, which must not commit by itself. Code that still runs later is more likely to be long-lived, such as a timer, and gets a warning.
  */
 export const leftBehindMs = 60_000
