@@ -317,8 +317,8 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H1: a redirect to another origin is taken for an address of the service',
     package: 'http',
-    code: ' && originOf(changed) === firstOrigin',
-    replacement: '',
+    code: 'options.path && isFirstOrigin',
+    replacement: 'options.path',
     caughtBy: requests('interceptors that change what the caller sees'),
   },
   {
@@ -333,8 +333,8 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H1: a request skips the overrides of an inner agent',
     package: 'http',
-    code: 'delegatesToOverrides(agent) ?',
-    replacement: 'false ?',
+    code: 'delegatesToOverrides(agent)',
+    replacement: 'false',
     caughtBy: requests('would choose an inner agent with overrides'),
   },
   {

@@ -154,7 +154,7 @@ export const snapshotMutants: readonly Mutant[] = [
   mutant(
     'protocol',
     'a GET bypasses a strict snapshot',
-    'runsInSnapshot() ? mayUseData(method) : mayWrite(method)',
+    'refusesReads ? mayUseData(method) : mayWrite(method)',
     'mayWrite(method)',
     test('http/snapshots', 'with strict, a GET to an undeclared origin ends a snapshot'),
   ),
