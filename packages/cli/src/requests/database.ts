@@ -1,4 +1,4 @@
-import { examineServer, faultInAddress, unreached } from '@verdict/postgres/internal'
+import { examineServer, faultInAddress, honouringClient, tlsOfClient, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
 import type { Client } from 'pg'
@@ -15,7 +15,7 @@ export function isMysqlUrl(url: string): boolean {
 
 /**
  * Creates a client, not yet connected, for the PostgreSQL database whose address is in a variable.
- * @throws CommandError if the variable has no address, or the driver is not installed
+ * @throws CommandError if the variable has no address, or one that cannot be honoured, or the driver is not installed
  */
 export async function databaseClient(
   variable: string,
@@ -29,14 +29,18 @@ export async function databaseClient(
     const [why] = messageOf(cause).split('\n')
     throw new CommandError('failure', `The option --database needs the package pg: npm install pg (${why})`, { cause })
   })
-  const client = new pg.Client({
-    ...address,
-    application_name: application,
-    connectionTimeoutMillis: timeoutMs,
-    query_timeout: timeoutMs,
-  })
-  client.on('error', () => {}) // the statement that runs has the error, too
-  return { client, address }
+  try {
+    const client = new (honouringClient(pg.Client))({
+      ...address,
+      application_name: application,
+      connectionTimeoutMillis: timeoutMs,
+      query_timeout: timeoutMs,
+    })
+    client.on('error', () => {}) // the statement that runs has the error, too
+    return { client, address }
+  } catch (error) {
+    throw new CommandError('failure', `${variable}: ${unreached(error, address).message}`)
+  }
 }
 
 /**
@@ -57,7 +61,7 @@ export async function examineDatabase(variable: string): Promise<ExaminedDatabas
   try {
     const query = async <Row extends object>(text: string, values: readonly unknown[] = []): Promise<readonly Row[]> =>
       (await client.query<Row>(text, [...values])).rows
-    return { variable, condition: await examineServer(query) }
+    return { variable, condition: { ...(await examineServer(query)), tls: tlsOfClient(client) } }
   } catch (error) {
     return { variable, condition: { findings: [broken(error)] } }
   } finally {

@@ -9,6 +9,7 @@ import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
+import { checkLibpqParameters, libpqEnvironment } from './libpq-environment.ts'
 
 /** Reads the server's facts, and turns off the timeouts that would end a session while it keeps a snapshot. */
 const selectServer = `
@@ -57,8 +58,8 @@ export async function openDumpSource(
   sessions.defer(() => client.end())
   const [facts] = (await client.query<Server>(selectServer)).rows
   if (facts === undefined) throw new Error('broken invariant: the facts of a server are one row')
-  const env = libpqEnvironment(client, address.connectionString)
-  await checkPgDump(env, variable, facts.version)
+  const env = await libpqEnvironment(client, address.connectionString, sessions)
+  checkLibpqParameters(address.connectionString, variable, await checkPgDump(env, variable, facts.version))
   const otherDatabase = new CommandError(
     'usage',
     `${variable} points to another database than the one that ${participant} uses. Set it to the participant's database on the primary server.`,
@@ -141,26 +142,16 @@ async function refuseChange(client: Client, participant: string, change: string)
 
 export const otherStores = 'For MySQL and LMDB, see "Systems with MySQL or LMDB" in docs/operate/backup-and-restore.md.'
 
-/** The client's address as variables of libpq. Every user of the machine could read an address in the arguments of `pg_dump`. */
-function libpqEnvironment({ host, port, user, password, database, ssl }: Client, url: string): NodeJS.ProcessEnv {
-  const parameters = new URLSearchParams(url.split('?')[1])
-  const { PGSERVICE: _service, PGHOSTADDR: _address, ...env } = process.env // these would override the address
-  for (const name of ['sslmode', 'sslrootcert', 'sslcert', 'sslkey', 'options']) {
-    const value = parameters.get(name)
-    if (value !== null) env[`PG${name.toUpperCase()}`] = value
-  }
-  // libpq has no mode `no-verify`, and would fall back to an unencrypted connection by default.
-  if (ssl && !['verify-ca', 'verify-full'].includes(env['PGSSLMODE'] ?? '')) env['PGSSLMODE'] = 'require'
-  return { ...env, PGHOST: host, PGPORT: String(port), PGUSER: user, PGPASSWORD: password ?? '', PGDATABASE: database }
-}
-
-/** @throws CommandError if `pg_dump` is missing, or older than the server */
-async function checkPgDump(env: NodeJS.ProcessEnv, variable: string, needed: number): Promise<void> {
+/**
+ * Returns the major version of `pg_dump`.
+ * @throws CommandError if `pg_dump` is missing, or older than the server
+ */
+async function checkPgDump(env: NodeJS.ProcessEnv, variable: string, needed: number): Promise<number> {
   const advice = `Install the client programs of PostgreSQL ${needed} or later, and put them first in PATH.`
   const { stdout } = await promisify(execFile)('pg_dump', ['--version'], { env }).catch((cause: unknown) => {
     throw new CommandError('failure', `pg_dump cannot be run (${messageOf(cause).trim()}). ${advice}`, { cause })
   })
   const version = Number(/\d+/.exec(stdout)?.[0])
-  if (version >= needed) return
+  if (version >= needed) return version
   throw new CommandError('failure', `pg_dump ${version} is too old for the server in ${variable}. ${advice}`)
 }

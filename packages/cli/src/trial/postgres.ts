@@ -1,7 +1,8 @@
 import type { Resource } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
-import { unreached } from '@verdict/postgres/internal'
+import { honouringClient, tlsOfClient, unreached } from '@verdict/postgres/internal'
 import pg from 'pg'
+import type { Tls } from '../findings/tls.ts'
 import type { Leftover } from './report.ts'
 import {
   capacity,
@@ -41,6 +42,7 @@ const selectObjects = `
 /** A scratch database in PostgreSQL. A schema is not enough, because Verdict's tables are always in the schema `verdict`. */
 export class PostgresScratch implements Scratch<PostgresSession> {
   readonly run: string = newRun()
+  tls: Tls | undefined
   readonly #name = scratchName(this.run)
   readonly #table = `verdict.${this.#name}`
   readonly #options: TrialOptions
@@ -67,6 +69,7 @@ export class PostgresScratch implements Scratch<PostgresSession> {
         [Reflect.get(client, 'processID')],
       )
       this.#given = rows[0] ?? this.#given
+      this.tls = tlsOfClient(client)
       return `PostgreSQL ${this.#given.version}`
     } catch (error) {
       throw unreached(error, { connectionString: this.#givenUrl })
@@ -228,6 +231,7 @@ export class PostgresScratch implements Scratch<PostgresSession> {
     const pool = new pg.Pool({
       // The name shows other trials that this one is running. As an option, it would not override a name in the URL.
       connectionString: `${url}${url.includes('?') ? '&' : '?'}application_name=${this.#name}`,
+      Client: honouringClient(pg.Client) as pg.PoolConfig['Client'],
       max: 1,
       idleTimeoutMillis: 0,
       connectionTimeoutMillis: connectTimeoutMs,

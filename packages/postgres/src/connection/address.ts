@@ -3,6 +3,7 @@ import { kindOf } from '@verdict/protocol'
 import { whyUnread } from '@verdict/runtime/internal'
 import { connectionMessage, isBrokenUrl, isUrl, trimPart, urlEncoding } from '@verdict/sql'
 import type pg from 'pg'
+import type { UrlParameters } from './url-parameters.ts'
 
 /** The address of a database and the login, with the same option names as in `pg.Pool`. `connectionString` overrides separate options. */
 export interface Address {
@@ -67,9 +68,28 @@ export interface ClientSource {
   currentOptions?(): Promise<pg.PoolConfig>
   /** Sets up a new connection, for a library that has no pool of `pg`. */
   setUp?(client: pg.Client): Promise<void>
+  /** Set if the service has no pool, and so has only given an address. */
+  readonly isAddress?: true
   readonly Client?: new (options: object) => pg.Client
   rawListeners?(event: string): readonly unknown[]
   emit?(event: string, ...original: readonly unknown[]): unknown
+}
+
+const notedParameters = new WeakMap<ClientSource, UrlParameters>()
+
+/**
+ * Records the parameters of a URL that a library has taken apart, because the library may not pass them on to `pg`.
+ * @param members the parameters, and possibly other options of the library
+ */
+export function noteParameters(source: ClientSource, members: object | undefined): ClientSource {
+  const texts = Object.entries(members ?? {}).filter(([, value]) => typeof value === 'string' && value !== '')
+  notedParameters.set(source, new Map(texts.filter(([name]) => !['connectionString', 'database'].includes(name))))
+  return source
+}
+
+/** The parameters that `noteParameters` has recorded. */
+export function parametersNotedFor(source: ClientSource): UrlParameters | undefined {
+  return notedParameters.get(source)
 }
 
 export interface DatabaseTarget {
@@ -86,7 +106,7 @@ export interface DatabaseTarget {
 export function targetOf(options: Address, pool: ClientSource | undefined): DatabaseTarget {
   const address = addressOf(options)
   const isNamed = isAddressed(options)
-  if (!pool) return { original: options, address, source: { options: address }, overrides: {} }
+  if (!pool) return { original: options, address, source: { options: address, isAddress: true }, overrides: {} }
   if (!isNamed) return { original: pool.options, address: addressOf(pool.options), source: pool, overrides: {} }
   return { original: options, address, source: pool, overrides: { ...address, stream: undefined } }
 }
@@ -174,7 +194,7 @@ const ofUrl: Wording = {
   password: `Check the password; if it contains a character that is special in URLs, ${urlEncoding}.`,
   noPassword: 'connectionString has none',
   encrypt: 'add ?sslmode=require to connectionString',
-  plain: 'Leave sslmode out of connectionString.',
+  plain: 'Leave sslmode out of connectionString, or set sslmode=disable if only your pool uses TLS.',
   certificate: 'Add sslrootcert=FILE to connectionString, with the CA certificate of the server.',
 }
 
@@ -185,7 +205,7 @@ const ofOptions: Wording = {
   password: 'Check user and password.',
   noPassword: 'password is not given',
   encrypt: 'add ssl: true',
-  plain: 'Leave ssl out.',
+  plain: 'Leave ssl out, or set ssl: false if only your pool uses TLS.',
   certificate: 'Pass the CA certificate of the server in the option ssl, as in { ca }.',
 }
 
@@ -213,6 +233,7 @@ export function noteTried(error: unknown, { host, port }: { readonly host: strin
 
 /** The error for an unreachable database, with advice about its address. */
 export function unreached(error: unknown, address: Address): ResourceUnfitError {
+  if (error instanceof ResourceUnfitError) return error
   const { connectionString, host, user, password, database } = address
   const cause = withoutSecrets(error, address)
   const detail = connectionMessage(cause)
@@ -251,6 +272,7 @@ function hasPassword({ connectionString = '', password }: Address): boolean {
 
 function remedyFor(code: unknown, detail: string, wording: Wording): string {
   if (detail.includes('password must be a')) return `The server asks for a password, and ${wording.noPassword}.`
+  if (detail.includes('the password function')) return 'Check the service from which it gets the password.'
   if (/certificate/.test(detail)) return wording.certificate
   if (detail.includes('does not support SSL')) return wording.plain
   const [, , remedy] = remedies.find(([remedyCode, pattern]) => remedyCode === code && pattern.test(detail)) ?? []

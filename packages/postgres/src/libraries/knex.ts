@@ -11,7 +11,7 @@ import {
 } from '@verdict/sql'
 import type pg from 'pg'
 import type { CallerBranch } from '../branch/branch-pool.ts'
-import { type ClientSource, isPool } from '../connection/address.ts'
+import { type ClientSource, isPool, noteParameters } from '../connection/address.ts'
 import { withConnected } from './connected-client.ts'
 
 export interface Knex {
@@ -32,7 +32,9 @@ export function joinKnex({ client }: Knex, branch: CallerBranch): FindSource<Cli
   return async () => {
     await checkJoined()
     const { connectionPool } = client.config
-    return isPool(connectionPool) ? (connectionPool as ClientSource) : sourceOf(client)
+    return isPool(connectionPool)
+      ? (connectionPool as ClientSource)
+      : noteParameters(sourceOf(client), client.connectionSettings)
   }
 }
 

@@ -2,14 +2,15 @@ import { ResourceUnfitError } from '@verdict/participant'
 import { type DatabaseLibrary, databaseLibrary, type FindSource } from '@verdict/sql'
 import type pg from 'pg'
 import type { CallerBranch } from '../branch/branch-pool.ts'
-import { type ClientSource, isPool } from '../connection/address.ts'
+import { type ClientSource, isPool, noteParameters } from '../connection/address.ts'
+import { parametersOf } from '../connection/url-parameters.ts'
 import { joinKnex, type Knex } from './knex.ts'
 import { type EntityManager, joinManagers } from './mikro-orm-managers.ts'
 import { joinPool } from './pg-pool.ts'
 
 interface MikroOrm {
   readonly em: { getDriver(): Driver } & EntityManager
-  readonly config: { get(name: 'sessionContext'): unknown }
+  readonly config: { get(name: 'sessionContext' | 'clientUrl'): unknown }
 }
 
 interface Driver {
@@ -36,7 +37,9 @@ function joinMikroOrm({ em, config }: MikroOrm, branch: CallerBranch): FindSourc
     if (config.get('sessionContext') === 'connection') throw new ResourceUnfitError(resetsSessions)
     const [source] = await Promise.all(joined.map((find) => find()))
     if (source === undefined) throw new Error('broken invariant: MikroORM has a connection for writes')
-    return source
+    // MikroORM reads only the schema from the parameters of its URL.
+    const { schema: _schema, ...parameters } = Object.fromEntries(parametersOf(String(config.get('clientUrl'))))
+    return noteParameters(source, parameters)
   }
 }
 

@@ -11,7 +11,7 @@ import {
 } from '@verdict/sql'
 import type pg from 'pg'
 import type { CallerBranch } from '../branch/branch-pool.ts'
-import type { ClientSource } from '../connection/address.ts'
+import { type ClientSource, noteParameters } from '../connection/address.ts'
 import { withClient, withConnected } from './connected-client.ts'
 import { joinFindOrCreate, type QueryInterface } from './find-or-create.ts'
 
@@ -26,7 +26,8 @@ export const sequelize: DatabaseLibrary<ClientSource, CallerBranch> = databaseLi
     joinFindOrCreate(object.getQueryInterface())
     return async () => {
       await checkJoined()
-      return sourceOf(object)
+      const { dialectOptions }: { readonly dialectOptions?: object } = Object(writeConfigOf(object.connectionManager))
+      return noteParameters(await sourceOf(object), dialectOptions)
     }
   },
 )

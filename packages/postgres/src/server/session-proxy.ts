@@ -5,6 +5,7 @@ import { unseen } from '@verdict/sql'
 import type pg from 'pg'
 import { noteTried } from '../connection/address.ts'
 import type { ClientFactory } from '../connection/client-factory.ts'
+import { connectInTime } from '../connection/connect-timer.ts'
 import { internalTypes } from '../connection/type-parsers.ts'
 
 /** @throws ResourceUnfitError if the option `proxy` has an unknown value, or lacks `capacity` */
@@ -68,7 +69,7 @@ const probeTimeoutMs = 5_000 // the same as for any other connection
  * @throws ResourceUnfitError if the proxy shares sessions
  */
 export async function probeProxy(factory: ClientFactory): Promise<void> {
-  const options = { binary: false, connectionTimeoutMillis: probeTimeoutMs, query_timeout: probeTimeoutMs }
+  const options = { binary: false, connectionTimeoutMillis: 0, query_timeout: probeTimeoutMs }
   const first = await factory.make(options)
   const second = await factory.make(options)
   const pidOf = async (client: pg.Client): Promise<number | undefined> =>
@@ -79,7 +80,7 @@ export async function probeProxy(factory: ClientFactory): Promise<void> {
     ).rows[0]?.pid
   let firstPid: number | undefined
   try {
-    for (const client of [first, second]) await unseen(() => client.on('error', () => undefined).connect())
+    for (const client of [first, second]) await unseen(() => connectInTime(client.on('error', () => undefined)))
     firstPid = await pidOf(first)
     for (let round = 0; round < probeRounds; round += 1)
       if ((await pidOf(first)) !== firstPid || (await pidOf(second)) === firstPid) throw sharesSessions(first)

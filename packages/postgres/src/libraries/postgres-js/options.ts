@@ -49,10 +49,10 @@ export function missingParameters(
   options: string | undefined,
 ): readonly string[] {
   const settings = [...reported].map(([name, value]) => `${name}=${String(value)}`.toLowerCase())
-  const flags = options?.split(/\s+/).map((flag) => flag.replace(/^(-c|--)/, '')) ?? []
+  const flags = options?.match(/(\\.|\S)+/g)?.map((flag) => flag.replace(/^(-c|--)/, '').replace(/\\(.)/g, '$1')) ?? []
   const isPresent = (name: string, value: unknown): boolean =>
     name === 'options'
-      ? value === options
+      ? value === options || options?.startsWith(`${String(value)} -c `) === true
       : flags.includes(`${name}=${String(value)}`) || settings.includes(`${name}=${String(value)}`.toLowerCase())
   return Object.entries(connection)
     .filter(([name, value]) => value !== undefined && !harmlessParameter.test(name) && !isPresent(name, value))
