@@ -20,6 +20,7 @@ import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
 import { postgresSessionMutants } from './postgres-session-mutants.ts'
 import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
+import { postgresTlsMutants } from './postgres-tls-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
@@ -51,6 +52,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...rehearsalMutants,
     ...releaseMutants,
     ...admissionMutants,
+    ...postgresTlsMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],
   functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],

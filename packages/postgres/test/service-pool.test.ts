@@ -147,7 +147,8 @@ test('an address replaces only that of the pool', async () => {
     application_name: 'orders',
   })
   pool.on('connect', (client) => void client.query("set app.service = 'orders'"))
-  const resource = await testDb.start({ pool })
+  await expect(testDb.start({ pool })).rejects.toThrow('sslmode=disable if only your pool uses TLS')
+  const resource = await testDb.start({ pool, ssl: false })
   const branch = await resource.open({ lockTimeoutMs: 300 })
   const name = "select current_setting('application_name') as name, current_setting('app.service') as service"
   expect((await branch.session.sql.query(name)).rows).toEqual([{ name: 'orders', service: 'orders' }])

@@ -231,7 +231,7 @@ export class PostgresScratch implements Scratch<PostgresSession> {
     const pool = new pg.Pool({
       // The name shows other trials that this one is running. As an option, it would not override a name in the URL.
       connectionString: `${url}${url.includes('?') ? '&' : '?'}application_name=${this.#name}`,
-      Client: honouringClient(pg.Client) as pg.PoolConfig['Client'],
+      Client: honouringClient(pg.Client),
       max: 1,
       idleTimeoutMillis: 0,
       connectionTimeoutMillis: connectTimeoutMs,

@@ -24,7 +24,7 @@ import {
 } from './url-parameters.ts'
 
 /** The class `Client` of `pg`. */
-export type ClientClass = new (options: pg.ClientConfig) => pg.Client
+export type ClientClass = new (options?: pg.ClientConfig) => pg.Client
 
 /** How to open a connection. */
 export interface ConnectionPlan {
@@ -159,7 +159,7 @@ export function checked(plan: ConnectionPlan): ConnectionPlan {
 /** A class of clients that honour the parameters of their URL, for a client or a pool that is Verdict's own. Its constructor throws as `checked`. */
 export function honouringClient(Client: ClientClass): ClientClass {
   return class extends Client {
-    constructor(given: pg.ClientConfig) {
+    constructor(given: pg.ClientConfig = {}) {
       const { options, rules } = checked(planConnection(Client, given))
       super(options)
       enforceLoginRules(this, rules)

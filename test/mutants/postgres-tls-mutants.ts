@@ -1,0 +1,35 @@
+import type { Catcher, Mutant } from './mutant.ts'
+
+const tls = (name: string): Catcher => ({ kind: 'test', file: 'test/processes/libraries/postgres-tls.test.ts', name })
+
+/** The rules that keep a connection to PostgreSQL from being weaker than its address asks for. */
+export const postgresTlsMutants: readonly Mutant[] = [
+  {
+    fault: 'a direct address does not inherit the TLS of the pool',
+    package: 'postgres',
+    code: 'const hasOwnTls = direct.ssl !== undefined',
+    replacement: 'const hasOwnTls = true',
+    caughtBy: [tls('gives its TLS to a direct address that has none')],
+  },
+  {
+    fault: 'a request for TLS that pg ignores does not verify the server',
+    package: 'postgres',
+    code: "ssl = raisedTo(tls ?? 'none', ssl)",
+    replacement: "ssl = raisedTo('none', ssl)",
+    caughtBy: [tls('that ignores a request for TLS causes a warning')],
+  },
+  {
+    fault: 'channel_binding and require_auth are not enforced',
+    package: 'postgres',
+    code: 'enforceLoginRules(client, plan.rules)',
+    replacement: '',
+    caughtBy: [tls('is refused for')],
+  },
+  {
+    fault: 'pg_dump does not verify the server',
+    package: 'cli',
+    code: "verified: 'verify-full'",
+    replacement: "verified: 'require'",
+    caughtBy: [tls('makes pg_dump verify the server')],
+  },
+]
