@@ -310,6 +310,18 @@ describe('verdict doctor', () => {
     ])
   })
 
+  test('says for each database whether the connection is encrypted and verified', async () => {
+    const instances = [
+      instance('orders', '0.6.0', { condition: { findings: [], tls: 'verified' } }),
+      instance('payments', '0.6.0', { condition: { findings: [], tls: 'none' } }),
+    ]
+    const group = new FakeGroup({ leader: 'n1', reports: all(), services: () => ({ instances }) })
+    const { code, out } = await group.run('doctor')
+    expect(code).toBe(0)
+    expect(out).toContain('- database connection of orders: encrypted and verified\n')
+    expect(out).toContain('- database connection of payments: not encrypted\n')
+  })
+
   test('with a leader of release 0.3, waits for fresh reports from all services, and ignores services that have stopped', async () => {
     const sick = { condition: broken(1) }
     const instances = (round: number): readonly RunningInstance[] => [

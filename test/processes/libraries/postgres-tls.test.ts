@@ -65,7 +65,8 @@ async function protectionOf(resource: Resource<PostgresSession>): Promise<string
   try {
     await resource.start({ participant: payments })
     const branch = await resource.open({ lockTimeoutMs: 200 })
-    const { rows } = await branch.session.sql.query(ownSsl).finally(() => branch.rollback())
+    const { rows } = await branch.session.sql.query(ownSsl)
+    await branch.rollback()
     const reported = (await resource.examine?.())?.tls
     expect(rows).toEqual([{ ssl: reported !== 'none' }])
     return reported
@@ -206,7 +207,9 @@ const orms: Readonly<
 test.each(Object.entries(orms))('the URL of %s gets the TLS that it asks for', async (_, open) => {
   const protection = async (query: string): Promise<string | undefined> => {
     const [resource, close] = await open(url(query))
-    return await protectionOf(resource).finally(close)
+    await using cleanup = new AsyncDisposableStack()
+    cleanup.defer(async () => void (await close()))
+    return await protectionOf(resource)
   }
   expect(await protection('sslmode=verify-full&sslrootcert=CA')).toBe('verified')
   expect(await protection('channel_binding=require')).toBe('encrypted')
@@ -231,7 +234,8 @@ describe('postgres.js with follow(database)', () => {
     onTestFinished(async () => void (await Promise.all([plain.end(), followed.end(), resource.stop()])))
     await resource.start({ participant: payments })
     const branch = await resource.open({ lockTimeoutMs: 200 })
-    const inBranch = await branch.session.db.unsafe(text).finally(() => branch.rollback())
+    const inBranch = await branch.session.db.unsafe(text)
+    await branch.rollback()
     const wanted = [...(await plain.unsafe(text))]
     expect([[...inBranch], [...(await followed.unsafe(text))]]).toEqual([wanted, wanted])
     expect([followed.options.max, followed.options.prepare]).toEqual([plain.options.max, plain.options.prepare])
@@ -275,7 +279,8 @@ describe('the command line', () => {
     expect((await examineDatabase(variableWith(''))).condition.tls).toBe('none')
     expect((await examineDatabase(variableWith('sslaccept=strict'))).condition.tls).toBe('verified')
     const scratch = new PostgresScratch(url('sslaccept=strict'), {})
-    await scratch.connect().finally(() => scratch.close())
+    onTestFinished(() => scratch.close())
+    await scratch.connect()
     expect(scratch.tls).toBe('verified')
   })
 

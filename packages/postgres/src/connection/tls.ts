@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import type { ConnectionOptions, SecureVersion, TLSSocket } from 'node:tls'
+import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import type { StoreCondition } from '@verdict/protocol'
 import type pg from 'pg'
 import type { UrlParameters } from './url-parameters.ts'
@@ -84,7 +84,7 @@ export const tlsOptionNames: ReadonlyMap<string, keyof ConnectionOptions> = new 
 
 /** Reads the options of Node's TLS that parameters name, apart from those that `present` has. */
 export function readTlsOptions(parameters: UrlParameters, present: ConnectionOptions): ConnectionOptions {
-  const entries = [...tlsOptionNames].flatMap(([name, option]): [string, string | Buffer | SecureVersion][] => {
+  const entries = [...tlsOptionNames].flatMap(([name, option]): [string, string | Buffer][] => {
     const value = parameters.get(name)
     if (value === undefined || present[option] !== undefined || (option === 'ca' && value === 'system')) return []
     return [[option, ['passphrase', 'minVersion', 'maxVersion'].includes(option) ? value : readFileSync(value)]]
