@@ -10,8 +10,43 @@ function repeated(when: string, code: string, replacement: string, title: string
   return { fault: `a MySQL statement is repeated ${when}`, package: 'mysql', code, replacement, caughtBy }
 }
 
-/** The rules for repeated statements, the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
+function weaker(fault: string, code: string, replacement: string, name: string): Mutant {
+  const caughtBy = [{ kind: 'test', file: 'test/processes/libraries/mysql-tls.test.ts', name } as const]
+  return { fault: `a MySQL connection ${fault}`, package: 'mysql', code, replacement, caughtBy }
+}
+
+/** The rules for TLS, repeated statements, the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
 export const mysqlClientMutants: readonly Mutant[] = [
+  weaker(
+    'accepts any certificate',
+    "rejectUnauthorized: level.startsWith('verified')",
+    'rejectUnauthorized: false',
+    'refuses a certificate of another CA',
+  ),
+  weaker(
+    'accepts any host name',
+    "verifyIdentity: level === 'verified'",
+    'verifyIdentity: false',
+    'refuses a certificate of another host',
+  ),
+  weaker(
+    'takes an IP address for localhost',
+    "Reflect.set(socket, '_host', host)",
+    'void 0',
+    'by a certificate for localhost',
+  ),
+  weaker(
+    "drops the pool's TLS at a direct address",
+    'resolveTls(ssl, parameters, inherited)',
+    'resolveTls(ssl, parameters)',
+    'give the protection verified-ca',
+  ),
+  weaker(
+    'drops the TLS that its pool ignores',
+    'if (ignored.length === 0) return options',
+    'return options',
+    'that pool ignores is honoured, with a warning',
+  ),
   repeated('behind a stuck holder', ' || !hasAdvanced', '', 'only while its row gets new holders'),
   repeated(
     'after a deadlock',

@@ -342,6 +342,7 @@ describe.each([
     expect(await own.resource.examine?.()).toEqual({
       findings: [],
       connectionsLeft: expect.any(Number),
+      tls: 'none',
       advice: expect.stringMatching(/^The binary log has/),
     })
     await own.pool.query(`set global ${name} = ${value}`)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type MysqlSession, mysql } from '@verdict/mysql'
-import { quotedUser, tableDefinitions, unreached } from '@verdict/mysql/internal'
-import type { Resource } from '@verdict/participant'
+import { connectionOptions, protectionOf, quotedUser, tableDefinitions, unreached } from '@verdict/mysql/internal'
+import { type Resource, ResourceUnfitError } from '@verdict/participant'
 import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise'
 import type { Leftover } from './report.ts'
 import {
@@ -35,7 +35,7 @@ const lockTimeoutS = 5 // the server's default for DROP is a day or more
 const sessionSettings = `set autocommit = 1, sql_safe_updates = 0, lock_wait_timeout = ${lockTimeoutS}, innodb_lock_wait_timeout = ${lockTimeoutS}`
 
 const useTls =
-  'For TLS, the URL needs the parameter ssl={"verifyIdentity":true}. If the server has a private CA, set NODE_EXTRA_CA_CERTS to its certificate file. See docs/start/requirements.md#logging-in-to-mysql.'
+  'For TLS, the URL needs the parameter ssl={"verifyIdentity":true} or ssl-mode=VERIFY_IDENTITY. If the server has a private CA, add ssl-ca=FILE, or set NODE_EXTRA_CA_CERTS to its certificate file. See docs/start/requirements.md#logging-in-to-mysql.'
 
 const rowTables = participantTables.map((table) => `verdict_${table}`)
 const selectTables = 'select table_name as name from information_schema.tables where table_schema = database()'
@@ -48,6 +48,7 @@ const createStore =
 /** A scratch database in MySQL or MariaDB. */
 export class MysqlScratch implements Scratch<MysqlSession> {
   readonly run: string = newRun()
+  tls: Scratch<MysqlSession>['tls']
   readonly #name = scratchName(this.run)
   readonly #options: TrialOptions
   readonly #givenUrl: string
@@ -233,6 +234,7 @@ export class MysqlScratch implements Scratch<MysqlSession> {
       if (!this.#configured.has(connection.connection))
         await connection.query({ sql: sessionSettings, timeout: connectTimeoutMs })
       this.#configured.add(connection.connection)
+      this.tls = protectionOf(connection.connection)
       const [rows] = await connection.query<(Row & RowDataPacket)[]>({ sql, timeout: statementTimeoutMs }, values)
       return rows
     } catch (error) {
@@ -246,7 +248,12 @@ export class MysqlScratch implements Scratch<MysqlSession> {
   #pool(url: string): Pool {
     const known = this.#pools.get(url)
     if (known !== undefined) return known
-    const pool = createPool({ uri: url, connectionLimit: 1, connectTimeout: connectTimeoutMs, flags: ['-LOCAL_FILES'] })
+    const pool = createPool({
+      ...connectionOptions({ uri: url }),
+      connectionLimit: 1,
+      connectTimeout: connectTimeoutMs,
+      flags: ['-LOCAL_FILES'],
+    })
     this.#pools.set(url, pool)
     return pool
   }
@@ -254,6 +261,7 @@ export class MysqlScratch implements Scratch<MysqlSession> {
 
 /** Explains a failed login. The driver and `unreached` advise options, but a trial has only a URL. */
 export function connectionError(error: unknown): Error {
+  if (error instanceof ResourceUnfitError) return new TrialError(error.message, 'Correct or remove the parameter.')
   if (error instanceof URIError)
     return new TrialError('The URL contains a % that is not part of a valid encoding.', 'Write it as %25.')
   if (codeOf(error) === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED')

@@ -38,8 +38,8 @@ export interface Address {
    */
   readonly database?: string | undefined
   /**
-   * Enables TLS, with the same options as in `mysql2`.
-   * @default no encryption
+   * Enables TLS, with the same options as in `mysql2`. Parameters of `uri` such as `ssl-mode` enable it too: docs/operate/security.md#tls-to-the-database.
+   * @default what `uri` asks for, otherwise the TLS of the pool, otherwise no encryption
    */
   readonly ssl?: ConnectionOptions['ssl'] | undefined
 }
@@ -97,8 +97,14 @@ const remedies: ReadonlyMap<number | string, string> = new Map<number | string, 
     'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED',
     'Enable TLS with ssl, or on a network that you trust, add allowPublicKeyRetrieval=true to uri. See docs/start/requirements.md#logging-in-to-mysql.',
   ],
-  ['HANDSHAKE_NO_SSL_SUPPORT', 'Leave ssl out.'],
-  ['HANDSHAKE_SSL_ERROR', 'Pass the CA certificate of the server in the option ssl, as in { ca }.'],
+  [
+    'HANDSHAKE_NO_SSL_SUPPORT',
+    'Enable TLS on the server. To connect without TLS, leave ssl out, and use ssl-mode=DISABLED in the URL.',
+  ],
+  [
+    'HANDSHAKE_SSL_ERROR',
+    'Pass the CA certificate of the server in the option ssl, as in { ca }, or name its file in the URL with ssl-ca. Use a host name that is in the certificate.',
+  ],
 ])
 
 /** The error for an unreachable database, with advice about its address. */

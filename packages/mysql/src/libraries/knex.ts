@@ -24,6 +24,14 @@ interface Knex {
   }
 }
 
+const unreadUrl =
+  'The connection of Knex is not a URL: expected mysql://user:password@host:port/database. Remove any quotes around it, which some files of variables keep.'
+
+/** Knex takes a text that is not a URL for the name of an SQLite file, and `mysql2` then connects to localhost. */
+function isUnreadUrl(settings: object | undefined): boolean {
+  return settings !== undefined && Object.keys(settings).join() === 'filename'
+}
+
 export const knex: DatabaseLibrary<PoolSource, CallerBranch> = databaseLibrary(
   isKnex,
   ({ client }: Knex, branch: CallerBranch) => {
@@ -37,6 +45,7 @@ export const knex: DatabaseLibrary<PoolSource, CallerBranch> = databaseLibrary(
     else joinKnexPool(client, branch)
     const checkJoined = joinKnexClient(client, branch)
     return async (): Promise<PoolSource> => {
+      if (isUnreadUrl(client.connectionSettings)) throw new ResourceUnfitError(unreadUrl)
       await checkJoined()
       if (isPool(connectionPool)) return async () => connectionPool
       return async () => {

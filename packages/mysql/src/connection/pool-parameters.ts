@@ -1,0 +1,71 @@
+// Finds the parameters that a pool has ignored. A pool of `mysql2` keeps neither its URL nor the parameters that it does not know.
+import { unescape as unescaped } from 'node:querystring'
+import { envOf } from '@verdict/runtime'
+import mysql2, { type ConnectionOptions, type Pool } from 'mysql2'
+import { isDriverOption, type PoolSettings } from './connection-options.ts'
+import { isTlsParameter, type UrlParameters } from './tls-parameters.ts'
+
+/** `mysql2` copies a symbol in `connectAttributes` from the parsed URL to the pool, and never sends it. Each copy of Verdict finds the same symbol. */
+const mark = Symbol.for('verdict: ignored parameters of a MySQL URL')
+
+const noted = new WeakMap<Pool, UrlParameters>()
+
+/** Makes `mysql2` keep the unknown parameters of each URL that it reads from now on. Its connections behave as before. */
+export function keepIgnoredParameters(): void {
+  const config: { parseUrl?: (url: string) => ConnectionOptions } = Object(Reflect.get(mysql2, 'ConnectionConfig'))
+  const { parseUrl } = config
+  if (parseUrl === undefined) return
+  config.parseUrl = (url) => {
+    const options = parseUrl.call(config, url)
+    const ignored = unknownOptions(options)
+    if (ignored.length === 0) return options
+    return { ...options, connectAttributes: { ...options.connectAttributes, [mark]: ignored } }
+  }
+}
+
+/** The options that `mysql2` does not know, as the parameters from which it or a library has made them. */
+export function unknownOptions(options: object): UrlParameters {
+  return Object.entries(options)
+    .filter(([name, value]) => !isDriverOption(name) && ['string', 'number', 'boolean'].includes(typeof value))
+    .map(([name, value]) => [name, String(value)])
+}
+
+/** The parameters of a URL, which need not be valid. */
+export function parametersOf(url: string | undefined): UrlParameters {
+  const [, query] = /\/\/[^/]*\/[^?]*\?(.*)/s.exec(url ?? '') ?? [] // TypeORM allows a ? in the password
+  return [...new URLSearchParams(query)]
+}
+
+/** Records the parameters that a library has not passed on to its pool. */
+export function noteIgnoredParameters(pool: Pool, parameters: UrlParameters): Pool {
+  if (parameters.length > 0) noted.set(pool, parameters)
+  return pool
+}
+
+/** @param options those that the pool has computed */
+export function settingsOfPool(pool: Pool, options: ConnectionOptions): PoolSettings {
+  const marked: UrlParameters = Reflect.get(Object(options.connectAttributes), mark) ?? []
+  // A later version of mysql2 may know more options.
+  const ignored = [...(noted.get(pool) ?? []), ...marked.filter(([name]) => !(name in options))]
+  if (ignored.length > 0 || options.ssl) return { options, ignored }
+  return { options, ignored, ...findInEnvironment(options) }
+}
+
+/** A pool may be older than this module, or belong to another copy of `mysql2`. Its URL is then usually in a variable, and is recognised by its address. */
+function findInEnvironment(options: ConnectionOptions): Omit<PoolSettings, 'options'> | undefined {
+  for (const [variable, text] of Object.entries(envOf(process.env))) {
+    if (!/^(mysql2?|mariadb):\/\//i.test(text) || !URL.canParse(text) || !isAddressOf(new URL(text), options)) continue
+    const ignored = parametersOf(text).filter(([name]) => isTlsParameter(name))
+    if (ignored.length > 0) return { ignored, variable }
+  }
+  return undefined
+}
+
+function isAddressOf(url: URL, { host, port, user = '', database = '' }: ConnectionOptions): boolean {
+  return (
+    [host, `[${host}]`].includes(url.hostname) &&
+    Number(url.port || 3306) === port &&
+    unescaped(url.username) === user &&
+    unescaped(url.pathname.slice(1)) === database
+  )
+}
