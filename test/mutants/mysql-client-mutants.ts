@@ -79,7 +79,7 @@ export const mysqlClientMutants: readonly Mutant[] = [
   ),
   mutant(
     'the default mode lowers the level of a MySQL branch',
-    'this.#host.shared.isStrict || rank(level)',
+    'this.#host.shared.isOfService || rank(level)',
     'true || rank(level)',
     'the default mode never lowers the level',
   ),
@@ -130,6 +130,18 @@ export const mysqlClientMutants: readonly Mutant[] = [
     'isAhead ? oldView : this.#singleAheadOfView',
     'isAhead ? oldView : undefined',
     'strict mode refuses a lock and a read after a report',
+  ),
+  mutant(
+    'the option strict lets a MySQL scan after a row lock use an older view',
+    'transaction.hasLocked = true',
+    '',
+    'the option strict alone refuses a scan of another table',
+  ),
+  mutant(
+    'a READ COMMITTED transaction in a MySQL branch scans without a lock',
+    'if (mayScan) return true',
+    '',
+    'the option strict alone gives current rows',
   ),
   mutant(
     'a MySQL read by a key is sent without its lock',

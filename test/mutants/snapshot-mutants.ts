@@ -147,7 +147,7 @@ export const snapshotMutants: readonly Mutant[] = [
   mutant(
     'sql',
     "a replica's pool bypasses a strict snapshot",
-    'resource.isStrict && (work.transaction',
+    'isOfService(resource) && (work.transaction',
     'false && (work.transaction',
     otherRead('with strict, a read of another database ends the snapshot, unless it is made in outside'),
   ),

@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { EventEmitter } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
+import { markAsOfService } from '@verdict/participant/internal'
 import { operationScope } from '@verdict/protocol'
 import pg from 'pg'
 import Cursor from 'pg-cursor'
@@ -41,6 +42,7 @@ beforeAll(async () => {
     create function audit() returns trigger language plpgsql as $$ begin insert into audit values (current_setting('app.tenant')); return null; end $$;
     create constraint trigger audit after insert on invoice initially deferred for each row execute function audit()`)
   resources = { strict: make({ strict: true }), default: make({}), savepoints: make({ statementSavepoints: true }) }
+  markAsOfService(resources.strict)
   for (const resource of Object.values(resources)) await resource.start({ participant: payments })
   const note = (difference: unknown) => void warned.push((difference as { problem: string }).problem)
   subscribe('verdict:pool-difference', note)

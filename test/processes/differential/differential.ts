@@ -19,7 +19,7 @@ and exits with 1 if a program failed. Each server has its own process.
 --library   ${libraryNames.join(', ')}. Default: all
 --seeds     the number of programs for each pair. There are 23 pairs, so 435 gives 10,000 programs
 --from      the first seed
---mode      whether the resource has the option strict. Default: strict
+--mode      whether the resource is as strict as that of startService. Default: strict
 --program   runs this program instead of seeds, in the notation in which failures are printed. It can be repeated
 --examples  how many failures of each kind are shrunk and printed for each pair
 --verbose   prints every program with its finding
