@@ -35,7 +35,7 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a parallel client replaces the tenant that a function has set',
     package: 'postgres',
-    code: 'this.#shared.keepSettings(client, setConfig)',
+    code: 'this.#shared.keepSettings(client, this.#shared.isOfService ? setConfig : hiddenSetter)',
     replacement: 'void 0',
     caughtBy: [test('postgres/session-state', "beside a client whose function has changed the session's tenant")],
   },

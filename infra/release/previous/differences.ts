@@ -52,4 +52,47 @@ export const differences: readonly Difference[] = [
     titles: ['Deno is refused even if it passes every probe'],
     reason: 'No fault of Deno is known. It is now refused by startService, and otherwise causes a warning.',
   },
+  {
+    file: 'packages/postgres/test/session-state.test.ts',
+    titles: [
+      'strict refuses a request for',
+      'that one operation has chosen does not pass',
+      'makes strict refuse another client',
+      'whose name is computed is refused by strict',
+      'strict refuses a query of the pool beside a client whose function',
+      'that one function takes and releases is refused',
+      'is refused by strict at REPEATABLE READ',
+      'makes strict refuse the next statement',
+    ],
+    reason:
+      'These checks of isolation levels, settings and advisory locks also refused correct programs of 0.4.0. Without startService, strict now warns.',
+  },
+  {
+    file: 'test/processes/libraries/guards.test.ts',
+    titles: ['a second isolation level rolls the work back'],
+    reason:
+      'The check also refused a SERIALIZABLE transaction that a plain insert follows. Without startService, strict now warns.',
+  },
+  {
+    file: 'test/processes/libraries/extensions.test.ts',
+    titles: ['options of the clients of follow > strict aborts the transaction with'],
+    reason:
+      'The check also refused clients whose options made no difference to their queries. Without startService, strict now warns.',
+  },
+  {
+    file: 'test/processes/libraries/shared-session.test.ts',
+    titles: [
+      'after Sequelize has destroyed a connection',
+      'an UPDATE counts as a lock, after which',
+      'a read that takes no view on a pool does not hide',
+    ],
+    reason:
+      'These checks also refused harmless settings, and reads that were not stale. Without startService, strict now warns.',
+  },
+  {
+    file: 'test/processes/snapshots/other-reads.test.ts',
+    titles: ['with strict, a read of another database ends the snapshot'],
+    reason:
+      'The check also refused reads of independent data, such as exchange rates. Without startService, strict now warns.',
+  },
 ]

@@ -277,6 +277,13 @@ describe('a local setting', () => {
   })
 })
 
+test("the default mode warns about a query of the pool beside a client whose function has changed the session's tenant", async () => {
+  const { pool, run, commit } = await open('default')
+  await run('begin', "select stay('ann')", 'commit')
+  await pool.query(debit)
+  expect([await commit(), warned]).toEqual(['committed', [expect.stringContaining('a function may have changed')]])
+})
+
 test("strict refuses a query of the pool beside a client whose function has changed the session's tenant", async () => {
   const { run, pool, commit } = await open()
   await run('begin', "select stay('ann')", 'commit')
