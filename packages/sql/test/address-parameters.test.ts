@@ -1,27 +1,28 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import { expect, test } from 'vitest'
-import { type AddressParameter, fateOfUnknown, judgeParameters } from '../src/connection/address-parameters.ts'
+import { type AddressParameter, diagnoseParameters, fateOfUnknown } from '../src/connection/address-parameters.ts'
 
-const judge = (...parameters: readonly AddressParameter[]): readonly string[] => judgeParameters('The URL', parameters)
+const diagnose = (...parameters: readonly AddressParameter[]): readonly string[] =>
+  diagnoseParameters('The URL', parameters)
 
 test('honoured and harmless parameters are not reported', () => {
-  expect(judge({ name: 'sslmode', fate: 'honoured' }, { name: 'max', fate: 'harmless' })).toEqual([])
+  expect(diagnose({ name: 'sslmode', fate: 'honoured' }, { name: 'max', fate: 'harmless' })).toEqual([])
 })
 
 test('all ignored parameters are named in one warning', () => {
-  expect(judge({ name: 'a', fate: 'ignored' }, { name: 'b', fate: 'ignored' }, { name: 'a', fate: 'ignored' })).toEqual(
-    ["The URL has the parameters a, b, which Verdict's connections ignore."],
-  )
+  expect(
+    diagnose({ name: 'a', fate: 'ignored' }, { name: 'b', fate: 'ignored' }, { name: 'a', fate: 'ignored' }),
+  ).toEqual(["The URL has the parameters a, b, which Verdict's connections ignore."])
 })
 
 test('a request for TLS that the pool ignores gives a warning with its remedy', () => {
-  expect(judge({ name: 'sslaccept', fate: 'ignored-by-pool', remedy: 'Set ssl.' })).toEqual([
+  expect(diagnose({ name: 'sslaccept', fate: 'ignored-by-pool', remedy: 'Set ssl.' })).toEqual([
     "The URL has the parameter sslaccept, which Verdict's connections honour, but your own pool ignores. Set ssl.",
   ])
 })
 
 test('a parameter for TLS that cannot be honoured is refused by name', () => {
-  const refuse = (): unknown => judge({ name: 'a', fate: 'ignored' }, { name: 'sslcrl', fate: 'refused' })
+  const refuse = (): unknown => diagnose({ name: 'a', fate: 'ignored' }, { name: 'sslcrl', fate: 'refused' })
   expect(refuse).toThrow(ResourceUnfitError)
   expect(refuse).toThrow('The URL has the parameter sslcrl, which Verdict cannot honour.')
 })
@@ -32,5 +33,5 @@ test('an unknown parameter is refused only if its name is about TLS or authentic
 })
 
 test('text that is not a name is not printed', () => {
-  expect(judge({ name: 'secret@host/shop', fate: 'ignored' }).join()).not.toContain('secret')
+  expect(diagnose({ name: 'secret@host/shop', fate: 'ignored' }).join()).not.toContain('secret')
 })

@@ -33,7 +33,7 @@ export function fateOfUnknown(name: string): 'ignored' | 'refused' {
  * @param subject the address, as the start of a sentence, such as "The PostgreSQL URL"
  * @throws ResourceUnfitError if a parameter is refused
  */
-export function judgeParameters(subject: string, parameters: readonly AddressParameter[]): readonly string[] {
+export function diagnoseParameters(subject: string, parameters: readonly AddressParameter[]): readonly string[] {
   const describe = (fate: ParameterFate, problem: string): readonly string[] => {
     const found = parameters.filter((parameter) => parameter.fate === fate)
     if (found.length === 0) return []
@@ -55,10 +55,11 @@ export function judgeParameters(subject: string, parameters: readonly AddressPar
 
 /**
  * Applies the rule, and emits each warning once in this process.
- * @throws as `judgeParameters`
+ * @throws as `diagnoseParameters`
  */
 export function checkParameters(subject: string, parameters: readonly AddressParameter[]): void {
-  for (const warning of judgeParameters(subject, parameters)) warnOnce(warning, { code: 'VERDICT_ADDRESS_PARAMETER' })
+  for (const warning of diagnoseParameters(subject, parameters))
+    warnOnce(warning, { code: 'VERDICT_ADDRESS_PARAMETER' })
 }
 
 /** In a malformed URL, a value or a part of the password can stand where a name should be. */
