@@ -30,6 +30,8 @@ test('a parameter for TLS that cannot be honoured is refused by name', () => {
 test('an unknown parameter is refused only if its name is about TLS or authentication', () => {
   expect(['sslmod', 'useTLS', 'require_auth'].map(fateOfUnknown)).toEqual(['refused', 'refused', 'refused'])
   expect(['colour', 'author'].map(fateOfUnknown)).toEqual(['ignored', 'ignored'])
+  expect(['useSsl', 'SSLMod', 'enabledTLSProtocol'].map(fateOfUnknown)).toEqual(['refused', 'refused', 'refused'])
+  expect(['accessLevel', 'compressLevel'].map(fateOfUnknown)).toEqual(['ignored', 'ignored'])
 })
 
 test('text that is not a name is not printed', () => {

@@ -226,9 +226,17 @@ describe.skipIf(programs === undefined)('TLS to MySQL', () => {
     },
   )
 
+  test('a URL without a path keeps its TLS in TypeORM', async () => {
+    const url = urlWith('ssl-mode=REQUIRED').replace('/shop', '')
+    const source = await new DataSource({ type: 'mysql', url, database: 'shop' }).initialize()
+    onTestFinished(() => source.destroy())
+    expect(await protectionOf(mysql(source))).toBe('encrypted')
+  })
+
   test('the URL of a pool that Verdict has not seen being created is found in the environment', async () => {
     const address = { host: '127.0.0.1', port: server.port, user: 'root', database: 'shop' }
     vi.stubEnv('OTHER_URL', urlWith('ssl-mode=REQUIRED', { user: 'tls' }))
+    vi.stubEnv('LOCAL_URL', urlWith('ssl-mode=DISABLED'))
     expect(await protectionOf(mysql(poolOf(address)))).toBe('none')
     vi.stubEnv('SHOP_URL', urlWith('ssl-mode=REQUIRED'))
     expect(await protectionOf(mysql(poolOf(address)))).toBe('encrypted')

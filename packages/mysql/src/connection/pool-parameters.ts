@@ -3,7 +3,8 @@ import { unescape as unescaped } from 'node:querystring'
 import { envOf } from '@verdict/runtime'
 import mysql2, { type ConnectionOptions, type Pool } from 'mysql2'
 import { isDriverOption, type PoolSettings } from './connection-options.ts'
-import { isTlsParameter, type UrlParameters } from './tls-parameters.ts'
+import { isTlsParameter, tlsLevels, type UrlParameters } from './tls-parameters.ts'
+import { resolveTls } from './tls-settings.ts'
 
 /** `mysql2` copies a symbol in `connectAttributes` from the parsed URL to the pool, and never sends it. Each copy of Verdict finds the same symbol. */
 const mark = Symbol.for('verdict: ignored parameters of a MySQL URL')
@@ -32,7 +33,7 @@ export function unknownOptions(options: object): UrlParameters {
 
 /** The parameters of a URL, which need not be valid. */
 export function parametersOf(url: string | undefined): UrlParameters {
-  const [, query] = /\/\/[^/]*\/[^?]*\?(.*)/s.exec(url ?? '') ?? [] // TypeORM allows a ? in the password
+  const [, query] = /\/\/(?:[^/]*@)?[^?]*\?(.*)/s.exec(url ?? '') ?? [] // TypeORM allows a ? in the password
   return [...new URLSearchParams(query)]
 }
 
@@ -53,12 +54,15 @@ export function settingsOfPool(pool: Pool, options: ConnectionOptions): PoolSett
 
 /** A pool may be older than this module, or belong to another copy of `mysql2`. Its URL is then usually in a variable, and is recognised by its address. */
 function findInEnvironment(options: ConnectionOptions): Omit<PoolSettings, 'options'> | undefined {
-  for (const [variable, text] of Object.entries(envOf(process.env))) {
-    if (!/^(mysql2?|mariadb):\/\//i.test(text) || !URL.canParse(text) || !isAddressOf(new URL(text), options)) continue
+  const found = Object.entries(envOf(process.env)).flatMap(([variable, text]) => {
+    if (!/^(mysql2?|mariadb):\/\//i.test(text) || !URL.canParse(text) || !isAddressOf(new URL(text), options)) return []
     const ignored = parametersOf(text).filter(([name]) => isTlsParameter(name))
-    if (ignored.length > 0) return { ignored, variable }
-  }
-  return undefined
+    return ignored.length > 0 ? [{ ignored, variable }] : []
+  })
+  // Any of them may be the pool's URL, so the strongest request applies.
+  const strength = ({ ignored }: (typeof found)[number]): number =>
+    tlsLevels.indexOf(resolveTls(undefined, ignored).tls.level)
+  return found.toSorted((one, other) => strength(other) - strength(one))[0]
 }
 
 function isAddressOf(url: URL, { host, port, user = '', database = '' }: ConnectionOptions): boolean {

@@ -25,7 +25,8 @@ export interface AddressParameter {
 
 /** The fate of a parameter that a driver's table does not have. One whose name is about TLS or authentication, such as a misspelled `sslmode`, is refused. */
 export function fateOfUnknown(name: string): 'ignored' | 'refused' {
-  return /ssl|tls|cert|encrypt|auth(?!or)/i.test(name) ? 'refused' : 'ignored'
+  const words = name.replaceAll(/(?<=[a-z])(?=[A-Z][a-z])/g, ' ') // accessLevel is not about SSL
+  return /ssl|tls|cert|encrypt|auth(?!or)/i.test(words) ? 'refused' : 'ignored'
 }
 
 /**
