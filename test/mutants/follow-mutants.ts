@@ -28,7 +28,7 @@ export const followMutants: readonly Mutant[] = [
   {
     fault: 'follow accepts clients of Prisma with different options',
     package: 'postgres',
-    code: '    checkPrismaOptions(db)\n',
+    code: '    checkPrismaOptions(db, strictness)\n',
     replacement: '',
     caughtBy: [options('with "differ in schema"')],
   },

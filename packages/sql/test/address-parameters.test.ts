@@ -28,12 +28,31 @@ test('a parameter for TLS that cannot be honoured is refused by name', () => {
 })
 
 test('an unknown parameter is refused only if its name is about TLS or authentication', () => {
-  expect(['sslmod', 'useTLS', 'require_auth'].map(fateOfUnknown)).toEqual(['refused', 'refused', 'refused'])
-  expect(['colour', 'author'].map(fateOfUnknown)).toEqual(['ignored', 'ignored'])
-  expect(['useSsl', 'SSLMod', 'enabledTLSProtocol'].map(fateOfUnknown)).toEqual(['refused', 'refused', 'refused'])
-  expect(['accessLevel', 'compressLevel'].map(fateOfUnknown)).toEqual(['ignored', 'ignored'])
+  expect(['sslmod', 'useTLS', 'require_auth'].map((name) => fateOfUnknown(name))).toEqual([
+    'refused',
+    'refused',
+    'refused',
+  ])
+  expect(['colour', 'author'].map((name) => fateOfUnknown(name))).toEqual(['ignored', 'ignored'])
+  expect(['useSsl', 'SSLMod', 'enabledTLSProtocol'].map((name) => fateOfUnknown(name))).toEqual([
+    'refused',
+    'refused',
+    'refused',
+  ])
+  expect(['accessLevel', 'compressLevel'].map((name) => fateOfUnknown(name))).toEqual(['ignored', 'ignored'])
 })
 
 test('text that is not a name is not printed', () => {
   expect(diagnose({ name: 'secret@host/shop', fate: 'ignored' }).join()).not.toContain('secret')
+})
+
+test.each([
+  ['encrypt', 'false', 'ignored'],
+  ['encrypt', 'true', 'refused'],
+  ['ssl_verify', '0', 'ignored'],
+  ['trustServerCertificate', 'true', 'ignored'],
+  ['trustServerCertificate', 'false', 'refused'],
+  ['tlsInsecure', 'false', 'refused'],
+])('an unknown %s=%s is %s, by whether it asks for protection', (name, value, fate) => {
+  expect(fateOfUnknown(name, value)).toBe(fate)
 })

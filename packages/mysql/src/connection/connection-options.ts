@@ -46,10 +46,10 @@ const harmless: ReadonlySet<string> = new Set([
 ])
 
 /** The fate of a parameter that neither `mysql2` nor the table for TLS knows. */
-function unknownParameter(name: string): AddressParameter {
+function unknownParameter(name: string, value: string): AddressParameter {
   if (harmless.has(plainName(name))) return { name, fate: 'harmless' }
   const pinsKey = /^server(rsa)?pub(lic)?key/.test(plainName(name))
-  return { name, fate: pinsKey ? 'refused' : fateOfUnknown(name) }
+  return { name, fate: pinsKey ? 'refused' : fateOfUnknown(name, value) }
 }
 
 /**
@@ -76,7 +76,7 @@ export function connectionOptions(address: Address, pool?: PoolSettings): Connec
 }
 
 function ownParameter(name: string, value: string, ofPool: ConnectionOptions): AddressParameter {
-  if (!isDriverOption(name)) return unknownParameter(name)
+  if (!isDriverOption(name)) return unknownParameter(name, value)
   if (addressParts.has(name))
     return { name, fate: 'ignored', remedy: 'Write the address as mysql://user:password@host:port/database.' }
   if (name === 'flags') return { name, fate: 'ignored', remedy: 'Set flags on a pool, and pass the pool to mysql().' }
@@ -90,8 +90,8 @@ const encryptPool = `Give the pool the option ssl, such as { verifyIdentity: tru
 
 function tlsOfPool({ options, ignored, variable }: PoolSettings): TlsSettings {
   const { tls, refused } = resolveTls(options.ssl || undefined, ignored)
-  const fateOf = ([name]: UrlParameters[number]): AddressParameter => {
-    if (!isTlsParameter(name)) return isDriverOption(name) ? { name, fate: 'ignored' } : unknownParameter(name)
+  const fateOf = ([name, value]: UrlParameters[number]): AddressParameter => {
+    if (!isTlsParameter(name)) return isDriverOption(name) ? { name, fate: 'ignored' } : unknownParameter(name, value)
     return exceedsOption(tls) ? { name, fate: 'ignored-by-pool', remedy: encryptPool } : { name, fate: 'harmless' }
   }
   const subject = `The MySQL URL of the pool${variable === undefined ? '' : ` (${variable})`}`

@@ -73,6 +73,8 @@ export function planConnection(Client: ClientClass, given: pg.PoolConfig, origin
     if (name === 'require_auth') return beyondPg('pg has no such option, so restrict the methods in pg_hba.conf.')
     if (name === 'sslaccept' && demandOf(name, value) === 'none' && isWeaker('encrypted', tlsOfOption(ssl)))
       return { name, fate: 'ignored', remedy: 'pg accepts any certificate with sslmode=no-verify.' }
+    if (!ssl && !isDisabled && /^(prefer|preferred|accept_invalid_certs)$/i.test(value) && /^ssl/i.test(name))
+      return { name, fate: 'ignored', remedy: 'The connection has no TLS. Write sslmode=verify-full to enable it.' }
     if ((ssl && isAdded(name)) || isWeaker(tlsOfOption(ofPg), demand ?? 'none'))
       return beyondPg('Give the pool the same protection with its option ssl.')
     if (demand !== undefined || tlsOptionNames.has(name)) return { name, fate: 'honoured' }

@@ -67,7 +67,7 @@ const harmless: ReadonlySet<string> = new Set([
 const byValue = new Map<string, readonly [harmless: RegExp, otherwise: Omit<AddressParameter, 'name'>]>([
   ['target_session_attrs', [/^(any|read-write|primary)$/, { fate: 'ignored' }]],
   ['sslsni', [/^1$/, { fate: 'ignored' }]],
-  ['sslcertmode', [/^allow$/, { fate: 'refused' }]],
+  ['sslcertmode', [/^(allow|disable)$/, { fate: 'refused' }]],
   ['sslfactory', [/^org\.postgresql\.ssl\./, { fate: 'refused' }]],
   ['gssencmode', [/^(disable|prefer)$/, { fate: 'refused', remedy: 'Use sslmode=verify-full instead of gssencmode.' }]],
   ['requirepeer', [/^$/, { fate: 'refused' }]],
@@ -92,7 +92,7 @@ export function fateOfOther(name: string, value: string): AddressParameter {
   const remedy = isServerSetting(name)
     ? 'Write a setting of the server as in ?options=-c%20search_path%3Dshop.'
     : 'Correct the name, or remove the parameter.'
-  return { name, fate: isServerSetting(name) ? 'ignored' : fateOfUnknown(name), remedy }
+  return { name, fate: isServerSetting(name) ? 'ignored' : fateOfUnknown(name, value), remedy }
 }
 
 const serverSettings: ReadonlySet<string> = new Set([

@@ -23,8 +23,13 @@ export interface AddressParameter {
   readonly remedy?: string
 }
 
-/** The fate of a parameter that a driver's table does not have. One whose name is about TLS or authentication, such as a misspelled `sslmode`, is refused. */
-export function fateOfUnknown(name: string): 'ignored' | 'refused' {
+/**
+ * The fate of a parameter that a driver's table does not have. One whose name is about TLS or authentication, such as a misspelled `sslmode`, is refused,
+ * unless its value only gives up protection, as in `encrypt=false` and `trustServerCertificate=true`.
+ */
+export function fateOfUnknown(name: string, value = ''): 'ignored' | 'refused' {
+  const isNegated = /trust|insecure|skip|disable|invalid|allow|^no/i.test(name)
+  if ((isNegated ? /^(true|1|yes|on)$/i : /^(false|0|no|off|disabled?)$/i).test(value)) return 'ignored'
   const words = name.replaceAll(/(?<=[a-z])(?=[A-Z][a-z])/g, ' ') // accessLevel is not about SSL
   return /ssl|tls|cert|encrypt|auth(?!or)/i.test(words) ? 'refused' : 'ignored'
 }
