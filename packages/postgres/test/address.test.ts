@@ -1,6 +1,7 @@
 import { participantName } from '@verdict/protocol'
 import pg from 'pg'
 import { expect, test } from 'vitest'
+import { unreached } from '../src/connection/address.ts'
 import { type PostgresOptions, postgres } from '../src/index.ts'
 
 test.each(['pa#ss', 'pa/ss', 'pa?ss', '12#ss', '12/ss', 'p@a/ss', 'pa:/ss', '%2/ss'])(
@@ -64,4 +65,14 @@ test('a pool names the database unless an address is given beside it', async () 
 test('an object with an address is a list of options, though it has a database under another name', () => {
   const options = { connectionString: 'postgres://127.0.0.1:1/shop', orders: new pg.Pool() }
   expect(() => postgres(options as PostgresOptions)).not.toThrow()
+})
+
+test.each([
+  ['ERR_TLS_CERT_ALTNAME_INVALID', "Hostname/IP does not match certificate's altnames", 'Use a host name'],
+  ['CERT_HAS_EXPIRED', 'certificate has expired', 'Renew'],
+  ['ENOENT', "ENOENT: no such file or directory, open '/etc/certificate.pem'", 'Correct the path'],
+])('the advice for %s does not ask for another CA', (code, message, advice) => {
+  const error = unreached(Object.assign(new Error(message), { code }), { connectionString: 'postgres://db/shop' })
+  expect(error.message).toContain(advice)
+  expect(error.message).not.toContain('sslrootcert')
 })

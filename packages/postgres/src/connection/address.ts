@@ -273,6 +273,10 @@ function hasPassword({ connectionString = '', password }: Address): boolean {
 function remedyFor(code: unknown, detail: string, wording: Wording): string {
   if (detail.includes('password must be a')) return `The server asks for a password, and ${wording.noPassword}.`
   if (detail.includes('the password function')) return 'Check the service from which it gets the password.'
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return "Use a host name that the server's certificate lists."
+  if (code === 'CERT_HAS_EXPIRED') return "Renew the server's certificate."
+  if (/^(ENOENT|EACCES|EISDIR): .*\b(open|read)\b/.test(detail))
+    return 'Correct the path of that file, or its permissions.'
   if (/certificate/.test(detail)) return wording.certificate
   if (detail.includes('does not support SSL')) return wording.plain
   const [, , remedy] = remedies.find(([remedyCode, pattern]) => remedyCode === code && pattern.test(detail)) ?? []
