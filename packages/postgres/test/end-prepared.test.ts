@@ -84,14 +84,15 @@ test('a branch that another session is ending is busy', async () => {
 
 test('phase two works while every connection for branches waits for a lock', async () => {
   const resource = await testDb.start({ capacity: 4 })
+  const connections = 5 // with the reserved slot
   const note = await testDb.prepared(resource, 'a7')
-  const waiting = await Promise.all(Array.from({ length: 4 }, () => resource.open({ lockTimeoutMs: 20_000 })))
+  const waiting = await Promise.all(Array.from({ length: connections }, () => resource.open({ lockTimeoutMs: 20_000 })))
   const debits = waiting.map(({ session }) =>
     session.sql.query("update account set cents = cents - 1 where id = 'a7'").then(() => 'went on'),
   )
   await expect(opened(resource)).rejects.toMatchObject({ reason: { code: 'overloaded', retryable: true } })
   const blocked = "select 1 from pg_stat_activity where wait_event_type = 'Lock'"
-  await until(async () => (await testDb.sql(blocked)).length === 4, 'all connections wait')
+  await until(async () => (await testDb.sql(blocked)).length === connections, 'all connections wait')
   expect((await resource.look(note.id)).state).toBe('prepared')
   expect(await resource.finish(note, 'committed')).toBe('done')
   expect(await Promise.race(debits)).toBe('went on')

@@ -120,7 +120,8 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
 
     const services = { stock, ledger }
     for (const name of ['stock', 'ledger'] as const) {
-      end.use(await services[name].serve({ servers: login(name), onEvent: (event) => void events.push(event) }))
+      const options = { servers: login(name), settings: { callerGoneMs: 2_000 } }
+      end.use(await services[name].serve({ ...options, onEvent: (event) => void events.push(event) }))
       const network = end.use(createServer((_, response) => response.end('over the network')))
       await once(network.listen(0, '127.0.0.1'), 'listening')
       urls[name] = `http://127.0.0.1:${(network.address() as AddressInfo).port}`
