@@ -24,7 +24,7 @@ afterAll(() => running.disposeAsync())
 
 function defineStock(name: string, capacity: number) {
   const resource = lmdb({ path: join(folder, name), capacity, durability: 'weak' })
-  const put = async (key: string, { store }: LmdbSession) => void (await store.put(key, 1))
+  const put = (key: string, { store }: LmdbSession) => store.put(key, 1)
   return { resource, participant: defineParticipant({ name, resource, operations: { put } }) }
 }
 

@@ -14,7 +14,7 @@ const payload = new Uint8Array()
 class FakeConnection implements ServerConnection {
   readonly maxPayloadBytes = 100
   readonly published: string[] = []
-  readonly subscriptions: { handler(message: BusMessage): void; queue?: string | undefined; state: string }[] = []
+  readonly subscriptions: { handler: (message: BusMessage) => void; queue?: string | undefined; state: string }[] = []
   server: string
   isClosed = false
   keepsAlive = true
