@@ -6,6 +6,8 @@ test.each([
   '  (select name, count(*) from stock where id in (1, 2) group by name) union all select 1, 2',
   'with low as (select * from stock where pieces < 3) select * from low',
   'show tables',
+  `select replace(name, ' ', '') from stock`,
+  'select name from stock group by name having (count(*) > 1)',
   'select `updated_at`, coalesce(max(pieces), 0) from stock /* of the shop */',
 ])('%j only reads', (text) => {
   expect(isPlainRead(text)).toBe(true)
@@ -23,6 +25,10 @@ test.each([
   'select `count me`(7)',
   'select 1 /*!, reserve(7) */',
   'call reserve(7)',
+  'replace stock (id) values (1)',
+  'with low as (select 1) replace stock select * from low',
+  `select shop.replace(name, ' ', '') from stock`,
+  'select name from stock group by name having (reserve(7))',
   'execute prepared',
   'select pieces into @pieces from stock',
 ])('%j may write, or lock what it reads', (text) => {
