@@ -21,6 +21,7 @@ import { permissionMutants } from './permission-mutants.ts'
 import { postgresSessionMutants } from './postgres-session-mutants.ts'
 import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { postgresTlsMutants } from './postgres-tls-mutants.ts'
+import { prismaMutants } from './prisma-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
@@ -55,7 +56,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...postgresTlsMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],
-  functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants],
+  functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants, ...prismaMutants],
   chains: chainMutants,
   http: httpMutants,
   snapshots: snapshotMutants,
