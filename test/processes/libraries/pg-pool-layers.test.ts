@@ -250,7 +250,7 @@ describe('code above a pool of pg', () => {
     pool.on('acquire', () => seen.push(tenants.getStore()))
     const plain = (): Promise<unknown> => outside(() => tenants.run('plain', send, read))
     await run('operation', () => tenants.run('branch', () => Promise.all([send(read), plain()])))
-    expect(seen.toSorted()).toEqual(['branch', 'plain'])
+    expect(seen.map(String).toSorted()).toEqual(['branch', 'plain'])
   })
 
   test.for([false, true])('holds a late checkout until the outcome (aborts: %s)', async (aborts) => {

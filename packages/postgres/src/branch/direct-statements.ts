@@ -18,7 +18,8 @@ export function divertQueuedQuery(connection: pg.Client): boolean {
   const query = queue.pop() as QueuedQuery | undefined
   if (query === undefined) return false
   const { text, values, name, types, _rowMode: rowMode, callback } = query
-  if (callback === undefined || 'read' in query) send(query) // a cursor, or a query with its own interface
+  // A cursor or a custom query has its own interface.
+  if (callback === undefined || 'read' in query) send(query)
   else send({ text, values, name, types, rowMode }, callback)
   return true
 }
