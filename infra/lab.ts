@@ -66,6 +66,7 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
       what: "measures a transaction's cost as branches, in-doubt transactions, journals and values grow, and the outbox beside a backlog",
     },
     { run: 'bench:statements', what: 'measures what a PostgreSQL branch adds to one statement' },
+    { run: 'bench:prisma', what: 'measures the CPU time and memory of a branch that uses Prisma' },
     { run: 'bench:chain', what: 'compares a call chain with direct calls, and measures HTTP bodies by size' },
     { run: 'bench:failover', what: 'measures how soon a new leader is elected after kill -9' },
     {

@@ -46,6 +46,7 @@ config.compilerWasm = {
 export interface PrismaClient {
   readonly account: {
     create(query: { data: Account }): Promise<Account>
+    findFirst(query: { where: { cents: { gt: number } } }): Promise<Account | null>
     update(query: {
       where: { id: string; cents?: { gte: number } }
       data: { cents: { decrement: number } }

@@ -1,0 +1,1 @@
+create table "Order" (id serial primary key, "eventId" text not null);
