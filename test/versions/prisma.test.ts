@@ -52,7 +52,10 @@ function install(version: string): PrismaKit {
 
 const bank = useBank()
 
-describe.each(['6.16.0', 'latest'])('Prisma %s', (version) => {
+// The newest version of the package `prisma` may be ahead of the client.
+const newest = execFileSync('npm', ['view', '@prisma/client', 'version'], { encoding: 'utf8' }).trim()
+
+describe.each(['6.16.0', newest])('Prisma %s', (version) => {
   const kit = install(version)
   describe('on a pool', () => testHazards(kit, bank, 'a pool', 32))
   describe('on an address', () => testHazards(kit, bank, 'an address', 32))
