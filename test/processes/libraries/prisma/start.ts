@@ -79,7 +79,8 @@ export function testStart(kit: PrismaKit, bank: Bank): void {
     const pool = newPool()
     const prisma = clientOn(kit, pool)
     await using service = await start(pool)
-    await expect(service.transaction(() => create(prisma, 'a'))).rejects.toThrow(remedy)
+    const cause = { message: expect.stringContaining(remedy) }
+    await expect(service.transaction(() => create(prisma, 'a'))).rejects.toMatchObject({ cause })
     await expect(create(prisma, 'a')).rejects.toThrow(remedy)
     expect(await bank.ids()).toBe('')
   })
