@@ -66,7 +66,8 @@ test.each(Object.keys(shops).filter((name) => !name.includes(' on ')))(
   async (name) => {
     const [, joined, followed] =
       /resource: postgres\((\w+)\),$|^(const database = [\s\S]*?)\n\n/m.exec(programOf(name)) ?? []
-    if (joined === undefined) expect(guide(name)).toContain(followed?.replaceAll(/^const/gm, 'export const'))
+    const page = name === 'prisma' ? 'parts' : name // its program uses follow
+    if (joined === undefined) expect(guide(page)).toContain(followed?.replaceAll(/^const/gm, 'export const'))
     else expect(sectionOf(name)).toContain(`database: ${joined} }`)
     const { payments } = (await import(`./programs/${name}.ts`)) as typeof import('./programs/drizzle.ts')
     await using _serving = await payments.serve({ world: verdict.world })
