@@ -88,7 +88,7 @@ export interface Topology {
 export type Receivers = readonly Interest[] | 'no responders'
 
 /** The topology of each network that has one. It must be set before any process that uses the bus starts. */
-export const topologies = new WeakMap<SimulatedNetwork, Topology>()
+export const topologies: WeakMap<SimulatedNetwork, Topology> = new WeakMap()
 
 /** Most cached routes. Inboxes come and go, so the cache is cleared at this size. */
 const maxRoutes = 10_000
