@@ -55,8 +55,8 @@ test('each source that a page names is there', () => {
   expect(found).toEqual([])
 })
 
-test('each guide or reference page of more than 3,000 words has a table of contents', () => {
-  const long = sources('docs/{start,guides,reference}/*.md').filter(({ text }) => text.split(/\s+/).length > 3_000)
+test('each page of more than 3,000 words has a table of contents', () => {
+  const long = sources('docs/*/*.md').filter(({ text }) => text.split(/\s+/).length > 3_000)
   const without = long.filter(({ text }) => !text.includes('<!-- reference: contents -->')).map(({ path }) => path)
   expect(long.length).toBeGreaterThan(0)
   expect(without, 'copy the part "contents" from another page, and run `npm run reference`').toEqual([])
