@@ -1,6 +1,6 @@
-import { connect } from 'verdict'
+import { startService } from 'verdict'
 
-const verdict = await connect({ owner: 'render' })
+const verdict = await startService({ name: 'render' })
 const renderers = verdict.service<{ url: string }>('render')
 
 await using _entry = await renderers.register({ url: 'http://10.0.0.7:8080' }) // Removed when this process ends.

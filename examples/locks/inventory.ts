@@ -1,10 +1,10 @@
-import { defineParticipant, refuse } from 'verdict'
+import { refuse, startService } from 'verdict'
 import { lmdb } from 'verdict/lmdb'
 import { z } from 'zod'
 
-const inventory = defineParticipant({
+const inventory = await startService({
   name: 'inventory',
-  resource: lmdb({ path: './stock' }),
+  database: lmdb({ path: './stock' }),
   operations: {
     add: {
       input: z.object({ sku: z.string(), quantity: z.number().int() }),
@@ -18,5 +18,3 @@ const inventory = defineParticipant({
   },
 })
 export type Inventory = typeof inventory
-
-await inventory.serve({ until: 'SIGTERM' })

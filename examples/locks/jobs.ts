@@ -1,7 +1,7 @@
-import { connect, LeaseUnavailable } from 'verdict'
+import { LeaseUnavailable, startService } from 'verdict'
 import type { Inventory } from './inventory.ts'
 
-const verdict = await connect<{ inventory: Inventory }>({ owner: 'jobs' })
+const verdict = await startService<{ inventory: Inventory }>({ name: 'jobs' })
 for (const sku of ['pot', 'cup', 'pan']) {
   try {
     await using lease = await verdict.lock(`jobs/${sku}`, { waitMs: 0 }) // Throws if the lock is taken.

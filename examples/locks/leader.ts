@@ -1,8 +1,8 @@
 import { hostname } from 'node:os'
-import { connect } from 'verdict'
+import { startService } from 'verdict'
 import type { Inventory } from './inventory.ts'
 
-const verdict = await connect<{ inventory: Inventory }>({ owner: 'restock' })
+const verdict = await startService<{ inventory: Inventory }>({ name: 'restock', signals: [] })
 const shutdown = new AbortController()
 process.once('SIGTERM', () => shutdown.abort())
 

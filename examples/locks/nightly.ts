@@ -1,7 +1,7 @@
-import { connect } from 'verdict'
+import { startService } from 'verdict'
 import type { Inventory } from './inventory.ts'
 
-const verdict = await connect<{ inventory: Inventory }>({ owner: 'nightly' })
+const verdict = await startService<{ inventory: Inventory }>({ name: 'nightly' })
 const done = verdict.setting<string>('nightly/done')
 const today = new Date().toISOString().slice(0, 10)
 

@@ -1,8 +1,8 @@
-import { connect } from 'verdict'
+import { startService } from 'verdict'
 import { z } from 'zod'
 import type { Inventory } from './inventory.ts'
 
-const verdict = await connect<{ inventory: Inventory }>({ owner: 'routing' })
+const verdict = await startService<{ inventory: Inventory }>({ name: 'routing' })
 const routing = verdict.setting('orders/routing', z.object({ warehouse: z.enum(['north', 'south']) }))
 
 using changes = await routing.watch() // Every instance of the service would watch the setting.

@@ -1,7 +1,7 @@
-import { connect, type Lease, LeaseUnavailable } from 'verdict'
+import { type Lease, LeaseUnavailable, startService } from 'verdict'
 import type { Inventory } from './inventory.ts'
 
-const verdict = await connect({ owner: 'worker' })
+const verdict = await startService({ name: 'worker', signals: [] })
 /** Locks the first free shard. */
 async function lockFreeShard(): Promise<Lease> {
   for (let shard = 1; ; shard = (shard % 8) + 1) {

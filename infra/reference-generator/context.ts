@@ -1,4 +1,5 @@
 import type { Declarations } from './declarations.ts'
+import type { DescribedFields } from './repeated-fields.ts'
 
 /** Where a part stands, and what it is made from. */
 export interface Context {
@@ -6,8 +7,12 @@ export interface Context {
   /** The page as it is before its parts are written again. */
   readonly text: string
   readonly declarations: Declarations
-  /** The section that has the members of a type, as `docs/reference/options.md#serve`. */
+  /** The section that describes a function, a type or an error class, as `docs/reference/options.md#serve`. */
   readonly sections: ReadonlyMap<string, string>
+  /** The anchors that earlier parts of the page have given to error codes. */
+  readonly anchors: Set<string>
+  /** The maps of the wire format that earlier parts of the page have described. */
+  readonly describedFields: DescribedFields[]
   /** What commands print, by their paths: `txn/show`. */
   readonly outputs: ReadonlyMap<string, string>
 }

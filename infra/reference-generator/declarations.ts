@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url'
+import type { ParameterDeclaration, SignatureDeclaration } from 'typescript/unstable/ast'
 import {
   API,
   type Checker,
@@ -20,6 +21,14 @@ export interface Declared {
   readonly isType: boolean
   readonly doc: string
   readonly tags: ReadonlyMap<string, string>
+}
+
+/** One overload of a function, as its source has it. */
+export interface Signature {
+  /** Their names, without constraints. */
+  readonly typeParameters: readonly string[]
+  readonly parameters: readonly string[]
+  readonly result: string
 }
 
 /** A field of a message, as its type and doc comments have it. */
@@ -50,6 +59,24 @@ export class Declarations implements Disposable {
   /** What a module exports, without deprecated names. */
   exportsOf(path: string): readonly Declared[] {
     return [...this.#symbolsOf(path).values()].map((symbol) => this.#declared(symbol))
+  }
+
+  /** The names that `exportsOf` describes. */
+  namesOf(path: string): readonly string[] {
+    return [...this.#symbolsOf(path).keys()]
+  }
+
+  /** A function that a module exports, or a method of a type or class that it exports. */
+  functionOf(path: string, name: string, method?: string): { doc: string; signatures: readonly Signature[] } {
+    const exported = this.#symbolOf(path, name)
+    const symbol = method === undefined ? exported : this.#methodOf(exported, method)
+    const type = this.#checker.getTypeOfSymbol(symbol)
+    const overloads = type === undefined ? [] : this.#checker.getSignaturesOfType(type, SignatureKind.Call)
+    if (overloads.length === 0) throw new Error(`${symbol.name} of ${path} is not a function`)
+    return {
+      doc: this.#checker.getDocumentationCommentOfSymbol(symbol),
+      signatures: overloads.map(({ declaration }) => signatureOf(declaration?.resolve() as SignatureDeclaration)),
+    }
   }
 
   /** The members of an object that a module exports. The type of each is its value. */
@@ -100,6 +127,14 @@ export class Declarations implements Disposable {
         return symbol === undefined || word === undefined ? [] : [[word, this.#field(symbol, type, undefined)]]
       }),
     )
+  }
+
+  /** A static method, or else a method of the instances. */
+  #methodOf(owner: CompilerSymbol, name: string): CompilerSymbol {
+    const types = [this.#checker.getTypeOfSymbol(owner), this.#checker.getDeclaredTypeOfSymbol(owner)]
+    const method = types.map((type) => type && this.#checker.getPropertyOfType(type, name)).find(Boolean)
+    if (method === undefined) throw new Error(`${owner.name} has no method ${name}`)
+    return method
   }
 
   #field(symbol: CompilerSymbol, type: Type, kind: string | undefined): Field {
@@ -233,6 +268,26 @@ export class Declarations implements Disposable {
       : this.#checker.typeToString(type)
     return text.replace(/ \| undefined$/, '').replaceAll('"', "'")
   }
+}
+
+function signatureOf({ typeParameters, parameters, type }: SignatureDeclaration): Signature {
+  if (type === undefined) throw new Error('a function of the reference has no return type')
+  return {
+    typeParameters: typeParameters?.map(({ name }) => name.getText()) ?? [],
+    parameters: parameters.map(parameterOf),
+    result: oneLine(type.getText()),
+  }
+}
+
+/** A parameter as its caller sees it: a default makes it optional, and a destructured one is named `options`. */
+function parameterOf({ name, questionToken, initializer, type }: ParameterDeclaration): string {
+  const shown = name.getText().startsWith('{') ? 'options' : name.getText()
+  const isOptional = questionToken !== undefined || initializer !== undefined
+  return `${shown}${isOptional ? '?' : ''}: ${oneLine(type?.getText() ?? 'unknown')}`
+}
+
+function oneLine(source: string): string {
+  return source.replaceAll(/(?<=[<(])\s+|,?\s+(?=[>)])/g, '').replaceAll(/\s+/g, ' ')
 }
 
 /** What stands above the members of a union: above `| 'failing'`, or above an object whose `kind` is `'busy'`. */

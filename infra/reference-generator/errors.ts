@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Context } from './context.ts'
-import { cell, code, table } from './markdown.ts'
+import { anchorOf, code, paragraphs } from './markdown.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const text = globSync('packages/*/src/**/*.ts', { cwd: root })
@@ -21,27 +21,30 @@ function about(name: string, above: string): string {
 }
 
 /** Classes of errors, each with its code, or with the codes of the type that its code has. */
-export function writeErrors(classes: readonly string[], { page }: Context): string {
-  const rows = classes.flatMap((name) => {
+export function writeErrors(classes: readonly string[], context: Context): string {
+  const sections = classes.flatMap((name) => {
     const [declaration = '', above = ''] =
       new RegExp(`([\\s\\S]*)^(?:export )?class ${name} [\\s\\S]*?^}`, 'm').exec(text) ?? []
     const [, type, own] = /^ {2}readonly code(?:: (\w+))?(?: = '(.*)')?$/m.exec(declaration.slice(above.length)) ?? []
-    if (own !== undefined) return [[code(own), code(name), cell(about(name, above), page)]]
-    return codesOf(type ?? name).map((one) => [code(one.code), code(name), cell(one.doc, page)])
+    const codes = own === undefined ? codesOf(type ?? name) : [{ code: own, doc: about(name, above) }]
+    return codes.map((one) => sectionOf(one.code, `${code(name)}: ${one.doc}`, name, context))
   })
-  return table(['code', 'class', 'what happened, and what to do'], rows)
+  return sections.join('\n\n')
 }
 
-/** The codes of a type, or of an object that says of each whether trying again can help. */
-export function writeCodes([name = '']: readonly string[], { page }: Context): string {
-  const codes = codesOf(name)
-  const isRetryable = codes.some(({ retryable }) => retryable !== undefined)
-  const rows = codes.map(({ code: one, retryable, doc }) => [
-    code(one),
-    ...(isRetryable ? [retryable === 'true' ? 'yes' : 'no'] : []),
-    cell(doc, page),
-  ])
-  return table(['code', ...(isRetryable ? ['retryable'] : []), 'what happened, and what to do'], rows)
+/** The codes of a type, or of an object that says of each whether trying again can help. A second subject names the class that has these codes. */
+export function writeCodes([name = '', kind = name]: readonly string[], context: Context): string {
+  const sections = codesOf(name).map(({ code: one, retryable, doc }) =>
+    sectionOf(one, retryable === 'true' ? `${doc.trimEnd()} The error is \`retryable\`.` : doc, kind, context),
+  )
+  return sections.join('\n\n')
+}
+
+/** The heading is the code, so that the code is its anchor. If the page already has that code, the heading also names the class. */
+function sectionOf(errorCode: string, doc: string, className: string, { page, anchors }: Context): string {
+  const heading = anchors.has(anchorOf(errorCode)) ? `${code(errorCode)} (${code(className)})` : code(errorCode)
+  anchors.add(anchorOf(heading))
+  return `### ${heading}\n\n${paragraphs(doc, page)}`
 }
 
 interface Code {

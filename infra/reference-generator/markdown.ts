@@ -4,6 +4,17 @@ export function table(columns: readonly string[], rows: readonly (readonly strin
   return [columns, columns.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 }
 
+/** Merges rows that follow each other and differ only in their first cell. */
+export function mergeRows(rows: readonly (readonly string[])[]): readonly (readonly string[])[] {
+  const merged: string[][] = []
+  for (const [first = '', ...rest] of rows) {
+    const last = merged.at(-1)
+    if (last !== undefined && rest.every((text, at) => text === last[at + 1])) last[0] += `, ${first}`
+    else merged.push([first, ...rest])
+  }
+  return merged
+}
+
 export function code(text: string): string {
   return `\`${text.replaceAll('|', '\\|')}\``
 }
@@ -19,6 +30,15 @@ export function cell(doc: string, page: string): string {
     .replaceAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g, (target, path: string, anchor = '') =>
       link(path === page ? anchor.replaceAll('-', ' ') : posix.basename(path), target, page),
     )
+}
+
+/** A doc comment as the text of a page, without its examples. */
+export function paragraphs(doc: string, page: string): string {
+  const parts = doc.replaceAll(/```[\s\S]*?```/g, '').split(/\n\s*\n/)
+  return parts
+    .map((part) => cell(part, page).replaceAll('\\|', '|'))
+    .filter(Boolean)
+    .join('\n\n')
 }
 
 /** A link from a page to a file of the repository, which may name a heading of it. */

@@ -4,24 +4,9 @@ import { defaultSettings as participantDefaults } from 'verdict'
 import { defaultSettings as raftDefaults } from 'verdict/raft'
 import type { Context } from './context.ts'
 import type { Declarations, Declared, Field } from './declarations.ts'
-import { essentialNames, essentialOptions } from './essentials.ts'
+import { essentialOptions } from './essentials.ts'
 import { cell, code, link, table } from './markdown.ts'
-
-/** The packages whose types are explained. */
-const packages = [
-  'service',
-  'client',
-  'participant',
-  'postgres',
-  'mysql',
-  'lmdb',
-  'http',
-  'nestjs',
-  'testing',
-  'telemetry',
-  'raft',
-  'cli',
-]
+import { homeOf, indexOf } from './packages.ts'
 
 const entries = fileURLToPath(new URL('../../packages/entries/src', import.meta.url))
 
@@ -34,46 +19,32 @@ const defaults: Readonly<Record<string, object>> = {
 /** What every error has. */
 const ofErrors = new Set(['name', 'code', 'message', 'stack', 'cause'])
 
+/** Members that only `tx.local` uses. */
+const internalMembers = new Set(['RunningService.name', 'RunningService.accept'])
+
 /** A longer type says less than the doc comment. */
-const maxTypeLength = 60
+const maxTypeLength = 100
 
-/** A description that only says to which function or class a type belongs, such as "The options of `serve`." */
-const obviousDescription =
-  /^(?:(?:The )?(?:options|result|argument|codes) (?:of|for) (?:\S+ ){0,4}\S+|What `\S+` (?:returns|resolves to))\.$/i
+/** The options that `startService` has besides those of `ServiceOptions`, because their types depend on each other. */
+const operationOptions = ['operations', 'refusals', 'schedules', 'outbox']
 
-/** The names that a typical service imports, with their entry points. */
-export function writeEssentials(_: readonly string[], context: Context): string {
-  const rows = Object.entries(essentialNames).flatMap(([home, names]) => {
-    const exported = context.declarations.exportsOf(indexOf(home))
-    const entry = code(['service', 'client', 'participant'].includes(home) ? 'verdict' : `verdict/${home}`)
-    return names.map((name) => {
-      const declared = exported.find((one) => one.name === name)
-      if (declared === undefined) throw new Error(`${home} does not export ${name}`)
-      return rowOf(declared, home, context).toSpliced(1, 0, entry)
-    })
+/** The names that a package exports. A function or a constant is described here unless it has its own section. Types are only listed. */
+export function writeNames([home = '']: readonly string[], { page, sections, declarations }: Context): string {
+  const exported = declarations.exportsOf(indexOf(home)).toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
+  const values = exported.filter(({ isType }) => !isType)
+  const linked = values.flatMap(({ name }) => {
+    const section = sections.get(name)
+    return section === undefined ? [] : [link(code(name), section, page)]
   })
-  return table(['name', 'import from', 'description'], rows)
-}
-
-/** The other names that a package exports: functions and classes first. Names with an obvious description are listed below the table. */
-export function writeNames([home = '']: readonly string[], context: Context): string {
-  const essential = Object.values(essentialNames).flat()
-  const exported = context.declarations.exportsOf(indexOf(home)).filter(({ name }) => !essential.includes(name))
-  const sorted = exported.toSorted((a, b) => Number(a.isType) - Number(b.isType) || a.name.localeCompare(b.name, 'en'))
-  const rows = sorted.map((one) => rowOf(one, home, context))
-  const described = rows.filter(([, description = '']) => !obviousDescription.test(description))
-  const others = rows.filter((row) => !described.includes(row)).map(([name]) => name)
-  const parts: string[] = []
-  if (described.length > 0) parts.push(table(['name', 'description'], described))
-  if (others.length > 0) parts.push(`Types of options, results and error codes: ${others.join(', ')}.`)
-  return parts.join('\n\n')
-}
-
-function rowOf(declared: Declared, home: string, { page, sections }: Context): readonly string[] {
-  const section = sections.get(declared.name)
-  const usage = code(declared.usage)
-  const [first = ''] = docOf(declared, home).split('\n\n')
-  return [section === undefined ? usage : link(usage, section, page), cell(first, page)]
+  const rows = values
+    .filter(({ name }) => !sections.has(name))
+    .map((one) => [code(one.usage), cell(docOf(one, home).split('\n\n')[0] ?? '', page)])
+  const types = exported.filter(({ isType }) => isType).map(({ name }) => code(name))
+  return [
+    ...(linked.length > 0 ? [`Described on other pages: ${linked.join(', ')}.`] : []),
+    ...(rows.length > 0 ? [table(['name', 'description'], rows)] : []),
+    ...(types.length > 0 ? [`Types: ${types.join(', ')}.`] : []),
+  ].join('\n\n')
 }
 
 /** The entries of `verdict` that begin with a doc comment: services do not need them. */
@@ -89,14 +60,8 @@ export function writeEntries(_: readonly string[], { page }: Context): string {
 /** The options of a function. Several types are given together. Advanced options get a second table. */
 export function writeOptions(types: readonly string[], { page, declarations }: Context): string {
   const [type = ''] = types
-  const known = new Map<string, unknown>(Object.entries(defaults[type] ?? {}))
-  const members = membersOf(types, declarations).toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional))
-  const rows = members.map((one) => {
-    const value = known.has(one.name) ? shown(one.name, known.get(one.name)) : one.tags.get('default')
-    if (value === undefined && one.isOptional) throw new Error(`${type}.${one.name} has no @default`)
-    return [code(one.name), typeOf(one), cell(literals(value ?? 'required'), page), cell(docOf(one, type), page)]
-  })
-  const columns = [code(type), 'type', 'default', '']
+  const rows = optionRows(type, membersOf(types, declarations), page)
+  const columns = optionColumns(type)
   const essential = essentialOptions[type]?.map(code)
   if (essential === undefined) return table(columns, rows)
   const usual = rows.filter(([name = '']) => essential.includes(name))
@@ -107,6 +72,39 @@ export function writeOptions(types: readonly string[], { page, declarations }: C
   )
 }
 
+/**
+ * The options of a type that another type lacks, and the names of those that both have: `ServeOptions ServiceOptions`. Further subjects name options that
+ * both have with different meanings.
+ */
+export function writeDifferences([type = '', base = '', ...different]: readonly string[], context: Context): string {
+  const { page, declarations, sections } = context
+  const known = membersOf([base], declarations).map(({ name }) => name)
+  const members = membersOf([type], declarations)
+  const common = members.filter(({ name }) => known.includes(name) && !different.includes(name))
+  const own = members.filter((one) => !common.includes(one))
+  const names = common.map(({ name }) => code(name)).join(', ')
+  return [
+    ...(own.length > 0 ? [table(optionColumns(type), optionRows(type, own, page))] : []),
+    `These options are the same as in ${link(code(base), sections.get(base) ?? '', page)}: ${names}.`,
+  ].join('\n\n')
+}
+
+function optionColumns(type: string): readonly string[] {
+  return [code(type), 'type', 'default', '']
+}
+
+/** The required options come first. */
+function optionRows(type: string, members: readonly Declared[], page: string): readonly (readonly string[])[] {
+  const known = new Map<string, unknown>(Object.entries(defaults[type] ?? {}))
+  return members
+    .toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional))
+    .map((one) => {
+      const value = known.has(one.name) ? shown(one.name, known.get(one.name)) : one.tags.get('default')
+      if (value === undefined && one.isOptional) throw new Error(`${type}.${one.name} has no @default`)
+      return [code(one.name), typeOf(one), cell(literals(value ?? 'required'), page), cell(docOf(one, type), page)]
+    })
+}
+
 /** The type of an option. A long type is replaced by its kind. */
 function typeOf({ type }: Declared): string {
   if (type === '') return 'function'
@@ -115,12 +113,13 @@ function typeOf({ type }: Declared): string {
   return type.startsWith('(') ? 'function' : 'object'
 }
 
-/** The methods and fields of an object that a service gets. */
-export function writeMethods(types: readonly string[], { page, declarations }: Context): string {
+/** The methods and fields of an object that a service gets, without the methods that have their own sections. */
+export function writeMethods(types: readonly string[], { page, declarations, sections }: Context): string {
   const [type = ''] = types
-  const members = membersOf(types, declarations)
+  const members = membersOf(types, declarations).filter(({ name }) => !internalMembers.has(`${type}.${name}`))
   const isError = members.some(({ name }) => name === 'stack')
-  const own = members.filter(({ name }) => !isError || !ofErrors.has(name))
+  const hasSection = (name: string): boolean => types.some((one) => sections.has(`${one}.${name}`))
+  const own = members.filter(({ name }) => !hasSection(name) && !(isError && ofErrors.has(name)))
   const rows = own.map((one) => [code(one.usage), cell(docOf(one, type), page)])
   return table([code(type), ''], rows)
 }
@@ -141,16 +140,14 @@ function fieldsOfItems(list: Field): readonly Field[] {
   return fields.some(({ name }) => name === 'charAt') ? [] : fields
 }
 
-function indexOf(name: string): string {
-  return `packages/${name}/src/index.ts`
-}
-
 function membersOf(types: readonly string[], declarations: Declarations): readonly Declared[] {
-  const members = types.flatMap((type) => {
-    const home = packages.map(indexOf).find((path) => declarations.exportsOf(path).some(({ name }) => name === type))
-    if (home === undefined) throw new Error(`no package exports ${type}`)
-    return declarations.membersOf(home, type)
-  })
+  const members = types.flatMap((type) => declarations.membersOf(indexOf(homeOf(type, declarations)), type))
+  if (types.includes('ServiceOptions')) {
+    const definition = membersOf(['ParticipantDefinition'], declarations)
+    members.push(
+      ...definition.filter(({ name }) => operationOptions.includes(name)).map((one) => ({ ...one, isOptional: true })),
+    )
+  }
   return [...new Map(members.map((one) => [one.name, one])).values()]
 }
 

@@ -7,10 +7,11 @@ import type { Context } from './context.ts'
 import { Declarations } from './declarations.ts'
 import { writeCodes, writeErrors } from './errors.ts'
 import { writeFaults } from './faults.ts'
+import { writeFunction } from './functions.ts'
 import { writeGuarantees } from './guarantees.ts'
 import { writeLimits } from './limits.ts'
 import { anchorOf } from './markdown.ts'
-import { writeEntries, writeEssentials, writeFields, writeMethods, writeNames, writeOptions } from './names.ts'
+import { writeDifferences, writeEntries, writeFields, writeMethods, writeNames, writeOptions } from './names.ts'
 import { runCommands, writeOutput } from './outputs.ts'
 import { drawPictures, writePicture } from './pictures.ts'
 import { writeSettings } from './settings.ts'
@@ -22,10 +23,11 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 /** What writes a part, by the first word of its marker: the others are its subjects. */
 const writers: Readonly<Record<string, (subjects: readonly string[], context: Context) => string>> = {
   contents: writeContents,
-  essentials: writeEssentials,
+  function: writeFunction,
   names: writeNames,
   entries: writeEntries,
   options: writeOptions,
+  differences: writeDifferences,
   methods: writeMethods,
   fields: writeFields,
   errors: writeErrors,
@@ -64,24 +66,37 @@ export async function writePages(): Promise<ReadonlyMap<string, string>> {
       .filter(([, text]) => text.includes('<!-- reference: '))
       .map(([page, text]): [string, string] => [
         page,
-        text.replaceAll(part, (_, begin: string, kind: string, subjects: string, end: string) => {
-          const write = writers[kind]
-          if (write === undefined) throw new Error(`${page}: nothing writes a part "${kind}"`)
-          return `${begin}\n\n${write(subjects.trim().split(' '), { page, text, declarations, sections, outputs })}\n\n${end}`
-        }),
+        writeParts({ page, text, declarations, sections, outputs, anchors: new Set(), describedFields: [] }),
       ]),
   ])
 }
 
-/** The types whose members a page has, each with the last heading before them. */
-function sectionsOf(path: string, text: string): [type: string, section: string][] {
+function writeParts(context: Context): string {
+  return context.text.replaceAll(part, (_, begin: string, kind: string, subjects: string, end: string) => {
+    const write = writers[kind]
+    if (write === undefined) throw new Error(`${context.page}: nothing writes a part "${kind}"`)
+    return `${begin}\n\n${write(subjects.trim().split(' '), context)}\n\n${end}`
+  })
+}
+
+/** The functions, types and error classes that a page describes, each with the last heading before them. */
+function sectionsOf(path: string, text: string): [name: string, section: string][] {
   let anchor = ''
-  return [...text.matchAll(/^##+ (.*)$|^<!-- reference: (?:options|methods) (.*) -->$/gm)].flatMap(
-    ([, heading, types]) => {
-      if (heading !== undefined) anchor = anchorOf(heading)
-      return types === undefined
-        ? []
-        : types.split(' ').map((type) => [type, `${path}#${anchor}`] satisfies [string, string])
-    },
-  )
+  // Generated headings must not count, or a second run would write other links than the first.
+  const written = text.replaceAll(part, '$1')
+  return [
+    ...written.matchAll(
+      /^##+ (.*)$|^<!-- reference: (?:(?:options|methods|function|errors) (.*) -->$|differences (\w+))/gm,
+    ),
+  ].flatMap(([, heading, subjects, type]) => {
+    if (heading !== undefined) anchor = anchorOf(heading)
+    const names = heading === undefined ? (subjects ?? type ?? '').split(' ') : namesIn(heading, path)
+    return names.map((name) => [name, `${path}#${anchor}`] satisfies [string, string])
+  })
+}
+
+/** The functions that a heading of the reference consists of, as in "`initLmdbStore` and `openLmdbStore`". */
+function namesIn(heading: string, path: string): readonly string[] {
+  const hasOnlyNames = path.startsWith('docs/reference/') && /^`\w+`(?: and `\w+`)?$/.test(heading)
+  return hasOnlyNames ? heading.replaceAll('`', '').split(' and ') : []
 }

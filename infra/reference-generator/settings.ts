@@ -3,7 +3,7 @@ import { configurationFile, readConfiguration, settings } from '../../packages/c
 import type { Context } from './context.ts'
 import { cell, code, table } from './markdown.ts'
 
-/** What `connect` and `serve` call a setting, by its variable. */
+/** What `startService` call a setting, by its variable. */
 const options = new Map<string, string>([
   ...Object.entries(natsVariables).map(([name, variable]) => [variable, optionFor(name)] as const),
   ...Object.entries(placeVariables).map(([name, variable]) => [variable, code(name)] as const),

@@ -23,7 +23,8 @@ import { trace } from '../../packages/protocol/src/model/trace.ts'
 import { vote } from '../../packages/protocol/src/model/vote.ts'
 import type { Context } from './context.ts'
 import type { Field } from './declarations.ts'
-import { cell, code, table } from './markdown.ts'
+import { anchorOf, cell, code, mergeRows, table } from './markdown.ts'
+import { type FieldRow, withoutRepetitions } from './repeated-fields.ts'
 
 type Schema = z.core.$ZodType
 
@@ -70,8 +71,18 @@ const names = new Map(
   Object.values(shared).flatMap((schemas) => Object.entries(schemas).map(([name, schema]) => [schema, name])),
 )
 
+/** Names for the limits that many fields have. */
+const shortForms: ReadonlyMap<string, string> = new Map([
+  ['whole number from 0 on', 'natural'],
+  ['text of 1 to 64 characters', 'shortText'],
+  ['text of 1 to 1000 characters', 'longText'],
+  ['whole number from 0 to 1200000', 'budgetMs'],
+  ['1 to 65536 bytes, or up to 524288 bytes of HTTP', 'body'],
+])
+
 /** Messages by their names, each with a heading, its doc comment and its fields. */
-export function writeMessages(chosen: readonly string[], { page, declarations }: Context): string {
+export function writeMessages(chosen: readonly string[], context: Context): string {
+  const { page, declarations } = context
   const schemas = new Map(optionsOf(message).map((one) => [wordsIn(one, 'type')[0] ?? '', one]))
   const fields = declarations.messagesOf(messages, 'Message')
   const sections = chosen.map((name) => {
@@ -79,15 +90,16 @@ export function writeMessages(chosen: readonly string[], { page, declarations }:
     const field = fields.get(name)
     if (schema === undefined || field === undefined) throw new Error(`there is no message ${name}`)
     const rows = read(schema).inner.map((row) => ({ ...row, field: row.field.slice(1) }))
-    const body = rows.length === 0 ? 'Its only field is `type`.' : fieldTable(rows, field, page)
-    return `### ${code(name)}\n\n${cell(field.doc, page)}\n\n${body}`
+    const body = rows.length === 0 ? 'Its only field is `type`.' : fieldTable(code(name), rows, field, context)
+    return `### ${code(name)}\n\n${descriptionOf(field, page)}\n\n${body}`
   })
   return sections.join('\n\n')
 }
 
 /** The types that several messages have. */
-export function writeTypes(_: readonly string[], { page, declarations }: Context): string {
-  const simple: string[][] = []
+export function writeTypes(_: readonly string[], context: Context): string {
+  const { page, declarations } = context
+  const simple = [...shortForms].map(([form, name]) => [code(name), form, ''])
   const sections = Object.entries(shared).flatMap(([module, schemas]) =>
     Object.entries(schemas).flatMap(([name, schema]) => {
       const field = declarations.schemaOf(`packages/protocol/src/${module}.ts`, name)
@@ -96,27 +108,36 @@ export function writeTypes(_: readonly string[], { page, declarations }: Context
         simple.push([code(name), form, meaningOf(field, form, page)])
         return []
       }
-      const lead = [cell(field.doc, page), form === map ? '' : `A ${form}.`].filter(Boolean).join(' ')
+      const lead = [descriptionOf(field, page), form === map ? '' : `A ${form}.`].filter(Boolean).join(' ')
       const rows = inner.map((row) => ({ ...row, field: row.field.replace(/^(\[\])?\./, '') }))
-      return [`### Type ${code(name)}\n\n${lead}\n\n${fieldTable(rows, field, page)}`]
+      return [`### Type ${code(name)}\n\n${lead}\n\n${fieldTable(`Type ${code(name)}`, rows, field, context)}`]
     }),
   )
   return [`### Simple types\n\n${table(['type', 'values and limits', 'meaning'], simple)}`, ...sections].join('\n\n')
 }
 
-function fieldTable(rows: readonly Row[], root: Field, page: string): string {
-  const cells = rows.map(({ field, form, of }) => {
+function descriptionOf({ doc, since }: Field, page: string): string {
+  return cell(since === undefined ? doc : `${doc} Added in ${since}.`, page)
+}
+
+function fieldTable(heading: string, rows: readonly Row[], root: Field, { page, describedFields }: Context): string {
+  const cells = rows.map(({ field, form, of }): FieldRow => {
     const { found, since } = find(
       root,
       field.split('.').map((part) => part.replace(/\W+$/, '')),
       of,
     )
-    return [code(field), form, since ?? '', meaningOf(found, form, page)]
+    return [field, form, since ?? '', meaningOf(found, form, page)]
   })
-  return table(['field', 'type and limit', 'since', 'meaning'], cells)
+  const columns = ['field', 'type and limit', 'since', 'meaning']
+  const own = withoutRepetitions(cells, `[${heading}](#${anchorOf(heading)})`, describedFields)
+  const merged = mergeRows(own.map(([path, ...others]) => [code(path), ...others]))
+  const used = (row: readonly string[]): readonly string[] =>
+    row.filter((_, at) => merged.some((one) => one[at] !== ''))
+  return table(used(columns), merged.map(used))
 }
 
-/** The declaration of a field, by its path. Of a union one of a member that has it. */
+/** The declaration of a field, by its path. Of a union one of a member that has it. `since` is absent if it is that of the surrounding map. */
 function find(
   root: Field,
   path: readonly string[],
@@ -124,6 +145,7 @@ function find(
 ): { found: Field; since: string | undefined } {
   let found = root
   let { since } = root
+  let outer = since
   for (const name of path) {
     const all = found.fields().filter((one) => one.name === name)
     const fitting = all.filter(({ kind }) => kind === undefined || of.length === 0 || of.includes(kind))
@@ -131,9 +153,10 @@ function find(
     if (first === undefined) throw new Error(`${root.name} has no ${path.join('.')}`)
     // What the members of a union are stands above them, and not above their kinds.
     found = name === 'kind' && first.members.size === 0 ? { ...first, members: found.members } : first
+    outer = since
     since = found.since ?? since
   }
-  return { found, since }
+  return { found, since: since === outer ? undefined : since }
 }
 
 /** What a field is, and what each of the words that it may have means. */
@@ -181,7 +204,11 @@ function simply(form: string): Form {
 /** A schema as a field has it: by its name, if it has one. */
 function refer(schema: Schema): Form {
   const name = names.get(schema === listOrNone ? list : schema)
-  if (name === undefined) return read(schema)
+  if (name === undefined) {
+    const own = read(schema)
+    const short = shortForms.get(own.form)
+    return short === undefined ? own : simply(code(short))
+  }
   return simply(read(schema).inner.length === 0 ? `\`${name}\`` : `[${name}](#type-${name.toLowerCase()})`)
 }
 

@@ -18,7 +18,7 @@ test('pages have what `npm run reference` writes from the code', async () => {
 
 /** Constants that are defaults, with the package that has them. */
 test.each([
-  ['ConnectOptions', 'leaseTtlMs', 'client', 'defaultLeaseTtlMs'],
+  ['ServiceOptions', 'leaseTtlMs', 'client', 'defaultLeaseTtlMs'],
   ['LockOptions', 'waitMs', 'client', 'defaultWaitMs'],
   ['TransactionOptions', 'budgetMs', 'client', 'defaultBudgetMs'],
   ['PostgresOptions', 'capacity', 'sql', 'defaultCapacity'],
@@ -50,6 +50,21 @@ test('every error that a service can import is on the page of errors', () => {
   const errors = classes.filter(([, value]) => typeof value === 'function' && value.prototype instanceof Error)
   const text = pages.get('docs/reference/errors.md') ?? ''
   expect(errors.map(([name]) => name).filter((name) => !text.includes(`\`${name}\``))).toEqual([])
+})
+
+test('every code of a warning has a heading on the page of errors', () => {
+  const codes = sources('packages/protocol/src/warning.ts').flatMap(
+    ({ text }) => text.match(/VERDICT_\w+(?='$)/gm) ?? [],
+  )
+  const text = pages.get('docs/reference/errors.md') ?? ''
+  expect(codes.length).toBeGreaterThan(0)
+  expect(codes.filter((code) => !text.includes(`\n### \`${code}\`\n`))).toEqual([])
+})
+
+test('no two headings of the page of errors have the same text, so each has its own anchor', () => {
+  const headings = pages.get('docs/reference/errors.md')?.match(/(?<=^#+ ).*/gm) ?? []
+  expect(headings).toContain('`lock-timeout` (`LockTimeoutError`)')
+  expect(headings).toEqual([...new Set(headings)])
 })
 
 test('every code of a warning is one of `WarningCode`, and each of those is in use', () => {

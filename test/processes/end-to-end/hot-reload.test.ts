@@ -42,7 +42,7 @@ async function reload() {
 }
 
 test('the program is the one that the manual shows', () => {
-  const manual = readFileSync(join(import.meta.dirname, '../../../docs/guides/bundling-and-serverless.md'), 'utf8')
+  const manual = readFileSync(join(import.meta.dirname, '../../../docs/guides/parts.md'), 'utf8')
   const program = readFileSync(join(import.meta.dirname, 'hot-reload/serve.ts'), 'utf8')
   expect(manual).toContain(program.replace('@verdict/client', 'verdict'))
 })

@@ -4,7 +4,10 @@ import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { root, startDev } from './program.ts'
 
-const page = readFileSync(join(root, 'docs/guides/nestjs.md'), 'utf8')
+const parts = readFileSync(join(root, 'docs/guides/parts.md'), 'utf8')
+const [participantFactory] = /^## NestJS with a participant factory\n[\s\S]*?(?=^## )/m.exec(parts) ?? []
+if (participantFactory === undefined) throw new Error('docs/guides/parts.md has no section about a participant factory')
+const page = readFileSync(join(root, 'docs/guides/nestjs.md'), 'utf8') + participantFactory
 
 /** Writes every program of the NestJS guide into a folder, under the file names in its first line. */
 export function writePrograms(folder: string): void {
