@@ -11,6 +11,7 @@ import {
   participantName,
   type Token,
 } from '@verdict/protocol'
+import type { Clock } from '@verdict/runtime'
 import { Simulation } from '@verdict/runtime/simulated'
 import { expect, test } from 'vitest'
 import { type DatabaseFaults, SimulatedDatabase, type SimulatedSession, simulatedResource } from '../src/index.ts'
@@ -22,12 +23,12 @@ class Scene {
   readonly simulation: Simulation
   readonly database: SimulatedDatabase
 
-  constructor(seed: number, faults: Partial<DatabaseFaults> = {}, maxPrepared = 100) {
+  constructor(seed: number, faults: Partial<DatabaseFaults> = {}, maxPrepared = 100, wrap = (clock: Clock) => clock) {
     this.simulation = new Simulation({ seed })
     const machine = this.simulation.process('database')
     machine.start()
     const { clock, random } = machine.world
-    this.database = new SimulatedDatabase({ clock, random, faults, maxPrepared, values: { a: 100 } })
+    this.database = new SimulatedDatabase({ clock: wrap(clock), random, faults, maxPrepared, values: { a: 100 } })
   }
 
   async instance(name: string): Promise<Resource<SimulatedSession>> {
@@ -297,3 +298,27 @@ test.each(['prepare', 'commit'] as const)(
     }
   },
 )
+
+/** A clock whose timers are all late, and then fire newest first. Node also reorders timers of different durations after a stall. */
+function reordering(clock: Clock): Clock {
+  const callbacks: (() => void)[] = []
+  return {
+    nowMs: () => clock.nowMs(),
+    wallMs: () => clock.wallMs(),
+    after(_, callback) {
+      callbacks.push(callback)
+      return clock.after(200, () => callbacks.pop()?.())
+    },
+  }
+}
+
+test('a PREPARE whose connection breaks takes effect, even if the timers of the database fire out of order', async () => {
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const scene = new Scene(seed, { uncertainPrepare: 1 }, undefined, reordering)
+    const resource = await scene.instance('one')
+    const note = scene.note()
+    expect(await scene.prepare(resource, note)).toBe('busy')
+    await scene.simulation.run({ untilMs: scene.simulation.nowMs + 1_000 })
+    expect(await scene.run(resource.look(note.id)), `seed ${seed}`).toMatchObject({ state: 'prepared' })
+  }
+})

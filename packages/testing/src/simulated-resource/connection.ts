@@ -27,6 +27,8 @@ export class Connection {
   readonly #options: ConnectionOptions
   /** Functions that reject the requests without a reply, and when these were sent. */
   readonly #waiting = new Map<() => void, number>()
+  /** What is about to happen at the server, earliest first. */
+  readonly #planned: { readonly dueMs: number; readonly run: () => void }[] = []
   #isBroken = false
   #lastArrivalMs = 0
 
@@ -76,7 +78,7 @@ export class Connection {
     this.#isBroken = true
     this.#fail()
     const { clock, random, faults } = this.#options
-    soon(clock, afterMs + draw(random, faults().noticeMs), () => this.#end())
+    this.#plan(clock.nowMs(), afterMs + draw(random, faults().noticeMs), () => this.#end())
   }
 
   #fail(): void {
@@ -129,7 +131,7 @@ export class Connection {
   #carryOutLate(statement: Statement<unknown>): void {
     const { clock, random, faults, backend } = this.#options
     const lateMs = draw(random, faults().noticeMs)
-    soon(clock, lateMs, () => void backend.run(statement).catch(() => {}))
+    this.#plan(clock.nowMs(), lateMs, () => void backend.run(statement).catch(() => {}))
     this.break(lateMs)
   }
 
@@ -137,7 +139,20 @@ export class Connection {
   #arrive(run: () => void): void {
     const nowMs = this.#options.clock.nowMs()
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, nowMs + this.#latencyMs())
-    soon(this.#options.clock, this.#lastArrivalMs - nowMs, run)
+    this.#plan(nowMs, this.#lastArrivalMs - nowMs, run)
+  }
+
+  /**
+   * Runs an event at the server after a delay. Node's timers of different durations can fire out of order when the event loop has stalled, so each
+   * timer first runs the events that were due before its own. Otherwise the session could end before a statement that it must complete.
+   */
+  #plan(nowMs: number, delayMs: number, run: () => void): void {
+    const planned = this.#planned
+    const event = { dueMs: nowMs + delayMs, run }
+    planned.splice(planned.findLastIndex(({ dueMs }) => dueMs <= event.dueMs) + 1, 0, event)
+    soon(this.#options.clock, delayMs, () => {
+      for (const due of planned.splice(0, planned.indexOf(event) + 1)) due.run()
+    })
   }
 
   #latencyMs(): number {

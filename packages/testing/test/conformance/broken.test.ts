@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { inspect } from 'node:util'
 import type {
   BranchNote,
   BranchSnapshot,
@@ -116,20 +117,19 @@ function snapshotting(
   }
 }
 
-/** The matching rules that the suite reports as broken. */
+/** The matching rules that the suite reports as broken, each with the message and stack of its failed assertion. */
 async function brokenRules(
   harness: ResourceHarness<SimulatedSession>,
   pattern: RegExp = /^/,
 ): Promise<readonly string[]> {
   const rules = rulesFor(harness).filter(({ sentence }) => pattern.test(sentence))
   const outcomes = await Promise.all(
-    rules.map(async (rule) => {
-      const passes = await checkRule(rule, harness).then(
-        () => true,
-        () => false,
-      )
-      return passes ? [] : [rule.sentence]
-    }),
+    rules.map((rule) =>
+      checkRule(rule, harness).then(
+        () => [],
+        (error: unknown) => [`${rule.sentence}\n${inspect(error)}`],
+      ),
+    ),
   )
   return outcomes.flat()
 }
