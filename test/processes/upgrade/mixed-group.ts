@@ -12,9 +12,19 @@ export interface MixedGroup {
   readonly leader: Name
 }
 
-export type Half = VisitedService & { role(): Promise<string> }
+export type Half = VisitedService & {
+  role(): Promise<string>
+  /** Blocks the process for long enough that a leader in the other half steps down. */
+  stall(): Promise<true>
+}
 
-/** Resolves once the group has a leader. The other replica never times out, so it cannot become the leader. */
+const stallMs = 1_500
+const yearMs = 365 * 86_400_000
+
+/**
+ * Resolves once the group has a leader. The other replica draws its election timeout from a whole year, so it does not become the leader. Its shortest
+ * timeout must stay short, because for that long it refuses to vote after a leader's message, even for a leader that has stepped down in a stall.
+ */
 export async function startHalf(
   name: Name,
   { manifest, leader }: MixedGroup,
@@ -22,15 +32,21 @@ export async function startHalf(
   end: AsyncDisposableStack,
 ): Promise<Half> {
   const replica = name as ReplicaId
-  const timeoutMs = name === leader ? 500 : 600_000
   const coordinator = await startCoordinator({
     manifest,
     replica,
     store: memoryStore({ group: groupIdOf(manifest), replica, members: manifest.replicas }),
     world: { clock: systemClock, random: systemRandom, bus: end.use(await connectNats({ servers, name })) },
     version,
-    raft: { electionTimeoutMinMs: timeoutMs, electionTimeoutMaxMs: 2 * timeoutMs },
+    raft: { electionTimeoutMinMs: 500, electionTimeoutMaxMs: name === leader ? 1_000 : yearMs },
   })
   end.defer(() => coordinator.stop())
-  return { ...(await startVisitedService(name, servers, end)), role: async () => coordinator.status().role }
+  return {
+    ...(await startVisitedService(name, servers, end)),
+    role: async () => coordinator.status().role,
+    async stall() {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, stallMs)
+      return true
+    },
+  }
 }

@@ -30,6 +30,7 @@ describe.skipIf(!hasCommit(commit)).each(['old', 'new'] as const)(
       services = {
         old: {
           role: () => ask('role'),
+          stall: () => ask('stall'),
           transact: (visit) => ask('transact', visit),
           snapshot: (key) => ask('snapshot', key),
           read: (key) => ask('read', key),
@@ -47,6 +48,14 @@ describe.skipIf(!hasCommit(commit)).each(['old', 'new'] as const)(
 
     test('the intended replica leads', async () => {
       await expect.poll(() => services[leader].role()).toBe('leader')
+    })
+
+    test('the group commits again under the same leader after the follower has stalled', async () => {
+      await services[leader === 'old' ? 'new' : 'old'].stall()
+      await expect.poll(() => services[leader].role()).toBe('leader')
+      const visit: Visit = { key: 'after a stall', path: ['old', 'new'], by: 'operation', isRefused: false }
+      expect(await services[leader].transact(visit)).toBe('committed')
+      await expectSettled(visit.key, 1)
     })
 
     test.each([
