@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
+import { Collector } from '../../processes/end-to-end/collector.ts'
 import { summarise, type Turn, tableOf, turnOf } from './comparison.ts'
 import { noOpSpanMicroseconds } from './no-op.ts'
 import { telemetryShare } from './profile.ts'
@@ -25,6 +26,7 @@ its least and greatest value, the CPU seconds per 1,000 transfers of all process
 yardstick (both PostgreSQL and NATS do the same for a transfer in every variant, so what the machine does to all falls out), and how they
 divide. Spans and metrics go by OTLP to a sink that reads them and throws them away. The sink has a
 separate process, whose CPU has a separate column, yet comes from the same cores: the rate has to bear it.
+The variant \`no reply\` exports everything to a collector that never responds.
 Last, in microseconds: what the calls of the OpenTelemetry API cost for one transfer with telemetry off.
 --before also measures a checkout of an older state of this repository, with its packages installed.
 --profile runs every process under the profiler, and prints for each variant which share of JavaScript's busy time went into telemetry's
@@ -60,7 +62,9 @@ async function bench(rounds: number): Promise<void> {
   try {
     await using nats = await startNats()
     await using sink = await Sink.start(folder)
-    const variants = variantsOf(sink.url)
+    await using silent = await Collector.start()
+    await silent.become('never answers')
+    const variants = variantsOf(sink.url, silent.url)
     const turns = new Map<string, Turn[]>([...variants.keys()].map((name) => [name, []]))
     for (let round = 0; round < rounds; round += 1) {
       const names = [...variants.keys()]
@@ -78,7 +82,7 @@ async function bench(rounds: number): Promise<void> {
   }
 }
 
-function variantsOf(endpoint: string): Map<string, SystemOptions> {
+function variantsOf(endpoint: string, silentEndpoint: string): Map<string, SystemOptions> {
   const on = {
     OTEL_EXPORTER_OTLP_ENDPOINT: endpoint,
     OTEL_EXPORTER_OTLP_PROTOCOL: 'http/protobuf',
@@ -96,6 +100,10 @@ function variantsOf(endpoint: string): Map<string, SystemOptions> {
     ['metrics', { environment: { ...on, OTEL_TRACES_EXPORTER: 'none', OTEL_LOGS_EXPORTER: 'none' } }],
     ['a tenth', { environment: { ...on, ...tenth } }],
     ['everything', { environment: { ...on, OTEL_TRACES_SAMPLER: 'always_on' } }],
+    [
+      'no reply',
+      { environment: { ...on, OTEL_TRACES_SAMPLER: 'always_on', OTEL_EXPORTER_OTLP_ENDPOINT: silentEndpoint } },
+    ],
   ])
 }
 
