@@ -34,16 +34,20 @@ function tests(name: string, script: string, args: () => readonly string[], env:
   return { name, unit: 'tests', commands: () => [{ script, args: args(), env, count: countTests }] }
 }
 
-/** The test files of `npm test` whose path or text matches. */
-function testsMatching(pattern: RegExp): string[] {
+/** The test files of `npm test`, or the slow ones, whose path or text matches. */
+function testsMatching(pattern: RegExp, isSlow = false): string[] {
   const slow = slowTests()
   return globSync(['packages/*/test/**/*.test.ts', 'test/processes/*/*.test.ts']).filter(
-    (file) => !slow.includes(file) && pattern.test(`${file}\n${readFileSync(file, 'utf8')}`),
+    (file) => slow.includes(file) === isSlow && pattern.test(`${file}\n${readFileSync(file, 'utf8')}`),
   )
 }
 
 /** Tests of the wire protocol, logins, permissions, TLS and clusters, and of `verdict server`, which configures nats-server. */
 const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|^test\/processes\/(?:security|server)\//
+
+/** The slow tests that depend on NATS, without the longest ones, which run with one version only. */
+const slowNatsTests = (): string[] =>
+  testsMatching(dependsOnNats, true).filter((file) => !/(?:\.release|\/night)\.test\.ts$/.test(file))
 
 const slowFolders = ['changing', 'server', 'end-to-end']
 const slowGroupOf = (file: string): string =>
@@ -103,9 +107,10 @@ export const parts: readonly Part[] = [
   ...[...slowFolders, 'other'].map((group) =>
     tests(`slow-${group}`, 'test:slow', () => slowTests().filter((file) => slowGroupOf(file) === group)),
   ),
-  ...natsVersions.map((version) =>
+  ...natsVersions.flatMap((version) => [
     tests(`nats-${version}`, 'test', () => testsMatching(dependsOnNats), { NATS_VERSION: version }),
-  ),
+    tests(`nats-slow-${version}`, 'test:slow', slowNatsTests, { NATS_VERSION: version }),
+  ]),
   ...natsVersions.flatMap((version) =>
     Array.from({ length: hostShares }, (_, index) => {
       const args = ['all', '--nats', version, '--share', `${index + 1}/${hostShares}`]

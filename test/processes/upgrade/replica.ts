@@ -29,7 +29,8 @@ export class LoneReplica implements AsyncDisposable {
       machine: decisions,
       world: { clock: systemClock, random: systemRandom, bus },
       subject: (from, to) => `raft.${from}.${to}`,
-      settings: { retainedEntries },
+      // A single replica has no rival to wait for.
+      settings: { retainedEntries, heartbeatMs: 5, electionTimeoutMinMs: 20, electionTimeoutMaxMs: 21 },
       onEvent: (event) => {
         if (event.kind === 'becameLeader') resolve()
         if (event.kind === 'failed') reject(event.error)
