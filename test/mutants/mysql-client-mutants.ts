@@ -15,8 +15,25 @@ function weaker(fault: string, code: string, replacement: string, name: string):
   return { fault: `a MySQL connection ${fault}`, package: 'mysql', code, replacement, caughtBy }
 }
 
+function skipped(what: string, code: string, replacement: string, name: string): Mutant {
+  const caughtBy = [{ kind: 'test', file: 'test/processes/libraries/mysql-pool-layers.test.ts', name } as const]
+  return { fault: `a MySQL branch skips ${what}`, package: 'mysql', code, replacement, caughtBy }
+}
+
 /** The rules for TLS, repeated statements, the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
 export const mysqlClientMutants: readonly Mutant[] = [
+  skipped(
+    'the code that the service has put above its pool',
+    'substitutes.has(method) ||',
+    'true ||',
+    'runs for each query, and its choice ends with the branch',
+  ),
+  skipped(
+    'the getConnection of a pool that it cannot join',
+    'if (!isPlain && !canJoin) throw',
+    'if (false) throw',
+    'is refused if the driver has other internals',
+  ),
   weaker(
     'accepts any certificate',
     "rejectUnauthorized: level.startsWith('verified')",

@@ -4,6 +4,11 @@ function rule(fault: string, code: string, replacement: string, title: string): 
   return { fault, package: 'postgres', code, replacement, caughtBy: [test('postgres/session-state', title)] }
 }
 
+function layerRule(fault: string, code: string, replacement: string, name: string): Mutant {
+  const file = 'test/processes/libraries/pg-pool-layers.test.ts'
+  return { fault, package: 'postgres', code, replacement, caughtBy: [{ kind: 'test', file, name }] }
+}
+
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
   rule(
@@ -126,5 +131,23 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'if (error) this.#shared.discard(client)',
     '',
     'a client that is destroyed > after set search_path to nowhere, public makes strict refuse the next statement',
+  ),
+  layerRule(
+    "a transaction skips the service's own connect",
+    'if (session && !hasCustomConnect)',
+    'if (session)',
+    'may leave a role set',
+  ),
+  layerRule(
+    "a transaction skips the service's own query",
+    'hasCustomQuery || hasCustomConnect',
+    'hasCustomConnect',
+    'runs in a transaction: a wrapped query',
+  ),
+  layerRule(
+    'a wrapper sends past the client of the branch',
+    'const query = queue.pop() as',
+    'const query = undefined as',
+    'as it was before the start',
   ),
 ]

@@ -2,7 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { allowedDifference } from './allowed-differences.ts'
 import { type CheckResult, checkProgram, type Finding, passes } from './check.ts'
 import type { Server } from './database.ts'
-import { generate, setupOf, shrink } from './generator.ts'
+import { generate, layersOf, setupOf, shrink } from './generator.ts'
+import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 import { parse, show } from './notation.ts'
 import type { Program, Setup, Traits } from './programs.ts'
@@ -15,6 +16,8 @@ export interface Campaign {
   readonly mode: Mode
   readonly from: number
   readonly seeds: number
+  /** Whether the seeds put random layers above the pool. */
+  readonly hasLayers?: boolean
   /** Programs in the notation of `show`, which run in addition to the seeds. */
   readonly programs?: readonly string[]
   /** How many failures of each finding are shrunk and described. */
@@ -52,6 +55,10 @@ export async function runCampaign(campaign: Campaign): Promise<Report> {
   let subject = await openSubject(server, open, mode, entries[0].setup)
 
   const checkSafely = async (program: Program): Promise<CheckResult> => {
+    if (!isDeepStrictEqual(program.setup, subject.setup)) {
+      await subject.close()
+      subject = await openSubject(server, open, mode, program.setup)
+    }
     const { checkResult, isUsable } = await checkWithin(hangMs, subject, program)
     // The old subject is abandoned: its code may still hold locks and clients, so closing it could hang too.
     if (!isUsable) subject = await openSubject(server, open, mode, program.setup)
@@ -72,12 +79,8 @@ export async function runCampaign(campaign: Campaign): Promise<Report> {
 
   const counts: Report['counts'] = {}
   const failures: string[] = []
-  for (const { name, setup, make } of entries) {
+  for (const { name, make } of entries) {
     if (counts.hang === maxHangs) break
-    if (!isDeepStrictEqual(setup, subject.setup)) {
-      await subject.close()
-      subject = await openSubject(server, open, mode, setup)
-    }
     const program = make(subject.traits)
     const checkResult = await checkSafely(program)
     const { finding } = checkResult
@@ -92,11 +95,12 @@ export async function runCampaign(campaign: Campaign): Promise<Report> {
 }
 
 /** Programs with the same set-up follow each other, so that each service starts once. */
-function entriesOf({ server, library, from, seeds, programs = [] }: Campaign): Entry[] {
+function entriesOf({ server, library, from, seeds, hasLayers, programs = [] }: Campaign): Entry[] {
   const pair = `${server.name} ${library}`
   const generated = Array.from({ length: seeds }, (_, at): Entry => {
     const seed = from + at
-    const setup = setupOf(pair, seed, server.name === 'postgres')
+    const layers = hasLayers ? layersOf(pair, seed, layersFor(library)) : []
+    const setup = { ...setupOf(pair, seed, server.name === 'postgres'), layers }
     const make = seed % 2 === 0 ? generateHarmless : generate
     return { name: `seed ${seed}`, setup, make: (traits) => make(`${pair} ${seed}`, traits, setup) }
   })

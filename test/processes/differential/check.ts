@@ -132,9 +132,10 @@ async function compareWithPool(subject: Subject, program: Program, run: BranchRu
 }
 
 function describeDifference(pool: Observation, branch: Observation): string | undefined {
-  const facts = ({ results, effects }: Observation): string[] => [
+  const facts = ({ results, effects, layerCalls }: Observation): string[] => [
     ...Object.entries(results).map(([id, result]) => `step ${id} gives ${JSON.stringify(result)}`),
     ...effects,
+    ...layerCalls,
   ]
   const [onPool, inBranch] = [facts(pool), facts(branch)]
   if (isDeepStrictEqual(onPool, inBranch)) return undefined

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { runCampaign } from './campaign.ts'
 import { isAvailable, type Server, serverNames, startServer } from './database.ts'
 import { mysqlFaults, postgresFaults } from './known-faults.ts'
+import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 
 /** Seeds for each pair of server and library. `npm run differential` runs more, and replays one that fails here. */
@@ -21,6 +22,14 @@ describe.each(serverNames)('on %s', (name) => {
     const cases = Object.keys(librariesOf(name)).flatMap((library) => ranges.map((range) => ({ library, ...range })))
     test.each(cases)('with $library in $mode mode', async (range) => {
       const { counts, failures } = await runCampaign({ server, examples: 1, ...range })
+      expect(failures).toEqual([])
+      expect(counts.equal).toBeGreaterThan(0)
+    })
+
+    const layered = Object.keys(librariesOf(name)).filter((library) => layersFor(library).length > 0)
+    test.each(layered)('with %s above random layers', async (library) => {
+      const range = { mode: 'strict', from: 1, seeds: 5, hasLayers: true } as const
+      const { counts, failures } = await runCampaign({ server, library, examples: 1, ...range })
       expect(failures).toEqual([])
       expect(counts.equal).toBeGreaterThan(0)
     })

@@ -5,12 +5,13 @@ import { once } from 'node:events'
 import { parseArgs } from 'node:util'
 import { runCampaign } from './campaign.ts'
 import { isAvailable, type ServerName, serverNames, startServer } from './database.ts'
+import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 import type { Mode } from './subject.ts'
 
 const libraryNames = [...new Set(serverNames.flatMap((name) => Object.keys(librariesOf(name))))]
 
-const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--mode strict|default] [--program P] [--examples 2] [--verbose]
+const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--mode strict|default] [--layers] [--program P] [--examples 2] [--verbose]
 
 Runs generated programs in a branch and on a plain pool, and compares the results. It prints counts for each pair of server and library,
 and exits with 1 if a program failed. Each server has its own process.
@@ -20,6 +21,7 @@ and exits with 1 if a program failed. Each server has its own process.
 --seeds     the number of programs for each pair. There are 23 pairs, so 435 gives 10,000 programs
 --from      the first seed
 --mode      whether the resource is as strict as that of startService. Default: strict
+--layers    puts random application code above the pool, such as a subclass. Only for the libraries that are given a pool
 --program   runs this program instead of seeds, in the notation in which failures are printed. It can be repeated
 --examples  how many failures of each kind are shrunk and printed for each pair
 --verbose   prints every program with its finding
@@ -32,6 +34,7 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
     mode: { type: 'string', default: 'strict' },
+    layers: { type: 'boolean', default: false },
     program: { type: 'string', multiple: true },
     examples: { type: 'string', default: '2' },
     verbose: { type: 'boolean', default: false },
@@ -49,7 +52,8 @@ function positiveNumber(name: 'seeds' | 'from' | 'examples'): number {
 }
 
 function chosenLibraries(server: ServerName): string[] {
-  return Object.keys(librariesOf(server)).filter((name) => name === (values.library ?? name))
+  const names = Object.keys(librariesOf(server)).filter((name) => name === (values.library ?? name))
+  return values.layers ? names.filter((name) => layersFor(name).length > 0) : names
 }
 
 /** Returns whether all programs passed. */
@@ -85,6 +89,7 @@ if (values.help) {
 const mode: Mode =
   values.mode === 'strict' || values.mode === 'default' ? values.mode : fail('--mode must be strict or default.')
 const range = {
+  hasLayers: values.layers,
   programs: values.program ?? [],
   seeds: values.program ? 0 : positiveNumber('seeds'),
   from: positiveNumber('from'),

@@ -4,6 +4,7 @@ import {
   contains,
   everyStep,
   type Kind,
+  type Layer,
   type Level,
   levels,
   locations,
@@ -96,7 +97,11 @@ const maxSpawns = 2
 const beforeWithdrawal = choice(0, 3, 'survey', 'survey', 'note', 'book', 'transaction')
 const inEarlierTransaction = choice(1, 2, 'survey', 'survey', 'note', 'setLocal')
 
-const setupAt = (poolLevel: Level, statementSavepoints = false): Setup => ({ poolLevel, statementSavepoints })
+const setupAt = (poolLevel: Level, statementSavepoints = false): Setup => ({
+  poolLevel,
+  statementSavepoints,
+  layers: [],
+})
 const postgresSetups: readonly Setup[] = [
   ...[setupAt('read committed'), setupAt('read committed', true), setupAt('repeatable read')],
   ...[setupAt('read committed'), setupAt('read committed', true), setupAt('serializable')],
@@ -111,6 +116,16 @@ export function setupOf(pair: string, seed: number, isPostgres: boolean): Setup 
   const setups = isPostgres ? postgresSetups : mysqlSetups
   const at = randomNumbers(pair)(setups.length) + Math.floor((seed - 1) / seedsPerSetup)
   return setups[at % setups.length] as Setup
+}
+
+/** This many consecutive seeds have the same layers. It divides `seedsPerSetup`. */
+const seedsPerLayers = 5
+
+/** Chooses one or more layers, in a random order. It has its own random numbers, so a seed gives the same steps with and without layers. */
+export function layersOf(pair: string, seed: number, possible: readonly Layer[]): Layer[] {
+  const below = randomNumbers(`${pair} layers ${Math.floor((seed - 1) / seedsPerLayers)}`)
+  const left = [...possible]
+  return Array.from({ length: 1 + below(left.length) }).flatMap(() => left.splice(below(left.length), 1))
 }
 
 /**
@@ -282,6 +297,8 @@ function* simplerPrograms(program: Program): Generator<Program> {
   for (const flag of ['hasHooks', 'isTwoPhase', 'aborts'] as const)
     if (program[flag]) yield { ...program, [flag]: false }
   if (program.location !== 'local') yield { ...program, location: 'local' }
+  const { setup } = program
+  for (const at of setup.layers.keys()) yield { ...program, setup: { ...setup, layers: setup.layers.toSpliced(at, 1) } }
 }
 
 function replaceStep(steps: readonly Step[], id: number, by: readonly Step[]): Step[] {

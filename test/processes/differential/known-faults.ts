@@ -8,6 +8,7 @@ const onEveryServer = [
   'local, pool at read-committed: transaction(stall) | transaction(note)',
   'local, pool at read-committed: client(defaults.read-only(own(note)))',
   'local, pool at repeatable-read: survey transaction.read-committed(level)',
+  'local, pool at read-committed, subclass, wrapper, listener, bound: read0 transaction(add0)',
 ]
 
 export const postgresFaults: readonly string[] = [

@@ -15,6 +15,7 @@ import type { Sql, TransactionSql } from 'postgres'
 import type { Transaction, TransactionOptions } from 'sequelize'
 import type { EntityManager, QueryRunner } from 'typeorm'
 import type { ServerName } from './database.ts'
+import { PoolLayers } from './layers.ts'
 import type { Characteristics, Level } from './programs.ts'
 import type { TenantHooks } from './tenant-hooks.ts'
 
@@ -75,7 +76,10 @@ interface Target {
   readonly url: string
   readonly isPostgres: boolean
   readonly hooks: TenantHooks
+  readonly layers?: PoolLayers
 }
+
+const noLayers = new PoolLayers([], false)
 
 type Rows = ReturnType<Library['rowsOf']>
 const plainRows = (result: unknown): Rows => result as Rows
@@ -121,12 +125,12 @@ function joining(db: object, { isPostgres }: Target): Library['join'] {
     isPostgres ? postgres(db as pg.Pool, options) : mysql(db as ReturnType<typeof createPool>, options)
 }
 
-function postgresPool({ url, hooks }: Target): pg.Pool {
-  return hooks.listenTo(new pg.Pool({ connectionString: url }))
+function postgresPool({ url, hooks, layers = noLayers }: Target): pg.Pool {
+  return hooks.listenTo(layers.addTo(new pg.Pool({ connectionString: url })))
 }
 
-function mysqlPool({ url, hooks }: Target): ReturnType<typeof createPool> {
-  return hooks.listenTo(createPool(url))
+function mysqlPool({ url, hooks, layers = noLayers }: Target): ReturnType<typeof createPool> {
+  return hooks.listenTo(layers.addTo(createPool(url)))
 }
 
 /** Runs work in a transaction without a callback, as application code does with `try` and `catch`. */
@@ -260,8 +264,9 @@ function disposingFrom(pool: pg.Pool | PromisePool): NonNullable<Library['withDi
 
 async function openPg(target: Target): Promise<Library> {
   const pool = postgresPool(target)
+  const entry = target.layers?.entryTo(pool) ?? pool
   return {
-    ...driver({ query: (text) => pool.query(text) }, () => checkOutOfPg(pool)),
+    ...driver({ query: (text) => entry.query(text) }, () => checkOutOfPg(entry)),
     hasCursors: true,
     rowsOf: rowsProperty,
     join: joining(pool, target),
@@ -271,9 +276,10 @@ async function openPg(target: Target): Promise<Library> {
 
 async function openMysqlPromises(target: Target): Promise<Library> {
   const pool = mysqlPool(target).promise()
-  const statements = mysqlStatements((text, values) => pool.query(text, values))
+  const entry = target.layers?.entryTo(pool) ?? pool
+  const statements = mysqlStatements((text, values) => entry.query(text, values))
   return {
-    ...driver(statements, () => checkOutOfMysql(pool)),
+    ...driver(statements, () => checkOutOfMysql(entry)),
     rowsOf: firstElement,
     join: joining(pool, target),
     end: () => pool.end(),
@@ -282,6 +288,7 @@ async function openMysqlPromises(target: Target): Promise<Library> {
 
 async function openMysqlCallbacks(target: Target): Promise<Library> {
   const pool = mysqlPool(target)
+  const entry = target.layers?.entryTo(pool) ?? pool
   const statements = (on: Pick<PoolConnection, 'query'>): Statements =>
     mysqlStatements(
       (text, values = []) =>
@@ -291,14 +298,15 @@ async function openMysqlCallbacks(target: Target): Promise<Library> {
     )
   const checkOut = (): Promise<DriverCheckout> =>
     new Promise((resolve, reject) => {
-      pool.getConnection((error, client) =>
+      entry.getConnection((error, client) =>
         error
           ? reject(error)
           : resolve({ client: statements(client), release: () => client.release(), destroy: () => client.destroy() }),
       )
     })
+  const promisified = mysqlStatements(async (text, values) => entry.query(text, values))
   return {
-    ...driver(statements(pool), checkOut),
+    ...driver(target.layers?.has('promisified') ? promisified : statements(entry), checkOut),
     rowsOf: plainRows,
     join: joining(pool, target),
     end: promisify(pool.end.bind(pool)),

@@ -1,4 +1,14 @@
-import { cellKinds, kinds, type Level, levels, locations, type Program, type Step, variants } from './programs.ts'
+import {
+  cellKinds,
+  kinds,
+  type Level,
+  layerKinds,
+  levels,
+  locations,
+  type Program,
+  type Step,
+  variants,
+} from './programs.ts'
 
 const lazyQuery = 'return a lazy query'
 const oneWord = (level: Level): string => level.replace(' ', '-')
@@ -11,6 +21,7 @@ export function show(program: Program): string {
     `pool at ${oneWord(setup.poolLevel)}`,
     branchLevel && `branch at ${oneWord(branchLevel)}`,
     setup.statementSavepoints && 'statement savepoints',
+    ...setup.layers,
     isTwoPhase && 'two-phase',
     aborts && 'aborts',
     hasHooks && 'hooks',
@@ -70,6 +81,7 @@ export function parse(text: string): Program {
     setup: {
       poolLevel: levelOf('pool') ?? 'read committed',
       statementSavepoints: flags.includes('statement savepoints'),
+      layers: flags.flatMap((flag) => layerKinds.filter((layer) => layer === flag)),
     },
     location: locations.find((location) => flags.includes(location)) ?? 'local',
     branchLevel: levelOf('branch'),

@@ -88,12 +88,24 @@ export interface Step extends Characteristics {
   readonly steps: readonly Step[]
 }
 
+/** Application code above the driver's pool. `layers.ts` implements it. */
+export const layerKinds = [
+  'subclass', // overrides `query` and the checkout
+  'wrapper', // replaces them on the pool
+  'promisified', // pool.query = promisify(pool.query)
+  'listener', // wraps `query` of each new connection
+  'bound', // the program uses methods that were bound before the service started
+] as const
+
+export type Layer = (typeof layerKinds)[number]
+
 /** What is fixed when a service starts. */
 export interface Setup {
   /** The default isolation level of the pool's connections. */
   readonly poolLevel: Level
   /** The option of the resource for PostgreSQL. */
   readonly statementSavepoints: boolean
+  readonly layers: readonly Layer[]
 }
 
 export const locations = ['operation', 'local', 'callback'] as const

@@ -311,6 +311,11 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
     )
   }
 
+  /** Runs code of the service that sends a statement, and notes whether the operation awaits it, which the driver's callbacks below that code would hide. */
+  track<T>(text: string, work: () => Promise<T>): Promise<T> {
+    return this.#work.ask(`«${labelOf(text)}»`, work)
+  }
+
   /** A client is about to be used. */
   async acquire(client: object): Promise<void> {
     if (!this.#ended) await this.#shared.acquire(client) // afterwards its statement is refused, with a more helpful error

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events'
-import { BranchMisuseError, registerBranchClient } from '@verdict/sql'
+import { BranchMisuseError, registerBranchClient, withWrappers } from '@verdict/sql'
 import type pg from 'pg'
 import type { Statement } from '../connection/connection.ts'
 import { readCall } from './client-call.ts'
@@ -30,7 +30,7 @@ export function clientOf(session: ClientSession): BranchClient {
     const answer = session.runForClient(client, statement, values)
     return client.listenerCount('notice') > 0 ? withNotices(session.connection.client, client, answer) : answer
   }
-  return Object.assign(client, {
+  Object.assign(client, {
     query(...call: readonly unknown[]): unknown {
       const { statement, values, reply } = readCall<object>(call)
       if (isCursor(statement)) {
@@ -56,6 +56,7 @@ export function clientOf(session: ClientSession): BranchClient {
       )
     },
   })
+  return withWrappers(client, session.connection.client)
 }
 
 /** The clients that get the notices of their session, each with the number of its statements without a result. */

@@ -1,8 +1,8 @@
-import { BranchMisuseError, CallerBranch as SqlCallerBranch } from '@verdict/sql'
+import { BranchMisuseError, hasWrappers, CallerBranch as SqlCallerBranch } from '@verdict/sql'
 import pg from 'pg'
 import type { Statement } from '../connection/connection.ts'
 import { type BranchClient, clientOf } from './branch-client.ts'
-import { readCall } from './client-call.ts'
+import { readCall, textOf } from './client-call.ts'
 import { BranchSession } from './session.ts'
 
 /**
@@ -43,8 +43,46 @@ async function takeClient(session: OpeningSession): Promise<BranchClient> {
 /** What `pool.query` does, in the branch. */
 export function queryIn(session: OpeningSession, call: readonly unknown[]): unknown {
   const { statement, values, reply } = readCall<Statement>(call)
-  const send = (opened: BranchSession): Promise<unknown> => opened.runStatement(statement, values, {})
+  const send = (opened: BranchSession): Promise<unknown> =>
+    hasWrappers(opened.connection.client) && !('submit' in Object(statement))
+      ? opened.track(textOf(statement), () => queryOnClient(opened, statement, values))
+      : opened.runStatement(statement, values, {})
   return reply(session instanceof Promise ? session.then(send) : send(session)) // at once, or the operation would not await it
+}
+
+/** Sends a statement as the driver's `pool.query` does, so that the wrappers of a client see it. */
+async function queryOnClient(
+  session: BranchSession,
+  statement: string | Statement,
+  values: readonly unknown[] | undefined,
+): Promise<unknown> {
+  const client = await takeClient(session)
+  const query = Reflect.get(client, 'query') as (...call: readonly unknown[]) => unknown
+  try {
+    return await new Promise((resolve, reject) => {
+      query.call(client, statement, values, (error: unknown, result: unknown) =>
+        error ? reject(error) : resolve(result),
+      )
+    })
+  } finally {
+    client.release()
+  }
+}
+
+/**
+ * Calls a `query` that leads through code of the service. The driver's method below it hides whether the caller awaits the result, so the branch tracks the
+ * promise that the caller gets.
+ */
+export function queryThrough(
+  session: OpeningSession,
+  query: (...call: readonly unknown[]) => unknown,
+  call: readonly unknown[],
+): unknown {
+  if (session instanceof Promise) session.catch(() => undefined) // the checkout below gets the same error
+  const answer = query(...call)
+  if (session instanceof Promise || !(answer instanceof Promise) || answer.constructor !== Promise) return answer
+  answer.catch(() => undefined) // the branch may reject the request without looking at it
+  return session.track(textOf(call[0]), () => answer)
 }
 
 const sessions = new WeakMap<pg.Pool, BranchSession>()

@@ -20,3 +20,9 @@ export function readCall<Statement>([statement, ...others]: readonly unknown[]):
     },
   }
 }
+
+/** The SQL of the first argument of `query`, or an empty string. */
+export function textOf(statement: unknown): string {
+  const text: unknown = typeof statement === 'object' && statement !== null ? Reflect.get(statement, 'text') : statement
+  return typeof text === 'string' ? text : ''
+}

@@ -397,6 +397,11 @@ export class BranchSession implements Sql, ClientSession {
     throw new NoSessionError(message)
   }
 
+  /** Counts a statement as work of the operation while code of the service passes it on to a client. */
+  track<T>(text: string, send: () => Promise<T>): Promise<T> {
+    return this.#work.ask(`«${labelOf(text)}»`, send)
+  }
+
   /** Counts something as work of the operation until the returned function is called. */
   expect(what: string): () => void {
     let end = (): void => undefined

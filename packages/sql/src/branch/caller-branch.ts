@@ -1,6 +1,6 @@
 import { type Resource, ResourceUnfitError } from '@verdict/participant'
 import { ambientSession, holdLateQuery, isServed, surroundingWork } from '@verdict/participant/internal'
-import { outside } from '@verdict/protocol/internal'
+import { currentUnit, hasOtherVersions, outside } from '@verdict/protocol/internal'
 import { unseen } from '../connection/statement-tracing.ts'
 import type { BranchClient } from '../libraries/branch-clients.ts'
 import { bypassedPool } from '../libraries/custom-checkouts.ts'
@@ -85,6 +85,12 @@ export class CallerBranch<Session extends object = object, Client extends Branch
     } catch (error) {
       return Promise.reject(error)
     }
+  }
+
+  /** False if `session` and `hold` are certain to be undefined. Unlike them it neither opens nor refuses a branch. */
+  get mayLend(): boolean {
+    for (const branch of this.#sharing) branch.#requests += 1
+    return currentUnit() !== undefined || hasOtherVersions()
   }
 
   /** For a late query, the promise for which it must wait before it takes one of the object's own connections. It rejects unless the work commits. */

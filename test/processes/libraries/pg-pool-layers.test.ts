@@ -1,0 +1,338 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { setImmediate } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { outside } from '@verdict/client'
+import { postgres } from '@verdict/postgres'
+import pg from 'pg'
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { copyOf } from '../../../packages/postgres/test/copies.ts'
+import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
+import { type Places, startPlaces } from './five-places.ts'
+
+// Code that a service has put above its pool of pg runs in a transaction as it does outside.
+
+type Method = (...call: readonly unknown[]) => unknown
+type Callback = (error: unknown, ...results: readonly unknown[]) => void
+type Send = (text: string) => Promise<unknown>
+
+/** The method of the driver's class, before Verdict has started. */
+const earlyQuery = Reflect.get(pg.Client.prototype, 'query') as Method
+const tenants = new AsyncLocalStorage<string>()
+const insert = "insert into note values ('seen')"
+const read = 'select 1 as one'
+
+let testDb: TestDatabase
+
+beforeAll(async () => {
+  testDb = await TestDatabase.make()
+  await testDb.sql('create table note (text text); create schema acme; create role clerk; grant all on note to clerk')
+  return () => testDb[Symbol.asyncDispose]()
+})
+beforeEach(async () => {
+  await testDb.sql('delete from note')
+})
+
+const notes = (): Promise<object[]> => testDb.sql('select text from note')
+
+function poolOf(Pool = pg.Pool, options: pg.PoolConfig = {}): pg.Pool {
+  const pool = new Pool({ connectionString: testDb.server.url, ...options })
+  onTestFinished(() => (pool.ending ? undefined : pool.end()))
+  return pool
+}
+
+async function start(pool: pg.Pool): Promise<Places['run']> {
+  const places = await startPlaces(postgres(pool, { strict: true }))
+  onTestFinished(() => places[Symbol.asyncDispose]())
+  return places.run
+}
+
+/** Replaces a method by a function that is made from it. */
+function wrap(target: object, name: string, wrapper: (method: Method) => unknown): void {
+  Reflect.set(target, name, wrapper((Reflect.get(target, name) as Method).bind(target)))
+}
+
+const mark = (result: unknown): unknown => result && { rows: ['marked', (result as pg.QueryResult).rows] }
+
+/** A wrapper of `query` that leaves a mark in each result. */
+function marking(query: Method): Method {
+  return function (this: unknown, text, values, callback) {
+    if (callback === undefined) return (query.call(this, text, values) as Promise<unknown>).then(mark)
+    return query.call(this, text, values, (error: unknown, result: unknown) =>
+      (callback as Callback)(error, mark(result)),
+    )
+  }
+}
+
+function delayed(method: Method): Method {
+  return async (...call) => {
+    await setImmediate()
+    return method(...call)
+  }
+}
+
+function byQuery(pool: Pick<pg.Pool, 'query'>): Send {
+  return async (text) => (await pool.query(text)).rows
+}
+
+/** Sends each statement in a transaction of a client. */
+function byClient(connect: () => Promise<pg.PoolClient>): Send {
+  return async (text) => {
+    const client = await connect()
+    try {
+      await client.query('begin')
+      const { rows } = await client.query(text)
+      await client.query('commit')
+      return rows
+    } finally {
+      client.release()
+    }
+  }
+}
+
+/** Wraps `query` of each new connection. The returned function sends through both the pool and a client. */
+function inListener(pool: pg.Pool, wrapper: (query: Method, client: pg.PoolClient) => Method): Send {
+  pool.on('connect', (client) => wrap(client, 'query', (query) => wrapper(query, client)))
+  return async (text) => [await byQuery(pool)(read), await byClient(() => pool.connect())(text)]
+}
+
+/** A subclass whose `connect` passes each client through a function. */
+function preparing(prepare: (client: pg.PoolClient) => Promise<pg.PoolClient>, Base = pg.Pool): typeof pg.Pool {
+  class Preparing extends Base {}
+  Reflect.set(Preparing.prototype, 'connect', function (this: pg.Pool, callback?: Callback) {
+    const lent = (Reflect.apply(Reflect.get(Base.prototype, 'connect'), this, []) as Promise<pg.PoolClient>).then(
+      prepare,
+    )
+    if (callback === undefined) return lent
+    return void lent.then((client) => callback(undefined, client, () => client.release()), callback)
+  })
+  return Preparing
+}
+
+function setting(command: string, Base = pg.Pool): typeof pg.Pool {
+  return preparing(async (client) => {
+    const tenant = tenants.getStore()
+    if (tenant !== undefined) await client.query(`${command} ${tenant}`)
+    return client
+  }, Base)
+}
+
+/** Each adds code to a pool, and returns a function that sends a statement through that code. */
+const layers: Readonly<Record<string, (pool: pg.Pool) => Send>> = {
+  'a wrapped query'(pool) {
+    wrap(pool, 'query', marking)
+    return byQuery(pool)
+  },
+  'a promisified query'(pool) {
+    wrap(pool, 'query', promisify)
+    return byQuery(pool)
+  },
+  'a bound query': (pool) => byQuery({ query: pool.query.bind(pool) }),
+  'a bound connect': (pool) => byClient(pool.connect.bind(pool)),
+  'a promisified connect'(pool) {
+    wrap(pool, 'connect', promisify)
+    return byClient(() => pool.connect())
+  },
+  'a connect that wraps each client, below pool.query'(pool) {
+    const wrapped = new WeakSet<object>()
+    wrap(pool, 'connect', (connect) => (callback: Callback) => {
+      connect((error: unknown, client: object, done: unknown) => {
+        if (!wrapped.has(client)) wrap(client, 'query', marking)
+        wrapped.add(client)
+        callback(error, client, done)
+      })
+    })
+    return byQuery(pool)
+  },
+}
+
+/** On a pool, too, a listener misses the connections that exist, so these are only added before the start. */
+const listeners: typeof layers = {
+  'a wrapper from a connect listener': (pool) => inListener(pool, marking),
+  'a wrapper that waits': (pool) => inListener(pool, (query) => delayed(marking(query))),
+  "a wrapper that calls the method of the driver's class": (pool) =>
+    inListener(pool, (_, client) =>
+      marking((...call) => Reflect.apply(Reflect.get(pg.Client.prototype, 'query'), client, call)),
+    ),
+  'a wrapper that calls that method as it was before the start': (pool) =>
+    inListener(pool, (_, client) => marking(earlyQuery.bind(client))),
+  'a wrapper that calls the saved method on its receiver': (pool) => inListener(pool, () => marking(earlyQuery)),
+  'a wrapper that sends from a callback': (pool) =>
+    inListener(pool, (query) =>
+      marking((...call) => new Promise((resolve) => query(read, () => resolve(query(...call))))),
+    ),
+}
+
+async function expectSameAsOutside(run: Places['run'], send: Send): Promise<void> {
+  const results: unknown[] = []
+  const work = async (): Promise<void> => {
+    await send(insert)
+    results.push(await send(read))
+  }
+  await work()
+  await run('operation', work, { aborts: true })
+  expect((await run('callback', work)).outcome).toBe('committed')
+  expect(results).toEqual([results[0], results[0], results[0]])
+  expect(await notes()).toHaveLength(2)
+}
+
+describe('code above a pool of pg', () => {
+  test.for(Object.entries({ ...layers, ...listeners }))('runs in a transaction: %s', async ([, layer]) => {
+    const pool = poolOf()
+    const send = layer(pool)
+    await expectSameAsOutside(await start(pool), send)
+  })
+
+  test.for(Object.entries(layers))('runs if it is added after the start: %s', async ([, layer]) => {
+    const pool = poolOf()
+    await expectSameAsOutside(await start(pool), layer(pool))
+  })
+
+  test('may return its own object in place of a client', async () => {
+    const facade = async (client: pg.PoolClient) =>
+      ({ query: client.query.bind(client), release: () => client.release() }) as pg.PoolClient
+    const pool = poolOf(preparing(facade))
+    await expectSameAsOutside(
+      await start(pool),
+      byClient(() => pool.connect()),
+    )
+  })
+
+  test.for(['pg', 'pg-8-11'] as const)('chooses the tenant for each checkout, with %s', async (name) => {
+    const pool = poolOf(setting('set search_path =', copyOf(name).Pool))
+    const run = await start(pool)
+    const seen: unknown[] = []
+    const schema = async (): Promise<unknown> => (await pool.query('select current_schema() as name')).rows[0].name
+    const of = (tenant: string): Promise<unknown> => tenants.run(tenant, schema)
+    await run('operation', async () => {
+      seen.push(await of('public'), await of('acme'))
+      seen.push(...(await Promise.all(['acme', 'public', 'acme'].map(of))))
+    })
+    await run('operation', async () => seen.push(await schema()))
+    expect(seen).toEqual(['public', 'acme', 'acme', 'public', 'acme', 'public'])
+  })
+
+  test('may leave a role set', async () => {
+    const pool = poolOf(setting('set role'))
+    const run = await start(pool)
+    await run('callback', () => tenants.run('clerk', () => pool.query('insert into note values (current_user)')))
+    expect(await notes()).toEqual([{ text: 'clerk' }])
+  })
+
+  test('is refused if it takes a connection from another pool', async () => {
+    const other = poolOf()
+    const pool = poolOf(
+      preparing((client) => {
+        client.release()
+        return other.connect()
+      }),
+    )
+    const run = await start(pool)
+    expect((await run('operation', () => pool.query(insert))).outcome).toContain('without using its pool')
+    expect([await notes(), other.idleCount]).toEqual([[], 1])
+  })
+
+  test('gets a client of the branch while the pool is full', async () => {
+    const pool = poolOf(pg.Pool, { max: 1, connectionTimeoutMillis: 5000 })
+    const connect = pool.connect.bind(pool)
+    const run = await start(pool)
+    const only = await connect()
+    const { outcome } = await run('callback', () => byClient(connect)(insert))
+    only.release()
+    expect([outcome, pool.waitingCount]).toEqual(['committed', 0])
+  })
+
+  test('does not make the pool serve another request in the context of a branch', async () => {
+    const pool = poolOf()
+    const send = byClient(pool.connect.bind(pool))
+    const run = await start(pool)
+    await pool.query(read)
+    const seen: unknown[] = []
+    pool.on('acquire', () => seen.push(tenants.getStore()))
+    const plain = (): Promise<unknown> => outside(() => tenants.run('plain', send, read))
+    await run('operation', () => tenants.run('branch', () => Promise.all([send(read), plain()])))
+    expect(seen.map(String).toSorted()).toEqual(['branch', 'plain'])
+  })
+
+  test.for([false, true])('holds a late checkout until the outcome (aborts: %s)', async (aborts) => {
+    const pool = poolOf()
+    const send = byClient(pool.connect.bind(pool))
+    const run = await start(pool)
+    let here = AsyncLocalStorage.snapshot()
+    let late: Promise<unknown> | undefined
+    const code = async (): Promise<void> => {
+      await send(insert)
+      here = AsyncLocalStorage.snapshot()
+    }
+    const atVote = (): void => {
+      late = Promise.allSettled([here(send, insert)])
+    }
+    await run('callback', code, { aborts, atVote })
+    await late
+    expect(await notes()).toHaveLength(aborts ? 0 : 2)
+  })
+})
+
+describe('a pool of pg with custom code', () => {
+  const customPools: Readonly<Record<string, () => pg.Pool>> = {
+    'a query that waits'() {
+      const pool = poolOf()
+      wrap(pool, 'query', delayed)
+      return pool
+    },
+    'a subclass': () => poolOf(setting('set role')),
+    'a listener'() {
+      const pool = poolOf()
+      inListener(pool, marking)
+      return pool
+    },
+  }
+
+  test.for(Object.entries(customPools))('waits for a query with catch and without await: %s', async ([, create]) => {
+    const pool = create()
+    const run = await start(pool)
+    for (const place of ['callback', 'operation'] as const) {
+      const { outcome } = await run(place, async () => {
+        await pool.query(read)
+        pool.query(insert).catch(() => undefined)
+      })
+      expect(outcome).toBe('committed')
+    }
+    expect(await notes()).toHaveLength(2)
+  })
+
+  test.for(Object.entries(customPools))('refuses a query whose await is missing: %s', async ([, create]) => {
+    const pool = create()
+    const run = await start(pool)
+    const { outcome } = await run('operation', () => void pool.query(insert))
+    expect([outcome, await notes()]).toEqual([expect.stringContaining('still running'), []])
+  })
+
+  test.for(Object.entries(customPools))('serves transactions after end, and no other code: %s', async ([, create]) => {
+    const pool = create()
+    const run = await start(pool)
+    await pool.end()
+    const { outcome } = await run('callback', async () => {
+      await pool.query(insert)
+      await byClient(() => pool.connect())(insert)
+      await expect(outside(() => pool.query(read))).rejects.toThrow('after calling end')
+    })
+    expect([outcome, (await notes()).length]).toEqual(['committed', 2])
+    await expect(pool.connect()).rejects.toThrow('after calling end')
+  })
+
+  test.for([
+    ['works without custom code', pg.Pool, 'committed'],
+    ['is refused with a custom connect', setting('set role'), 'without using its pool'],
+  ] as const)('and with unknown internals %s', async ([, Pool, outcome]) => {
+    const pool = poolOf(Pool)
+    Reflect.set(pool, '_pendingQueue', Object.create(Array.prototype)) // a queue that is no array
+    const run = await start(pool)
+    expect((await run('operation', () => pool.query(insert))).outcome).toContain(outcome)
+  })
+
+  test('may be an object that only imitates a pool', async () => {
+    const real = poolOf()
+    const imitation = { options: real.options, connect: real.connect.bind(real), query: real.query.bind(real) }
+    await expectSameAsOutside(await start(imitation as pg.Pool), byQuery(imitation))
+  })
+})
