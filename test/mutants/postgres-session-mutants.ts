@@ -9,6 +9,11 @@ function layerRule(fault: string, code: string, replacement: string, name: strin
   return { fault, package: 'postgres', code, replacement, caughtBy: [{ kind: 'test', file, name }] }
 }
 
+function customCallRule(fault: string, code: string, replacement: string, name: string): Mutant {
+  const file = 'test/processes/libraries/pool-queues.test.ts'
+  return { fault, package: 'sql', code, replacement, caughtBy: [{ kind: 'test', file, name }] }
+}
+
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
   rule(
@@ -149,5 +154,17 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'const query = queue.pop() as',
     'const query = undefined as',
     'as it was before the start',
+  ),
+  customCallRule(
+    "a queue above a pool runs a statement in another request's transaction",
+    'waiting.some(({ owner }) => owner !== call.owner)',
+    'false',
+    'keeps each statement in its transaction with p-limit 3',
+  ),
+  customCallRule(
+    'a transaction commits without a write that a method above the pool has answered',
+    'work.refuse(refusal)\n        return () => fail(',
+    'return () => fail(',
+    'is refused if it answers a write without the transaction',
   ),
 ]

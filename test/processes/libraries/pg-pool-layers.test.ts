@@ -330,6 +330,13 @@ describe('a pool of pg with custom code', () => {
     expect((await run('operation', () => pool.query(insert))).outcome).toContain(outcome)
   })
 
+  test.for(['discard all', 'RESET ALL;', 'rollback'])('may send %s in each checkout', async (command) => {
+    const pool = poolOf(preparing((client) => client.query(command).then(() => client)))
+    const run = await start(pool)
+    const { outcome } = await run('operation', () => pool.query(insert).then(() => pool.query(insert)))
+    expect([outcome, (await notes()).length]).toEqual(['committed', 2])
+  })
+
   test('may be an object that only imitates a pool', async () => {
     const real = poolOf()
     const imitation = { options: real.options, connect: real.connect.bind(real), query: real.query.bind(real) }

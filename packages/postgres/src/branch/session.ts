@@ -25,6 +25,7 @@ import { sqlStates } from '../connection/error-reason.ts'
 import type { ExtendedQuery, ExtendedResult } from '../connection/extended-query.ts'
 import { causeOf, isServerError, severalStatements, sqlState } from '../connection/server-error.ts'
 import { type ClientSession, clientOf } from './branch-client.ts'
+import { cleanupOfCheckout } from './custom-checkout.ts'
 import { SessionState } from './session-state.ts'
 import { SharingChecks } from './sharing-checks.ts'
 import {
@@ -461,6 +462,9 @@ export class BranchSession implements Sql, ClientSession {
     const control = transactionCommand(text)
     const transaction = client && this.#savepoints.find(client)
     const setsModes = (this.#verify !== undefined || transaction !== undefined) && setsTransaction(text)
+    // A new client has no transaction to roll back, and an unchanged session has nothing to reset. On the server these commands would end the branch.
+    const cleanup = transaction === undefined ? cleanupOfCheckout(text) : undefined
+    if (cleanup === 'ROLLBACK' || (cleanup !== undefined && !this.#state.isChanged)) return done(cleanup)
     // The branch handles these commands itself, and would lose the rest of the text.
     if (client && (control !== undefined || setsModes) && hasSeveralStatements(text)) {
       throw new BranchMisuseError(severalStatements)

@@ -3,6 +3,7 @@ import { ambientSession, holdLateQuery, isServed, surroundingWork } from '@verdi
 import { currentUnit, hasOtherVersions, outside } from '@verdict/protocol/internal'
 import { unseen } from '../connection/statement-tracing.ts'
 import type { BranchClient } from '../libraries/branch-clients.ts'
+import { CustomCalls } from '../libraries/custom-calls.ts'
 import { bypassedPool } from '../libraries/custom-checkouts.ts'
 
 /** What operations get from a database: `sql` is the session of their branch. */
@@ -23,6 +24,8 @@ const branchOfPool = new WeakMap<object, CallerBranch>()
 
 /** The branch of the code that requests a connection from a database object of the service. */
 export class CallerBranch<Session extends object = object, Client extends BranchClient = BranchClient> {
+  /** Marks the calls of methods that the service has put above a pool. */
+  readonly customCalls: CustomCalls = new CustomCalls(this)
   readonly #access: BranchAccess<Session, Client>
   /** Most objects have one. Several participants of one process may share an object, and tests may make one after another. */
   readonly #resources: SqlResource[] = []
@@ -51,6 +54,11 @@ export class CallerBranch<Session extends object = object, Client extends Branch
     return first === undefined
   }
 
+  /** The branch that answers the requests of a pool that has been claimed. */
+  static of(pool: object): CallerBranch | undefined {
+    return branchOfPool.get(pool)
+  }
+
   /**
    * Checks at startup that a library takes its connections from a joined pool.
    * @param checkOut takes a connection in the library's own way, releases it, and returns whether it got one
@@ -72,6 +80,8 @@ export class CallerBranch<Session extends object = object, Client extends Branch
   /** Undefined where the object's own connections are meant, which the caller must take after `hold`. Rejects if the work belongs to a transaction that it cannot join. */
   get session(): Session | Promise<Session> | undefined {
     for (const branch of this.#sharing) branch.#requests += 1
+    const turnedBack = this.customCalls.admit()
+    if (turnedBack) return Promise.reject(turnedBack)
     // Code without surrounding work is checked too: a read-only branch may have left it running, or it may belong to another version of Verdict.
     const work = surroundingWork()
     if (work?.isLate) return undefined
@@ -90,7 +100,7 @@ export class CallerBranch<Session extends object = object, Client extends Branch
   /** False if `session` and `hold` are certain to be undefined. Unlike them it neither opens nor refuses a branch. */
   get mayLend(): boolean {
     for (const branch of this.#sharing) branch.#requests += 1
-    return currentUnit() !== undefined || hasOtherVersions()
+    return currentUnit() !== undefined || hasOtherVersions() || this.customCalls.isInside
   }
 
   /** For a late query, the promise for which it must wait before it takes one of the object's own connections. It rejects unless the work commits. */

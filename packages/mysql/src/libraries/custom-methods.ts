@@ -1,0 +1,21 @@
+import type { CustomCalls } from '@verdict/sql'
+import { firstOwnerOf, isUnchanged, type Method } from '../branch/driver-methods.ts'
+import { isPlainRead } from '../branch/statement.ts'
+
+const marked = new WeakSet<object>()
+
+/** Marks the calls of the methods that the service has put above a pool, so that a queue in them cannot move a statement into another transaction. */
+export function markCustomMethods(pool: object, hasPromises: boolean, calls: CustomCalls): void {
+  if (marked.has(pool)) return
+  marked.add(pool)
+  const isRepeatable = ([statement]: readonly unknown[], answer: unknown, hasCallback: boolean): boolean => {
+    const text: unknown = typeof statement === 'string' ? statement : Object(statement).sql
+    const rows: unknown = hasPromises ? Array.isArray(answer) && answer[0] : hasCallback && answer
+    return typeof text === 'string' && isPlainRead(text) && Array.isArray(rows)
+  }
+  for (const name of ['getConnection', 'query', 'execute'].filter((one) => !isUnchanged(pool, one))) {
+    const ofDriver: Method = Reflect.get(firstOwnerOf(pool, name), name)
+    const statement = name === 'getConnection' ? undefined : { ofDriver, isRepeatable }
+    Reflect.set(pool, name, calls.marking(Reflect.get(pool, name), statement))
+  }
+}

@@ -1,0 +1,180 @@
+// Code that a service has put above its pool runs in a transaction, and the driver below it takes the branch from the asynchronous context. That is wrong if
+// the code has a queue, such as p-limit 3, in which the job that ends starts the next one: the next job then runs in the context of another request.
+//
+// So each call of such code is marked in the context. The first request that reaches the pool under a mark belongs to that call. A further one may be the job
+// of any call that is still waiting. If that would change the transaction, the request is turned back before it gets a connection, and the call whose promise
+// or callback receives the error is made again, in its own context.
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import { NoSessionError } from '@verdict/participant'
+import { surroundingWork } from '@verdict/participant/internal'
+import { checkDifference, type PoolDifference, warnOfDifference } from '../branch/pool-differences.ts'
+
+type Method = (...call: readonly unknown[]) => unknown
+
+/** One call of a custom method. */
+interface Call {
+  readonly calls: CustomCalls
+  /** The transaction or operation of the caller. Undefined outside of transactions. */
+  readonly owner: object | undefined
+  /** Whether a request that is known to belong to this call has reached the pool. */
+  hasArrived: boolean
+  /** Whether a request under this mark may be the job of another call. */
+  isMarkUsed: boolean
+}
+
+/** What a driver knows about a method that runs a statement. */
+export interface StatementMethod {
+  /** The driver's own method. */
+  readonly ofDriver: Method
+  /** Whether the statement only reads, and the custom code has answered it in the form in which the driver would. */
+  isRepeatable(call: readonly unknown[], answer: unknown, hasCallback: boolean): boolean
+}
+
+/** A call is turned back once for each job that is ahead of it in the queue, so this limits the length of such a queue. */
+const maxRepetitions = 10_000
+
+const marks = new AsyncLocalStorage<Call | undefined>()
+
+const lostContext: PoolDifference = {
+  problem:
+    'A queue in a method of the pool runs calls in the asynchronous context of other requests, which would put them into the wrong transaction. Verdict fails such a call before it is sent, and makes it again, which is slow.',
+  remedy: 'Wrap each job in AsyncResource.bind before you queue it.',
+}
+
+const answeredElsewhere: PoolDifference = {
+  problem:
+    "A method that the service has put above its pool answered a query without the transaction's connection, for example from a cache or a replica.",
+  remedy: 'Let that method call the original one when inTransaction() is true.',
+}
+
+/** The failure of a request that may belong to another transaction than its context. */
+class TurnedBackError extends NoSessionError {
+  constructor() {
+    super(`${lostContext.problem} ${lostContext.remedy}`)
+  }
+}
+
+/** The running calls of the methods that a service has put above the pools of one database object. */
+export class CustomCalls {
+  readonly #strictness: { readonly isStrict: boolean }
+  /** Calls that have neither arrived nor ended. It stays empty if the custom code calls the driver at once. */
+  readonly #waiting = new Set<Call>()
+
+  constructor(strictness: { readonly isStrict: boolean }) {
+    this.#strictness = strictness
+  }
+
+  /** Whether the running code has the mark of a call. */
+  get isInside(): boolean {
+    return marks.getStore()?.calls === this
+  }
+
+  /**
+   * Notes that a request has reached the pool. The layers of a driver may each do so for the same request.
+   * @returns the error with which the request must fail, if it may belong to another transaction
+   */
+  admit(): Error | undefined {
+    const call = marks.getStore()
+    if (call?.calls !== this) return undefined
+    if (!call.isMarkUsed) {
+      call.hasArrived = true
+      this.#waiting.delete(call)
+      queueMicrotask(() => {
+        call.isMarkUsed = true
+      })
+      return undefined
+    }
+    const waiting = [...this.#waiting]
+    // If this is the job of one of them, the queue may later start yet another job under the mark of that one.
+    for (const other of waiting) other.isMarkUsed = true
+    return waiting.some(({ owner }) => owner !== call.owner) ? new TurnedBackError() : undefined
+  }
+
+  /** Returns a method that marks each call of a custom method. Pass `statement` unless the method only lends a connection. */
+  marking(method: Method, statement?: StatementMethod): Method {
+    const run = (pool: unknown, args: readonly unknown[], repetitions: number): unknown => {
+      const call: Call = { calls: this, owner: surroundingWork()?.unit, hasArrived: false, isMarkUsed: false }
+      const callback = args.findLast((one): one is Method => typeof one === 'function')
+      /** Ends the call, and returns how to get its real result if this one must not reach the caller. */
+      const correction = (error: unknown, answer: unknown): (() => unknown) | undefined => {
+        const mayHaveRun = call.hasArrived || call.isMarkUsed
+        this.#end(call)
+        if (isTurnedBack(error) && !call.hasArrived && repetitions < maxRepetitions) {
+          warnOfDifference(lostContext, undefined)
+          return () => afterQueue().then(() => run(pool, args, repetitions + 1))
+        }
+        const work = surroundingWork()
+        if (error || mayHaveRun || statement === undefined || work === undefined || work.isLate) return undefined
+        if (statement.isRepeatable(args, answer, callback !== undefined)) {
+          warnOfDifference(answeredElsewhere, work.what)
+          return () => Reflect.apply(statement.ofDriver, pool, args)
+        }
+        const refusal = checkDifference(answeredElsewhere, this.#strictness, work.what)
+        if (refusal === undefined) return undefined
+        work.refuse(refusal)
+        return () => fail(new NoSessionError(refusal), callback)
+      }
+      const inCallersContext = new AsyncResource('VerdictCustomCall')
+      const answered = (...results: readonly unknown[]): unknown =>
+        inCallersContext.runInAsyncScope(() => {
+          const correct = correction(results[0], results[1])
+          return correct ? correct() : callback?.(...results)
+        })
+      const marked = callback ? args.with(args.lastIndexOf(callback), answered) : args
+      const result = this.#begin(call, () => Reflect.apply(method, pool, marked))
+      if (callback) return result
+      if (!isPromise(result)) {
+        this.#waiting.delete(call) // such as a stream, whose end cannot be seen
+        return result
+      }
+      return result.then(
+        (answer) => (correction(undefined, answer) ?? (() => answer))(),
+        (error: unknown) => (correction(error ?? new Error(), undefined) ?? (() => Promise.reject(error)))(),
+      )
+    }
+    const admit = (): Error | undefined => this.admit()
+    return function (this: unknown, ...args) {
+      const error = admit() // one custom method may call another
+      return error ? fail(error, args.at(-1)) : run(this, args, 0)
+    }
+  }
+
+  #begin(call: Call, invoke: () => unknown): unknown {
+    this.#waiting.add(call)
+    try {
+      return marks.run(call, invoke)
+    } catch (error) {
+      this.#end(call)
+      throw error
+    }
+  }
+
+  #end(call: Call): void {
+    call.isMarkUsed = true
+    this.#waiting.delete(call)
+  }
+}
+
+/** Whether the running code is a custom method that has not called the driver yet. If it reads elsewhere and never does, the read is repeated in the branch. */
+export function isBeforeDriver(): boolean {
+  const call = marks.getStore()
+  return call !== undefined && !call.hasArrived && !call.isMarkUsed
+}
+
+/** Waits until the queue has failed its other jobs too. A call that came back earlier would be started by one of them again. */
+function afterQueue(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve))
+}
+
+function isTurnedBack(error: unknown): boolean {
+  return error instanceof TurnedBackError || Object(error).cause instanceof TurnedBackError
+}
+
+function isPromise(value: unknown): value is Promise<unknown> {
+  // A command of `mysql2` has a `then` that throws.
+  return typeof Object(value).then === 'function' && typeof Object(value).catch === 'function'
+}
+
+function fail(error: Error, callback: unknown): unknown {
+  return typeof callback === 'function' ? process.nextTick(callback, error) : Promise.reject(error)
+}
