@@ -159,6 +159,11 @@ export const parts: readonly Part[] = [
       count: (output) => countPrograms(output, passes),
     })),
   ),
+  batches('differential-layers', 'programs', 30, (from, seeds) => ({
+    script: 'differential',
+    args: ['--layers', '--from', from, '--seeds', seeds],
+    count: (output) => countPrograms(output, passes),
+  })),
   batches('differential-http', 'seeds', 200, seededTest('packages/http/test/differential', 'HTTP_CASES')),
   chaos('calls', '--calls'),
   chaos('mysql', '--mysql'),
