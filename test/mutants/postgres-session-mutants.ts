@@ -157,9 +157,15 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   customCallRule(
     "a queue above a pool runs a statement in another request's transaction",
-    'waiting.some(({ owner }) => owner !== call.owner)',
-    'false',
+    'waiting.every(({ owner }) => owner === call.owner)',
+    'true',
     'keeps each statement in its transaction with p-limit 3',
+  ),
+  customCallRule(
+    'the second statement of a method above a pool is taken for the job of another call',
+    'this.#losesContext || call.hasEnded',
+    'true',
+    'keeps each statement in its transaction with a second statement',
   ),
   customCallRule(
     'a transaction commits without a write that a method above the pool has answered',

@@ -24,8 +24,8 @@ type Queue = (job: () => unknown) => Promise<unknown>
 /** A pool whose `query` returns a promise. */
 interface Subject {
   readonly pool: object
-  rowsOf(answer: unknown): Rows
-  resource(): Parameters<typeof defineParticipant>[0]['resource']
+  readonly rowsOf: (answer: unknown) => Rows
+  readonly resource: () => Parameters<typeof defineParticipant>[0]['resource']
 }
 
 const table = 'create table note (id int primary key)'
@@ -112,6 +112,34 @@ const queues: Readonly<Record<string, (limit: number) => Queue>> = {
   },
 }
 
+const queueing = Object.entries(queues).map(([name, createQueue]): [string, (query: Method) => Method] => [
+  name,
+  (query) => {
+    const queue = createQueue(2)
+    return (text) => queue(() => query(text))
+  },
+])
+
+/** These keep their context, so their second statement must not be taken for the job of another call. */
+const twoStatements: [string, (query: Method) => Method][] = [
+  [
+    'a lookup before the statement',
+    (query) => async (text) => {
+      await setImmediate()
+      await query('select 1')
+      return query(text)
+    },
+  ],
+  [
+    'a second statement in a queue that binds its jobs',
+    (query) => {
+      const queue = handWritten(1)
+      const job = (text: unknown): Promise<unknown> => Promise.resolve(query(text)).finally(() => query('select 1'))
+      return (text) => queue(AsyncResource.bind(() => job(text)))
+    },
+  ],
+]
+
 function wrap(target: object, name: string, wrapper: (method: Method) => Method): void {
   Reflect.set(target, name, wrapper((Reflect.get(target, name) as Method).bind(target)))
 }
@@ -150,10 +178,9 @@ describe.each(available)('a method above a pool of %s', (driver, create) => {
   const ids = async (): Promise<unknown[]> => (await plain()('select id from note order by id')).map(({ id }) => id)
   beforeEach(async () => void (await plain()('delete from note')))
 
-  test.for(Object.entries(queues))('keeps each statement in its transaction with %s', async ([, createQueue]) => {
+  test.for([...queueing, ...twoStatements])('keeps each statement in its transaction with %s', async ([, wrapper]) => {
     const subject = create()
-    const queue = createQueue(2)
-    wrap(subject.pool, 'query', (query) => (text) => queue(() => query(text)))
+    wrap(subject.pool, 'query', wrapper)
     const { send, inTransaction } = await start(subject)
     const kinds = fc.sample(fc.constantFrom('plain', 'commits', 'aborts'), { seed: 7, numRuns: 40 })
     const expected: number[] = []

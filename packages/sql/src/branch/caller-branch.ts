@@ -80,8 +80,14 @@ export class CallerBranch<Session extends object = object, Client extends Branch
   /** Undefined where the object's own connections are meant, which the caller must take after `hold`. Rejects if the work belongs to a transaction that it cannot join. */
   get session(): Session | Promise<Session> | undefined {
     for (const branch of this.#sharing) branch.#requests += 1
-    const turnedBack = this.customCalls.admit()
-    if (turnedBack) return Promise.reject(turnedBack)
+    const admitting = this.customCalls.admit()
+    const session = this.#sessionOfContext()
+    if (session === undefined || admitting === undefined) return session
+    if (session instanceof Promise) session.catch(() => undefined) // it concerns another transaction if the request is turned back
+    return admitting.then(() => session)
+  }
+
+  #sessionOfContext(): Session | Promise<Session> | undefined {
     // Code without surrounding work is checked too: a read-only branch may have left it running, or it may belong to another version of Verdict.
     const work = surroundingWork()
     if (work?.isLate) return undefined
@@ -103,11 +109,15 @@ export class CallerBranch<Session extends object = object, Client extends Branch
     return currentUnit() !== undefined || hasOtherVersions() || this.customCalls.isInside
   }
 
-  /** For a late query, the promise for which it must wait before it takes one of the object's own connections. It rejects unless the work commits. */
+  /**
+   * The promise for which a query must wait before it takes one of the object's own connections. For a late query, it rejects unless the work commits. It
+   * also rejects if a queue in a custom method may have started the query in the wrong context.
+   */
   hold(): Promise<void> | undefined {
     const work = surroundingWork()
     const resource = work?.isLate ? this.#resourceFor(work.resource) : undefined
-    return resource && holdLateQuery(resource)
+    const hold = (): Promise<void> | undefined => resource && holdLateQuery(resource)
+    return this.customCalls.admit()?.then(hold) ?? hold()
   }
 
   /** A client of the branch. Undefined and rejected as `session`. */

@@ -1,9 +1,9 @@
 // Code that a service has put above its pool runs in a transaction, and the driver below it takes the branch from the asynchronous context. That is wrong if
 // the code has a queue, such as p-limit 3, in which the job that ends starts the next one: the next job then runs in the context of another request.
 //
-// So each call of such code is marked in the context. The first request that reaches the pool under a mark belongs to that call. A further one may be the job
-// of any call that is still waiting. If that would change the transaction, the request is turned back before it gets a connection, and the call whose promise
-// or callback receives the error is made again, in its own context.
+// So each call of such code is marked in the context. The first request that reaches the pool under a mark belongs to that call. A further one is either
+// another statement of that call, which then waits for it, or the job of a call that is still waiting. If the marked call ends without the request, and the
+// transaction would change, the request is turned back before it gets a connection. The call that receives the error is made again, in its own context.
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { NoSessionError } from '@verdict/participant'
 import { surroundingWork } from '@verdict/participant/internal'
@@ -20,6 +20,7 @@ interface Call {
   hasArrived: boolean
   /** Whether a request under this mark may be the job of another call. */
   isMarkUsed: boolean
+  hasEnded: boolean
 }
 
 /** What a driver knows about a method that runs a statement. */
@@ -30,8 +31,8 @@ export interface StatementMethod {
   isRepeatable(call: readonly unknown[], answer: unknown, hasCallback: boolean): boolean
 }
 
-/** A call is turned back once for each job that is ahead of it in the queue, so this limits the length of such a queue. */
-const maxRepetitions = 10_000
+/** How often a call is made again before its caller gets the error. */
+const maxRepetitions = 1_000
 
 const marks = new AsyncLocalStorage<Call | undefined>()
 
@@ -59,6 +60,10 @@ export class CustomCalls {
   readonly #strictness: { readonly isStrict: boolean }
   /** Calls that have neither arrived nor ended. It stays empty if the custom code calls the driver at once. */
   readonly #waiting = new Set<Call>()
+  /** Whether a call has received the error of a request that was made under another mark. A further request is then turned back at once. */
+  #losesContext = false
+  /** Calls that were turned back. They enter the custom code one by one, so that each is likely to find room and start in its own context. */
+  readonly #repetitions: (() => void)[] = []
 
   constructor(strictness: { readonly isStrict: boolean }) {
     this.#strictness = strictness
@@ -71,14 +76,13 @@ export class CustomCalls {
 
   /**
    * Notes that a request has reached the pool. The layers of a driver may each do so for the same request.
-   * @returns the error with which the request must fail, if it may belong to another transaction
+   * @returns a promise for which the request must wait, if it may belong to another transaction. It rejects if the request is turned back.
    */
-  admit(): Error | undefined {
+  admit(): Promise<void> | undefined {
     const call = marks.getStore()
     if (call?.calls !== this) return undefined
     if (!call.isMarkUsed) {
-      call.hasArrived = true
-      this.#waiting.delete(call)
+      this.#arrive(call)
       queueMicrotask(() => {
         call.isMarkUsed = true
       })
@@ -87,13 +91,28 @@ export class CustomCalls {
     const waiting = [...this.#waiting]
     // If this is the job of one of them, the queue may later start yet another job under the mark of that one.
     for (const other of waiting) other.isMarkUsed = true
-    return waiting.some(({ owner }) => owner !== call.owner) ? new TurnedBackError() : undefined
+    if (waiting.every(({ owner }) => owner === call.owner)) return undefined
+    const admitting = this.#admitFurther(call)
+    admitting.catch(() => undefined) // only one of the layers that ask for a request waits for the answer
+    return admitting
+  }
+
+  async #admitFurther(call: Call): Promise<void> {
+    if (!this.#losesContext) await afterQueue()
+    if (this.#losesContext || call.hasEnded) throw new TurnedBackError()
+    this.#arrive(call)
   }
 
   /** Returns a method that marks each call of a custom method. Pass `statement` unless the method only lends a connection. */
   marking(method: Method, statement?: StatementMethod): Method {
     const run = (pool: unknown, args: readonly unknown[], repetitions: number): unknown => {
-      const call: Call = { calls: this, owner: surroundingWork()?.unit, hasArrived: false, isMarkUsed: false }
+      const call: Call = {
+        calls: this,
+        owner: surroundingWork()?.unit,
+        hasArrived: false,
+        isMarkUsed: false,
+        hasEnded: false,
+      }
       const callback = args.findLast((one): one is Method => typeof one === 'function')
       /** Ends the call, and returns how to get its real result if this one must not reach the caller. */
       const correction = (error: unknown, answer: unknown): (() => unknown) | undefined => {
@@ -101,7 +120,8 @@ export class CustomCalls {
         this.#end(call)
         if (isTurnedBack(error) && !call.hasArrived && repetitions < maxRepetitions) {
           warnOfDifference(lostContext, undefined)
-          return () => afterQueue().then(() => run(pool, args, repetitions + 1))
+          this.#losesContext = true
+          return () => this.#turnToRepeat().then(() => run(pool, args, repetitions + 1))
         }
         const work = surroundingWork()
         if (error || mayHaveRun || statement === undefined || work === undefined || work.isLate) return undefined
@@ -124,7 +144,7 @@ export class CustomCalls {
       const result = this.#begin(call, () => Reflect.apply(method, pool, marked))
       if (callback) return result
       if (!isPromise(result)) {
-        this.#waiting.delete(call) // such as a stream, whose end cannot be seen
+        this.#stopWaiting(call) // such as a stream, whose end cannot be seen
         return result
       }
       return result.then(
@@ -132,11 +152,34 @@ export class CustomCalls {
         (error: unknown) => (correction(error ?? new Error(), undefined) ?? (() => Promise.reject(error)))(),
       )
     }
-    const admit = (): Error | undefined => this.admit()
+    const admit = (): Promise<void> | undefined => this.admit()
     return function (this: unknown, ...args) {
-      const error = admit() // one custom method may call another
-      return error ? fail(error, args.at(-1)) : run(this, args, 0)
+      const admitting = admit() // one custom method may call another
+      if (admitting === undefined) return run(this, args, 0)
+      return admitting.then(
+        () => run(this, args, 0),
+        (error: Error) => fail(error, args.at(-1)),
+      )
     }
+  }
+
+  #arrive(call: Call): void {
+    call.hasArrived = true
+    this.#stopWaiting(call)
+  }
+
+  #stopWaiting(call: Call): void {
+    this.#waiting.delete(call)
+    if (this.#repetitions.length > 0) this.#repeatNext()
+  }
+
+  #turnToRepeat(): Promise<void> {
+    this.#repeatNext()
+    return new Promise((resolve) => this.#repetitions.push(resolve))
+  }
+
+  #repeatNext(): void {
+    setImmediate(() => this.#waiting.size === 0 && this.#repetitions.shift()?.())
   }
 
   #begin(call: Call, invoke: () => unknown): unknown {
@@ -151,7 +194,8 @@ export class CustomCalls {
 
   #end(call: Call): void {
     call.isMarkUsed = true
-    this.#waiting.delete(call)
+    call.hasEnded = true
+    this.#stopWaiting(call)
   }
 }
 
@@ -161,7 +205,7 @@ export function isBeforeDriver(): boolean {
   return call !== undefined && !call.hasArrived && !call.isMarkUsed
 }
 
-/** Waits until the queue has failed its other jobs too. A call that came back earlier would be started by one of them again. */
+/** Waits until the queue has passed on the results of the jobs that have ended, and has started the next ones. */
 function afterQueue(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }
