@@ -7,6 +7,7 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { NoSessionError } from '@verdict/participant'
 import { surroundingWork } from '@verdict/participant/internal'
+import { timers } from '@verdict/runtime'
 import { checkDifference, type PoolDifference, warnOfDifference } from '../branch/pool-differences.ts'
 
 type Method = (...call: readonly unknown[]) => unknown
@@ -83,7 +84,7 @@ export class CustomCalls {
     if (call?.calls !== this) return undefined
     if (!call.isMarkUsed) {
       this.#arrive(call)
-      queueMicrotask(() => {
+      timers.queueMicrotask(() => {
         call.isMarkUsed = true
       })
       return undefined
@@ -179,7 +180,7 @@ export class CustomCalls {
   }
 
   #repeatNext(): void {
-    setImmediate(() => this.#waiting.size === 0 && this.#repetitions.shift()?.())
+    timers.setImmediate(() => this.#waiting.size === 0 && this.#repetitions.shift()?.())
   }
 
   #begin(call: Call, invoke: () => unknown): unknown {
@@ -207,7 +208,7 @@ export function isBeforeDriver(): boolean {
 
 /** Waits until the queue has passed on the results of the jobs that have ended, and has started the next ones. */
 function afterQueue(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve))
+  return new Promise((resolve) => timers.setImmediate(resolve))
 }
 
 function isTurnedBack(error: unknown): boolean {
