@@ -92,9 +92,16 @@ export const releaseMutants: readonly Mutant[] = [
   {
     fault: 'the code before a hot reload starts when NATS returns',
     package: 'service',
-    code: 'if (this.#options.takeOver) starters.get(key)?.cancel()',
+    code: 'this.#starter?.cancel()',
     replacement: '',
     caughtBy: [outage],
+  },
+  {
+    fault: 'the code before a hot reload keeps its election and its locks',
+    package: 'service',
+    code: 'this.#options.takeOver ? [...running] : []',
+    replacement: '[...running].slice(0, 0)',
+    caughtBy: [test('service/take-over', 'takeOver ends the election, locks and watches of a service with a database')],
   },
   {
     fault: 'a service starts with an unfit database while NATS is down',

@@ -1,4 +1,5 @@
 import { syncBuiltinESMExports } from 'node:module'
+import { constants } from 'node:os'
 import { sharedValue } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
@@ -22,6 +23,12 @@ const othersMs = 10_000
  */
 const repeatedMs = 1_000
 
+/** A signal within this time after the first is a copy of it. A terminal signals all its processes, and npm or a watcher also passes the signal on. */
+const copiesMs = 400
+
+/** A step of the shutdown that takes longer than this logs what it waits for. */
+const silentMs = 1_000
+
 /** What the shutdown needs from the result of `startService`. */
 interface Service {
   pause(): void
@@ -44,6 +51,10 @@ class GracefulShutdown {
   readonly #signals = new Set<EndSignal>()
   #progress: 'none' | 'underway' | 'done' = 'none'
   #isRepeated = false
+  #expectsCopies = true
+  /** The listeners of the signals when the last one arrived, apart from its copies. */
+  #listeners: readonly unknown[] = []
+  #releaseExit: ((code?: number) => void) | undefined
 
   get hasBegun(): boolean {
     return this.#progress !== 'none'
@@ -54,31 +65,59 @@ class GracefulShutdown {
     this.#signals.add(signal)
     // Before other listeners, so that one added by `once` is still counted. All run in the asynchronous context in which the first was
     // added.
-    inRootContext(() => process.prependListener(signal, () => this.#receive(process.listenerCount(signal) === 1)))
+    inRootContext(() => process.prependListener(signal, () => this.#receive(signal)))
   }
 
-  #receive(isAlone: boolean): void {
-    if (this.#progress === 'none') void this.#shutDown(isAlone)
-    else if (isAlone) {
-      this.#isRepeated = true
-      if (this.#progress === 'done') this.#exitSoon()
+  #receive(signal: EndSignal): void {
+    const isAlone = process.listenerCount(signal) === 1
+    const listeners = endSignals.flatMap((each) => process.rawListeners(each))
+    if (this.#progress === 'none') {
+      this.#listeners = listeners
+      this.#ignoreCopies()
+      void this.#shutDown(isAlone)
+      return
     }
+    if (!this.#expectsCopies) {
+      // A framework that has finished removes its listener, and sends the signal again.
+      const isFromFramework = this.#listeners.some((listener) => !listeners.includes(listener as never))
+      if (!isFromFramework) this.#exitAtOnce(signal)
+      this.#listeners = listeners
+    }
+    if (!isAlone) return
+    this.#isRepeated = true
+    if (this.#progress === 'done') this.#exitSoon()
+  }
+
+  /** Node reads signals after timers and before immediates, so a copy that arrived while the event loop was blocked still counts as one. */
+  #ignoreCopies(): void {
+    const end = (): void => {
+      this.#expectsCopies = false
+    }
+    timers.setTimeout(() => timers.setImmediate(end), copiesMs).unref()
+  }
+
+  /** Exits with the code that shells use for the signal. For transactions this is the same as a crash. */
+  #exitAtOnce(signal: EndSignal): void {
+    process.stderr.write(`Verdict received a second signal (${signal}), and exits without finishing the shutdown.\n`)
+    const code = 128 + constants.signals[signal]
+    this.#releaseExit?.(code)
   }
 
   async #shutDown(isAlone: boolean): Promise<void> {
     this.#progress = 'underway'
-    const releaseExit = holdExit()
+    this.#releaseExit = holdExit()
     try {
       for (const service of services) service.pause()
-      await this.#requests.end()
-      await Promise.allSettled([...services].map((service) => service.stop()))
-      await stopInstances()
+      await waitFor(() => this.#requests.describe(), this.#requests.end())
+      const stopping = Promise.allSettled([...services].map((service) => service.stop()))
+      await waitFor(() => 'running transactions and deferred calls', stopping.then(stopInstances))
     } finally {
-      await flushTelemetry()
+      await waitFor(() => 'the export of telemetry', flushTelemetry())
       this.#progress = 'done'
-      releaseExit()
+      this.#releaseExit()
     }
     if (isAlone) process.exit()
+    if (!this.#isRepeated) logIfSlow(() => 'another listener of the signal to end the process')
     this.#exitSoon()
   }
 
@@ -88,11 +127,31 @@ class GracefulShutdown {
   }
 }
 
+/** Logs what the shutdown waits for, unless the returned function is called within a second. */
+function logIfSlow(describe: () => string): () => void {
+  let isWaiting = true
+  const log = (): void => {
+    if (!isWaiting) return
+    process.stderr.write(
+      `Verdict is shutting down, and waits for ${describe()}. To exit at once, press Ctrl-C or send the signal again.\n`,
+    )
+  }
+  // This immediate runs after that of `#ignoreCopies`, so the advice is true even if the event loop was blocked.
+  timers.setTimeout(() => timers.setImmediate(log), silentMs).unref()
+  return () => {
+    isWaiting = false
+  }
+}
+
+async function waitFor(describe: () => string, step: Promise<unknown>): Promise<void> {
+  await step.finally(logIfSlow(describe))
+}
+
 /**
  * Delays calls of `process.exit` until the returned function is called. Other listeners of the signal, such as telemetry, often end the
- * process when they are done.
+ * process when they are done. A code that is passed to the returned function replaces theirs.
  */
-function holdExit(): () => void {
+function holdExit(): (code?: number) => void {
   const exit = Reflect.get(process, 'exit') as Exit
   let exitArgs: Parameters<Exit> | undefined
   const replaceExit = (by: (...args: Parameters<Exit>) => void): void => {
@@ -102,8 +161,9 @@ function holdExit(): () => void {
   replaceExit((...args) => {
     exitArgs ??= args
   })
-  return () => {
+  return (code) => {
     replaceExit(exit)
+    if (code !== undefined) exit(code)
     if (exitArgs !== undefined) exit(...exitArgs)
   }
 }

@@ -1,11 +1,32 @@
 import { subscribe } from 'node:diagnostics_channel'
-import type { Server as HttpServer, ServerResponse } from 'node:http'
-import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
+import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
 import type { Server, Socket } from 'node:net'
 import { timers } from '@verdict/runtime'
 
 /** Longest wait for open requests. Together with the wait for branches it is below the 30 s after which Kubernetes kills a process. */
 const answeringMs = 10_000
+
+/** How often a shutdown looks for event streams. Node does not announce that a response has become one. */
+const streamCheckMs = 100
+
+/** How many requests a description names, so that it fits in one line of a log. */
+const maxNamed = 5
+
+type Response = ServerResponse | ServerHttp2Stream
+
+/** A request as it has arrived. Routers change the `url` of the original. */
+interface RequestLine {
+  readonly method: string | undefined
+  readonly url: string | undefined
+}
+
+/** The message of the channel `http.server.request.start`. */
+interface RequestStart {
+  readonly server: HttpServer
+  readonly request: IncomingMessage
+  readonly response: ServerResponse
+}
 
 /** A server, or a connection of HTTP/2. After `close` it accepts no new requests, and still answers the open ones. */
 type Acceptor = Server | ServerHttp2Session
@@ -14,45 +35,67 @@ type Acceptor = Server | ServerHttp2Session
 export class OpenRequests {
   readonly #acceptors = new Set<Acceptor>()
   readonly #watched = new WeakSet<Server>()
-  readonly #open = new Set<ServerResponse | ServerHttp2Stream>()
+  readonly #open = new Map<Response, RequestLine>()
   #whenAnswered: (() => void) | undefined
 
   constructor() {
     subscribe('http.server.request.start', (message) => {
-      const { server, response } = message as { readonly server: HttpServer; readonly response: ServerResponse }
-      this.#began(response, [server])
+      const { server, request, response } = message as RequestStart
+      this.#began({ method: request.method, url: request.url }, response, [server])
     })
     // Node 22 announces no HTTP/2 requests, but each connection before its first request. Servers of other protocols never emit `stream`.
     subscribe('net.server.socket', (message) => {
       const { server } = (message as { readonly socket: Socket & { readonly server?: Server } }).socket
       if (server === undefined || this.#watched.has(server)) return
       this.#watched.add(server)
-      server.on('stream', (stream: ServerHttp2Stream) =>
-        this.#began(stream, [server, ...(stream.session ? [stream.session as ServerHttp2Session] : [])]),
-      )
+      server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
+        const sessions = stream.session ? [stream.session as ServerHttp2Session] : []
+        this.#began({ method: headers[':method'], url: headers[':path'] }, stream, [server, ...sessions])
+      })
     })
   }
 
-  /** Accepts no new requests. Resolves once the open ones are answered, or after 10 s. */
+  /** Accepts no new requests, and closes event streams. Resolves once the other requests are answered, or after 10 s. */
   async end(): Promise<void> {
     const answered = new Promise<void>((resolve) => {
       this.#whenAnswered = resolve
     })
     for (const acceptor of this.#acceptors) stopAccepting(acceptor)
-    for (const response of this.#open) announceEnd(response)
+    for (const response of this.#open.keys()) announceEnd(response)
     if (this.#open.size === 0) return
     const timer = timers.setTimeout(() => this.#whenAnswered?.(), answeringMs)
+    const check = timers.setInterval(() => this.#closeEventStreams(), streamCheckMs)
     await answered
     timers.clearTimeout(timer)
+    timers.clearInterval(check)
   }
 
-  #began(response: ServerResponse | ServerHttp2Stream, acceptors: readonly Acceptor[]): void {
+  /** Names the open requests for a log, without their query strings, which may contain secrets. */
+  describe(): string {
+    const { size } = this.#open
+    const named = [...this.#open.values()]
+      .slice(0, maxNamed)
+      .map(({ method, url = '' }) => `${method} ${url.split('?')[0]}`)
+    if (size > maxNamed) named.push('...')
+    return `${size} HTTP ${size === 1 ? 'request' : 'requests'} (${named.join(', ')})`
+  }
+
+  /**
+   * Closes the streams that an `EventSource` reads, because they never end and their clients reconnect. A stream that answers a POST is the result
+   * of some work, and gets its time. This uses `destroy`, because after `end` the next write of the application would be an uncaught error.
+   */
+  #closeEventStreams(): void {
+    for (const [response, { method }] of this.#open)
+      if (method === 'GET' && !response.writableEnded && isEventStream(response)) response.destroy()
+  }
+
+  #began(request: RequestLine, response: Response, acceptors: readonly Acceptor[]): void {
     for (const acceptor of acceptors) {
       if (this.#acceptors.has(acceptor)) continue
       this.#acceptors.add(acceptor)
       acceptor.once('close', () => this.#acceptors.delete(acceptor))
     }
-    this.#open.add(response)
+    this.#open.set(response, request)
     response.once('close', () => {
       this.#open.delete(response)
       if (this.#open.size === 0) this.#whenAnswered?.()
@@ -61,6 +104,17 @@ export class OpenRequests {
     for (const acceptor of acceptors) stopAccepting(acceptor)
     announceEnd(response)
   }
+}
+
+function isEventStream(response: Response): boolean {
+  // `getHeader` does not return what was passed to `writeHead`, so this reads the text that Node has made of the headers.
+  const head =
+    'setHeader' in response
+      ? (Reflect.get(response, '_header') ?? `content-type: ${String(response.getHeader('content-type'))}`)
+      : Object.entries(response.sentHeaders ?? {})
+          .map(([name, value]) => `${name}: ${String(value)}`)
+          .join('\n')
+  return /^content-type: *text\/event-stream/im.test(String(head))
 }
 
 /** Closes a server. Most services close it, too, at the signal: their later `close` gets no error, and calls back as usual. */
@@ -74,6 +128,6 @@ function stopAccepting(acceptor: Acceptor): void {
 }
 
 /** Notifies an HTTP/1 client that the connection closes after this response. Its next request then goes to another process. */
-function announceEnd(response: ServerResponse | ServerHttp2Stream): void {
+function announceEnd(response: Response): void {
   if ('setHeader' in response && !response.headersSent) response.setHeader('connection', 'close')
 }

@@ -36,7 +36,12 @@ const getHttp1 = async (port: number): Promise<string> => await (await fetch(`ht
 function run(program: string, servers: string, args: readonly string[], before: readonly string[] = []) {
   const [execPath, ...execArgv] = [...before, process.execPath, ...startOptions]
   const env = { ...process.env, [natsVariables.servers]: servers }
-  const child = fork(join(import.meta.dirname, program), args, { env, execPath, execArgv })
+  const child = fork(join(import.meta.dirname, program), args, {
+    env,
+    execPath,
+    execArgv,
+    silent: program === 'streaming.ts',
+  })
   const guard = new Guard('KILL')
   guard.watch(child)
   void ended(child).then(() => guard.release())
@@ -69,7 +74,6 @@ describe('at the signal a process accepts no requests, answers the open ones, st
     await once(child, 'message')
     child.kill('SIGTERM')
     await expect.poll(() => isOpen(port), { timeout: 10_000 }).toBe(false)
-    if (!others.includes('framework')) child.kill('SIGTERM') // as npm does
     child.send('answer')
     expect(await answer).toBe('served')
     const answeredAtMs = performance.now()
@@ -77,6 +81,85 @@ describe('at the signal a process accepts no requests, answers the open ones, st
     expect(child.exitCode).toBe(code)
     if (others !== 'code that does not end the process') expect(performance.now() - answeredAtMs).toBeLessThan(promptMs)
   })
+})
+
+/** Starts a server whose responses stay open, and collects what it logs. */
+async function startStreaming(others: string, protocol = 'HTTP/1') {
+  const child = run('streaming.ts', nats.url, [others, protocol])
+  let log = ''
+  child.stderr?.on('data', (chunk) => {
+    log += chunk
+  })
+  const [port] = (await once(child, 'message')) as [number]
+  const logged = (words: string) => expect.poll(() => log, { timeout: 30_000 }).toContain(words)
+  return { child, url: `http://127.0.0.1:${port}`, log: () => log, logged }
+}
+
+describe('a shutdown closes an event stream, and still answers other requests', () => {
+  test('over HTTP/1, however and whenever the content type was set', async () => {
+    const { child, url } = await startStreaming('no other listener')
+    const streams = await Promise.all(['write-head', 'set-header', 'late'].map((path) => isAsked(path)))
+    const work = await fetch(`${url}/write-head`, { method: 'POST' })
+    child.kill('SIGINT')
+    for (const { closed } of streams) await closed
+    child.send('answer')
+    expect(await work.text()).toMatch(/served$/)
+    await ended(child)
+    expect(child.exitCode).toBe(0)
+
+    async function isAsked(path: string) {
+      const asked = new Promise((resolve) => child.on('message', (message) => message === `/${path}` && resolve(path)))
+      const reading = fetch(`${url}/${path}`).then((response) => response.text())
+      const closed = reading.catch(() => undefined)
+      await asked
+      return { closed }
+    }
+  })
+
+  test('over HTTP/2', async () => {
+    const { child, url } = await startStreaming('no other listener', 'HTTP/2')
+    const session = connectHttp2(url).on('error', () => undefined)
+    const [stream, work] = [session.request({ ':path': '/write-head' }), session.request({ ':path': '/slow' })]
+    await Promise.all([once(stream, 'response'), once(work, 'response')])
+    child.kill('SIGINT')
+    await text(stream).catch(() => undefined)
+    child.send('answer')
+    expect(await text(work)).toMatch(/served$/)
+    await ended(child)
+    session.destroy()
+    expect(child.exitCode).toBe(0)
+  })
+})
+
+test.for([
+  ['no other listener', 'SIGINT', 130],
+  ['a listener that blocks while a copy of the signal arrives', 'SIGTERM', 143],
+] as const)(
+  'a slow shutdown logs what it waits for, and exits at a second signal, beside %s',
+  async ([others, signal, code]) => {
+    const { child, url, log, logged } = await startStreaming(others)
+    const reading = (await fetch(`${url}/slow?token=secret`)).text().catch(() => undefined)
+    child.kill(signal)
+    await logged('waits for 1 HTTP request (GET /slow).')
+    expect(log()).not.toContain('second signal')
+    child.kill(signal)
+    await ended(child)
+    await reading
+    expect(child.exitCode).toBe(code)
+  },
+)
+
+test('a signal that a framework repeats after a second does not cut the shutdown short', async () => {
+  const { child, url, logged } = await startStreaming('a framework')
+  const response = await fetch(`${url}/slow`)
+  child.kill('SIGTERM')
+  await logged('waits for 1 HTTP request')
+  child.send('repeat')
+  await logged('repeated')
+  child.send('answer')
+  expect(await response.text()).toMatch(/served$/)
+  await ended(child)
+  expect(child.exitCode).toBe(0)
 })
 
 /** Starts a program as the first process of a namespace, as in a container. No signal ends such a process by default. */

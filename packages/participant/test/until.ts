@@ -60,4 +60,12 @@ const answer = (_request: object, response: { end(text: string): unknown }): voi
   process.send?.('asked')
 }
 const server = protocol === 'HTTP/2' ? createHttp2Server(answer) : createServer(answer)
+if (!others.includes('framework')) {
+  // A copy of the signal arrives just after the shutdown has begun, as it does under npm.
+  const close = server.close.bind(server)
+  Reflect.set(server, 'close', (done?: () => void) => {
+    if (server.listening) process.kill(process.pid, 'SIGTERM')
+    return close(done)
+  })
+}
 server.listen(0, '127.0.0.1', () => process.send?.((server.address() as AddressInfo).port))

@@ -20,17 +20,19 @@ test('a service that starts in an outage migrates, fails its transactions quickl
   const replica = await createReplica(nats.url, stack)
   await nats.kill()
   const [migrate, onEvent] = [vi.fn(), vi.fn()]
+  const oldDatabase = memoryResource()
+  const recoverOld = vi.spyOn(oldDatabase, 'inDoubt')
   const startVersion = (version: string) =>
     startService({
       ...quiet,
       name: 'stock',
       servers: nats.url,
-      database: memoryResource(),
+      database: version === 'old' ? oldDatabase : memoryResource(),
       operations: { version: (_input: undefined) => version },
       takeOver: true,
       ...(version === 'new' && { migrate, onEvent }),
     })
-  await using replaced = await startVersion('old')
+  await using _replaced = await startVersion('old')
   await using stock = await startVersion('new')
   expect(migrate).toHaveBeenCalledOnce()
   const [setting, election] = [stock.setting<number>('limit'), stock.election('cleaner')]
@@ -46,6 +48,7 @@ test('a service that starts in an outage migrates, fails its transactions quickl
   expect(work).not.toHaveBeenCalled()
   expect(onEvent).toHaveBeenCalledOnce()
 
+  recoverOld.mockClear()
   await nats.restart()
   await replica.start()
   expect((await Promise.all(waiting))[1]).toBe('led')
@@ -55,7 +58,7 @@ test('a service that starts in an outage migrates, fails its transactions quickl
   await expect.poll(version, { timeout: 60_000 }).toMatchObject({ value: 'new' })
   expect(migrate).toHaveBeenCalledOnce()
   // The code before the hot reload has never started.
-  await expect(replaced.transaction(work)).rejects.toMatchObject({ code: 'unavailable' })
+  expect(recoverOld).not.toHaveBeenCalled()
 })
 
 test('an unfit database or a failing migration fails the start during an outage', async () => {
