@@ -240,8 +240,8 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H6: a misspelled routes option allows every route',
     package: 'participant',
-    code: 'if (unknown !== undefined) throw bad(`it has',
-    replacement: 'if (false) throw bad(`it has',
+    code: 'if (unknown !== undefined) throw bad(`http has',
+    replacement: 'if (false) throw bad(`http has',
     caughtBy: routes('rejects a bad http option: the unknown field route'),
   },
   {
@@ -250,6 +250,13 @@ export const httpMutants: readonly Mutant[] = [
     code: "URL.parse(path, 'http://host')?.pathname === path && ",
     replacement: '',
     caughtBy: routes('paths that a router may read in another way'),
+  },
+  {
+    fault: 'H6: a parameter of a listed route matches several segments',
+    package: 'participant',
+    code: "if (parameter.test(segment)) return '/[^/]+'",
+    replacement: "if (parameter.test(segment)) return '/.+'",
+    caughtBy: [test('participant/route-list', 'matches its route, and no longer or shorter path')],
   },
   {
     fault: 'H6: a path with a semicolon matches a listed route',

@@ -8,7 +8,7 @@ export function socketFor(url: URL | undefined): RequestSocket | Error | undefin
   const participant = serviceAt(url)
   if (participant === undefined)
     return calls.fail(
-      `A request to ${url.origin} has a path that none of the services in joinHttp has, so it would commit independently. Declare the service without a path, or make the request in outside(() => …).`,
+      `A request to ${url.origin} has a path that none of the declared services has, so it would commit independently. Declare the service without a path, or make the request in outside(() => …).`,
     )
   try {
     return new RequestSocket(calls, participant)

@@ -19,7 +19,7 @@ export function readBaseUrl(what: string, value: unknown): URL {
 export function declareServices(services: object): void {
   const added = Object.entries(services).flatMap(([name, urls]: [string, unknown]) =>
     [urls].flat().map((value): DeclaredUrl => {
-      const { origin, pathname } = readBaseUrl(`The URL of ${name} in joinHttp`, value)
+      const { origin, pathname } = readBaseUrl(`The URL of ${name}`, value)
       return { participant: participantName(name), origin, prefix: pathname.replace(/\/+$/, '') }
     }),
   )
@@ -28,7 +28,7 @@ export function declareServices(services: object): void {
     const other = all.find((one) => one.participant !== participant && one.origin === origin && one.prefix === prefix)
     if (other !== undefined)
       throw new TypeError(
-        `joinHttp was given the same URL for ${participant} and ${other.participant}, so their requests cannot be distinguished. Give each service its own origin or path.`,
+        `The same URL is declared for ${participant} and ${other.participant}, so their requests cannot be distinguished. Give each service its own origin or path.`,
       )
   }
   declarations.services = all.toSorted((a, b) => b.prefix.length - a.prefix.length)

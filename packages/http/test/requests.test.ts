@@ -322,8 +322,8 @@ describe('a request to a declared service never uses the network in a transactio
   })
 
   test.each(['/stockings', '/stock/../other'])('a path outside the declared one is refused: %s', async (path) => {
-    expect(await abortOf(() => post(gateway + path))).toMatch('has a path that none of the services')
-    expect(await abortOf(() => send(gateway, { path }))).toMatch('has a path that none of the services')
+    expect(await abortOf(() => post(gateway + path))).toMatch('has a path that none of the declared services')
+    expect(await abortOf(() => send(gateway, { path }))).toMatch('has a path that none of the declared services')
     expect(arrived).toBe(0)
   })
 
@@ -1046,9 +1046,9 @@ describe('joinHttp', () => {
   })
 
   test.each<[string, () => unknown]>([
-    ['The URL of stock in joinHttp is undefined', () => joinHttp({ stock: undefined })],
+    ['The URL of stock is undefined', () => joinHttp({ stock: undefined })],
     ['is not an http: or https: URL', () => joinHttp({ stock: stock.replace('http://', '') })],
-    ['the same URL for other and stock', () => joinHttp({ other: `${stock}/` })],
+    ['The same URL is declared for other and stock', () => joinHttp({ other: `${stock}/` })],
     ['expected the URL of each participant', () => joinHttp([stock] as never)],
     ['expected true or false', () => joinHttp({ stock: undeclared }, { strict: 'yes' as never })],
     ['An element of allow', () => joinHttp({ stock: undeclared }, { allow: ['search'] })],

@@ -23,7 +23,7 @@ export function takeStore(storePath: string): StoreOwnership {
   const folder = realpathSync(storePath)
   if (ownedHere.has(folder)) {
     throw new ResourceUnfitError(
-      `The LMDB store ${storePath} is already in use by this process, probably by an instance from before a hot reload. Pass takeOver: true to serve, which stops that instance first, or stop the instance yourself.`,
+      `The LMDB store ${storePath} is already in use by this process, probably by an instance from before a hot reload. Pass the option takeOver: true, which stops that instance first, or stop the instance yourself.`,
     )
   }
   const locks = takeLocks(folder, storePath)

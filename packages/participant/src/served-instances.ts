@@ -76,7 +76,7 @@ export async function stopInstances(): Promise<void> {
 
 function warn(name: string): void {
   process.emitWarning(
-    `This process serves ${name} more than once, so an earlier instance handles some of the calls with its own code. If you use hot reloading, pass takeOver: true to serve.`,
+    `This process serves ${name} more than once, so an earlier instance handles some of the calls with its own code. If you use hot reloading, pass the option takeOver: true.`,
     { code: 'VERDICT_SERVED_TWICE' },
   )
 }

@@ -87,7 +87,7 @@ test('a process that serves a name twice is warned, unless the first instance ha
   await using _first = await serve()
   expect(warn).not.toHaveBeenCalled()
   await using _second = await serve()
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('pass takeOver: true to serve'), {
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('pass the option takeOver: true'), {
     code: 'VERDICT_SERVED_TWICE',
   })
   warn.mockRestore()

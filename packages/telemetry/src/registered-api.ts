@@ -108,10 +108,10 @@ function checkProviders(): void {
   if (tracers === undefined && meters === undefined && isConfigured(process.env))
     warnOfLostTelemetry(
       'OTEL_* variables configure an exporter, but no OpenTelemetry SDK is registered in this process, so the spans and metrics of Verdict are not ' +
-        "exported. Start your SDK, or call startTelemetry() of 'verdict/telemetry', before connect() and serve().",
+        "exported. Start your SDK, or call startTelemetry() of 'verdict/telemetry', before you start Verdict.",
     )
   else if (meters !== undefined && hasMeterWithoutSdk)
     warnOfLostTelemetry(
-      'The OpenTelemetry SDK was started after Verdict, so the metrics of Verdict are not exported. Start the SDK before connect() and serve().',
+      'The OpenTelemetry SDK was started after Verdict, so the metrics of Verdict are not exported. Start the SDK before you start Verdict.',
     )
 }

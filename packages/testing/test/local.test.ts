@@ -238,7 +238,10 @@ describe('an error of local work', () => {
 
   test.each([
     [0, /: nothing to pay\. A call that fails aborts the whole transaction/],
-    [-1, /: Error: less than nothing\. Add its class to the refusals .* its HTTP status\. A call that fails aborts/],
+    [
+      -1,
+      /: Error: less than nothing\. Add its class to the option refusals, .* its HTTP status\. A call that fails aborts/,
+    ],
   ])('appears as a complete message before the advice: %j', async (cents, pattern) => {
     const run = verdict.client.transaction(async (tx) => {
       await tx

@@ -411,7 +411,7 @@ describe('code that uses the database gets', () => {
     const { reason } = await abortedBy(
       run(() => Promise.allSettled([orders.add('orders'), new AmbientStore().add('x')])),
     )
-    expect(reason.message).toMatch(/Await serve\(\)/)
+    expect(reason.message).toMatch(/Await startService or serve\(\)/)
   })
 
   test('an error in an operation on another database', async () => {

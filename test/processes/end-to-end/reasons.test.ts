@@ -179,7 +179,7 @@ describe('the error names the cause, the participant and whether to retry, for',
 
   test.each([
     ['a statement that takes too long', 'resource-refused', true, '«select pg_sleep(…)»: canceling statement'],
-    ['a lock that another session holds', 'lock-timeout', true, '3000 ms (settings.lockTimeoutMs of serve)'],
+    ['a lock that another session holds', 'lock-timeout', true, '3000 ms (settings.lockTimeoutMs)'],
     ['a lock that is not waited for', 'lock-timeout', true, 'waiting for a lock'],
     ['a change since the snapshot', 'not-serializable', true, 'other transactions'],
     ['a session that is ended', 'resource-refused', true, 'administrator command'],

@@ -117,7 +117,7 @@ const troubles: Readonly<Record<string, (context: TestContext) => Promise<Troubl
   },
   async 'a service whose LMDB store this very process has'() {
     const before = await serving(stock('reloaded'))()
-    const message = /already in use by this process.*Pass takeOver: true to serve/
+    const message = /already in use by this process.*Pass the option takeOver: true/
     return { start: serving(stock('reloaded')), message, fix: async () => before[Symbol.asyncDispose]() }
   },
   async 'a service whose LMDB store cannot have its folder'() {

@@ -227,7 +227,7 @@ function withUpgradeAdvice(
     lacksOperationBefore04(reason, `${participant}.${sent}`) ||
     (reason.code === 'malformed-message' && operation.args.length > maxPayloadBytes)
   if (!isOlder) return reason
-  const message = `An instance of ${participant} runs a version of Verdict before 0.4, which accepts neither calls from other participants nor HTTP requests. Upgrade ${participant}, and set the callers of its defineParticipant.`
+  const message = `An instance of ${participant} runs a version of Verdict before 0.4, which accepts neither calls from other participants nor HTTP requests. Upgrade ${participant}, and set its option callers.`
   return { ...reason, message, operation: operation.name }
 }
 

@@ -631,7 +631,7 @@ const tooManyCalls: Reason = {
 function tooManyWaiting({ maxWaitingCalls }: Pick<BranchLimits, 'maxWaitingCalls'>): Reason {
   return {
     code: reasonCodes.overloaded,
-    message: `The branch has reached the limit of ${maxWaitingCalls} waiting calls (settings.maxWaitingCalls of serve). Wait for replies before you send more calls.`,
+    message: `The branch has reached the limit of ${maxWaitingCalls} waiting calls (settings.maxWaitingCalls). Wait for replies before you send more calls.`,
     retryable: false,
     limit: 'maxWaitingCalls',
   }
@@ -1077,7 +1077,7 @@ function budgetSpent({ stage, running, endReadOnly, started, calls }: Branch): R
 function idle({ idleMs }: BranchLimits): Reason {
   return {
     code: reasonCodes.budgetSpent,
-    message: `The branch was rolled back because it received no call for ${idleMs} ms (settings.idleMs of serve).`,
+    message: `The branch was rolled back because it received no call for ${idleMs} ms (settings.idleMs).`,
     retryable: true,
   }
 }

@@ -6,6 +6,7 @@ import { Refusal } from '../contract/refusal.ts'
 import type { Run } from '../contract/run.ts'
 import { ParticipantError } from '../core/errors.ts'
 import { isStarting } from './fastify.ts'
+import { describeEntries, matches, type RouteEntry, readEntry } from './route-list.ts'
 import { serveRequest } from './serve-request.ts'
 
 // The entry point of HTTP in a participant: the `http` option, and which requests it accepts. `serve-request.ts` gives a request to the server.
@@ -34,7 +35,7 @@ export interface Routes {
   readonly server: Server | SecureServer
   /** The server or request listener that the application has passed. */
   readonly given: object
-  readonly allowed: readonly RegExp[] | undefined
+  readonly allowed: readonly RouteEntry[] | undefined
 }
 
 /** A request that may be served. */
@@ -48,7 +49,7 @@ interface FoundRoute {
 export function readRoutes(participant: string, option: unknown, hasCallers: boolean): Routes | undefined {
   if (option === undefined) return undefined
   const bad = (why: string): ParticipantError =>
-    new ParticipantError('bad-definition', `The http option of ${participant} cannot be used: ${why}`)
+    new ParticipantError('bad-definition', `${participant} cannot serve its routes in transactions: ${why}`)
   // A Fastify application is a plain object with a `server`, too.
   const isLong =
     Object.getPrototypeOf(option ?? 0) === Object.prototype &&
@@ -57,10 +58,10 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
   const { server, routes, ...others }: Record<string, unknown> = isLong ? Object(option) : { server: option }
   // A warning would not be enough, because a misspelled `routes` allows every route.
   const [unknown] = Object.keys(others)
-  if (unknown !== undefined) throw bad(`it has the unknown field ${unknown}. Expected server and routes.`)
+  if (unknown !== undefined) throw bad(`http has the unknown field ${unknown}. Expected server and routes.`)
   if (!(server instanceof Server || server instanceof SecureServer || typeof server === 'function'))
     throw bad(
-      `it is ${kindOf(server)}. Expected a server of node:http or node:https, an Express application, or app.server of Fastify. HTTP/2 servers are not supported.`,
+      `http is ${kindOf(server)}. Expected a server of node:http or node:https, an Express application, or app.server of Fastify. For Koa, Hono and Hapi, see docs/guides/http.md#koa-hono-and-hapi. HTTP/2 servers are not supported.`,
     )
   if (!hasCallers)
     throw bad(
@@ -68,9 +69,14 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
     )
   if (routes !== undefined && !Array.isArray(routes)) throw bad(`routes is ${kindOf(routes)}: expected a list.`)
   const allowed = routes?.map((route: unknown) => {
-    const [, method, path] = /^([A-Z-]+|\*) +(\/[^\s?*]*(?:(?<=\/)\*)?)$/.exec(String(route).trim()) ?? []
-    if (method !== undefined && path !== undefined && !/\/:[\w-]*[^\w/-]/.test(path)) return routePattern(method, path)
-    throw bad(`${JSON.stringify(route)} is not a route. Expected a method and a path, such as 'POST /items/:id'.`)
+    const entry = readEntry(route)
+    if (entry === undefined)
+      throw bad(`${JSON.stringify(route)} is not a route. Expected a method and a path, such as 'POST /items/:id'.`)
+    if (entry.fault !== undefined)
+      warnOnce(`The entry '${entry.text}' in the routes of ${participant} can never match: ${entry.fault}.`, {
+        code: 'VERDICT_ROUTE_NEVER_MATCHES',
+      })
+    return entry
   })
   const own = typeof server === 'function' ? createServer(server as RequestListener) : server
   return { server: own, given: server, allowed }
@@ -85,15 +91,6 @@ export function warnOfUnlistedRoutes(participant: string, routes: Routes | undef
   )
 }
 
-function routePattern(method: string, path: string): RegExp {
-  const segments = path.split('/').filter((segment) => segment !== '')
-  const patterns = segments.map((segment) => {
-    if (segment === '*') return '(?:/.*)?'
-    return segment.startsWith(':') ? '/[^/]+' : `/${encodeURI(segment).replaceAll(/[^\w%]/g, '\\$&')}`
-  })
-  return new RegExp(`^${method === '*' ? '\\S+' : method} ${patterns.join('')}/?$`)
-}
-
 /**
  * Checks the request of an `(http)` call.
  * @throws Refusal if the participant does not serve it
@@ -103,7 +100,7 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
   const refuse = (message: string): Refusal => new Refusal(reasonCodes.callNotAllowed, message)
   if (routes === undefined)
     throw refuse(
-      `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option of defineParticipant, or set http in VerdictModule.`,
+      `${participant} received an HTTP request in a transaction, but does not serve its routes there. Pass its server as the http option, and list the routes in routes. With VerdictModule, only list the routes.`,
     )
   // Their senders expect an encoded value, and cannot make the requests that the route delegates (rule H7).
   if (origin?.delegate === undefined) throw refuse('HTTP requests cannot be made by submit or as deferred calls.')
@@ -114,17 +111,15 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
     throw new Refusal(reasonCodes.invalidInput, `The input of ${participant}.(http) is not one HTTP/1.1 request.`)
   const { method } = head
   const [path = ''] = head.target.split(/[?#]/, 1)
-  // Routers differ in how they read a path such as /items/../admin, and Fastify 4 ends a path at a semicolon.
-  const isPlain = URL.parse(path, 'http://host')?.pathname === path && !path.includes(';')
-  if (routes.allowed?.some((pattern) => isPlain && pattern.test(`${method} ${path}`)) === false)
+  if (routes.allowed?.some(({ pattern }) => matches(pattern, method, path)) === false)
     throw refuse(
-      `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of startService in ${participant} (http.routes if it uses defineParticipant), or make the request in outside(() => …).`,
+      `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of ${participant}, or make the request in outside(() => …). Its routes are: ${describeEntries(routes.allowed, path)}.`,
     )
   const what = `${method} ${path} of ${participant}`
   const serve = (hasConflict: () => boolean): Promise<Uint8Array> => {
     // The `around` hook has run by now, and may have waited for the application.
     if (!isStarting(routes.server)) return serveRequest(routes.server, { bytes, head, what, hasConflict }, signal)
-    const message = `The Fastify application of ${participant} is not ready, so its hooks would not run. Await app.ready() or app.listen() before serve().`
+    const message = `The Fastify application of ${participant} is not ready, so its hooks would not run. Await app.ready() or app.listen() before the first request.`
     throw new Refusal(reasonCodes.unreachable, message, true)
   }
   return { input: { method, path }, run: serve }

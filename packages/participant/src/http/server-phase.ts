@@ -8,15 +8,32 @@ export type ServerPhase = 'starting' | 'listening' | 'closing'
 /** The open servers of each request listener, such as an Express application. A listener has an entry once one of its servers has listened. */
 const serversOf = new WeakMap<object, Set<Server>>()
 
+/** The request listeners that were removed from each server. A library such as Socket.IO removes them, and calls them from a listener of its own. */
+const replacedListeners = new WeakMap<Server, Set<object>>()
+
 const haveListened = new WeakSet<Server>()
 
 const watchers = new Set<() => void>()
+
+// Node announces no new server, so the removal is the only moment at which the server of a replaced listener can be seen.
+for (const name of ['removeAllListeners', 'removeListener', 'off']) {
+  const remove: (...values: unknown[]) => Server = Reflect.get(Server.prototype, name)
+  Reflect.set(Server.prototype, name, function (this: Server, ...values: unknown[]): Server {
+    if (values[0] === 'request' && !this.listening) replacedListeners.set(this, listenersOf(this))
+    return remove.apply(this, values)
+  })
+}
+
+/** Returns the present and the replaced request listeners of a server. */
+function listenersOf(server: Server): Set<object> {
+  return new Set([...(replacedListeners.get(server) ?? []), ...server.listeners('request')])
+}
 
 // An Express application does not know its servers, so this subscribes before the service starts one.
 subscribe('tracing:net.server.listen:asyncEnd', (message) => {
   const { server } = message as { readonly server: Server }
   haveListened.add(server)
-  for (const listener of server.listeners('request')) {
+  for (const listener of listenersOf(server)) {
     const servers = serversOf.get(listener) ?? new Set()
     serversOf.set(listener, servers.add(server))
     server.once('close', () => servers.delete(server))

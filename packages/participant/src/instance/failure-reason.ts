@@ -90,8 +90,7 @@ function whyFailed(error: unknown, failing: Failing): Reason {
     }
   }
   const message = `${participant}.${operation} failed: ${describeError(error)}`
-  const advice =
-    'Add its class to the refusals of defineParticipant, so that callers receive its message and its HTTP status.'
+  const advice = 'Add its class to the option refusals, so that callers receive its message and its HTTP status.'
   return {
     code: reasonCodes.operationFailed,
     message: refusingStatus(error) === undefined ? message : appendMessage(message, advice),
@@ -122,7 +121,7 @@ function explain(error: unknown, failing: Pick<Failing, 'explain'>): Reason | un
 function withLockAdvice(reason: Reason, { id, lockTimeoutMs }: Pick<Failing, 'id' | 'lockTimeoutMs'>): Reason {
   if (reason.heldBy?.some(({ transaction }) => transaction === id) !== true) {
     if (reason.code !== reasonCodes.lockTimeout) return reason
-    const most = `The lock timeout is at most ${lockTimeoutMs} ms (settings.lockTimeoutMs of serve).`
+    const most = `The lock timeout is at most ${lockTimeoutMs} ms (settings.lockTimeoutMs).`
     return { ...reason, message: `${reason.message} ${most}` }
   }
   const message = `The transaction is waiting for its own lock: two of its participants use the same database and change the same data. Make both changes in one participant. ${reason.message}`

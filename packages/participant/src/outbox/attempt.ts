@@ -289,7 +289,7 @@ function withoutStack(message: string): Error {
 const outOfTime: Reason = {
   code: 'budget-spent',
   message:
-    'The operation did not return within the time limit for one attempt (its budgetMs in the option outbox, or settings.callBudgetMs of serve).',
+    'The operation did not return within the time limit for one attempt (its budgetMs in the option outbox, or settings.callBudgetMs).',
   retryable: true,
 }
 

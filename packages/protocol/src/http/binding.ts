@@ -24,7 +24,7 @@ export function checkBinding({ calls, enter }: Binding): Error | undefined {
     if (isOpen && joinedHttp.isActive) return undefined
     return calls.fail(
       isOpen
-        ? 'An HTTP client that is bound to a transaction was used, but this process has declared no services. Call joinHttp from verdict/http at startup, or pass calls to startService.'
+        ? 'An HTTP client that is bound to a transaction was used, but this process has declared no services. Declare them in the option calls, or with joinHttp if you use connect.'
         : 'An HTTP client was used after the transaction callback, operation or route to which it is bound had ended, so the request was not sent. Await the request before that code ends, or use the global fetch in afterCommit.',
     )
   })

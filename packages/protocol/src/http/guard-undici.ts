@@ -38,7 +38,7 @@ export function guardUndiciRequests(): void {
     const remedy =
       urls.findIndex(isDeclared) > 0
         ? `${hostRemedy} If a DNS interceptor has set the header, wrap its dispatcher in joinDispatcher(…) from verdict/http.`
-        : 'It has a custom dispatcher, or the global one was replaced after joinHttp. Wrap that dispatcher in joinDispatcher(…) from verdict/http.'
+        : 'It has a custom dispatcher, or the global one was replaced after Verdict had started. Wrap that dispatcher in joinDispatcher(…) from verdict/http.'
     const error = checkNetworkRequest(request.method, urls, remedy)
     if (error === undefined) return
     markJoined(request)

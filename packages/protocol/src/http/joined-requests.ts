@@ -3,6 +3,7 @@ import { sharedValue } from '../context/copies.ts'
 import { currentContext, runsInSnapshot } from '../context/current.ts'
 import { httpOperation } from '../messages/delegation.ts'
 import { warnOnce } from '../warning.ts'
+import { declarations } from './declarations.ts'
 
 /** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */
 const httpChannels = ['undici:request:create', 'http.client.request.start']
@@ -87,8 +88,9 @@ function warn(what: string, request: AnnouncedRequest, isInSnapshot: boolean): v
     isRead || isInSnapshot
       ? `The request does not ${unseen}. If that is intended, make it in outside(() => …).`
       : 'The request is not undone if the transaction aborts, and is sent again if the transaction is retried. Send it after the commit instead, with afterCommit or in an operation that you defer with `after`.'
+  const where = declarations.isOfService ? 'in the option calls' : 'with joinHttp'
   warnOnce(
-    `${what} sends an HTTP request while it runs (${request.method} to ${origin}). ${advice} If this is one of your services, declare exactly this origin with joinHttp.`,
+    `${what} sends an HTTP request while it runs (${request.method} to ${origin}). ${advice} If this is one of your services, declare exactly this origin ${where}.`,
     { code: 'VERDICT_REQUEST', about: `${what} ${isRead} ${isInSnapshot} ${origin}` },
   )
 }

@@ -29,7 +29,7 @@ export const findings: Readonly<Record<FindingName, Finding>> = {
     'The client is connected to NATS or to another in-process Verdict. Call startInProcess() before the application connects, and unset VERDICT_NATS_URL.',
     'The code does not call verdict.transaction or verdict.join, or `run` does not await it.',
     'The application refused the work, and `run` did not throw. Make `run` throw for an error status.',
-    "The transaction's pool belongs to no participant that this process serves, and its requests go to no service in joinHttp.",
+    "The transaction's pool belongs to no participant that this process serves, and its requests go to no declared service.",
   ),
   runFails: finding(
     '`run` failed by itself, although no other run was under way.',
@@ -70,7 +70,7 @@ export const findings: Readonly<Record<FindingName, Finding>> = {
     '`check` failed after a transaction that aborted when its callback had already returned.',
     'An event, a message or a request to another system is sent before the commit. Send it in afterCommit, or with tx.after.',
     'A cache is filled before the commit. Fill it in afterCommit.',
-    'A write uses a pool that no participant has, or a request goes to a service that is not in joinHttp.',
+    'A write uses a pool that no participant has, or a request goes to a service that is not declared.',
     incompleteReset,
   ),
   wrongAfterRetry: finding(
