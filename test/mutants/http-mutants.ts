@@ -1,6 +1,7 @@
 import { type Mutant, test } from './mutant.ts'
 
 const requests = (name: string): Mutant['caughtBy'] => [test('http/requests', name)]
+const held = (name: string): Mutant['caughtBy'] => [test('http/held-requests', name)]
 const routes = (name: string): Mutant['caughtBy'] => [test('http/routes', name)]
 
 /** An HTTP request to a declared service takes part in the transaction, or aborts it. */
@@ -420,5 +421,40 @@ export const httpMutants: readonly Mutant[] = [
     code: 'checkLeftBehind(method, url) :',
     replacement: 'undefined :',
     caughtBy: requests('cannot write to a declared service in strict mode: the callback'),
+  },
+  {
+    fault: 'H11: a request that the code waits for is sent after the abort',
+    package: 'protocol',
+    code: 'if (hasEnded(activity)) return hasOutcome',
+    replacement: 'if (hasEnded(activity) || hasOutcome) return hasOutcome',
+    caughtBy: held('never arrives, and its transaction aborts'),
+  },
+  {
+    fault: 'H11: a transaction commits although its held request has timed out',
+    package: 'protocol',
+    code: 'if (!hasEnded(activityOf(held.code))) abortFor(held)',
+    replacement: '',
+    caughtBy: held('never arrives, and its transaction aborts'),
+  },
+  {
+    fault: 'H11: a route counts as ended when its branch is cancelled',
+    package: 'participant',
+    code: 'hasEnded && response?.writableEnded !== false',
+    replacement: 'hasEnded',
+    caughtBy: held('never arrives, and its transaction aborts'),
+  },
+  {
+    fault: 'H11: code that outlives an abort sends its request',
+    package: 'protocol',
+    code: ' || (mayWrite(method) && isStillRunning(calls))',
+    replacement: '',
+    caughtBy: held('never arrives, and its transaction aborts'),
+  },
+  {
+    fault: 'H11: the callback cannot wait for a request of tx.local',
+    package: 'protocol',
+    code: 'local: [operation, transaction]',
+    replacement: 'local: [operation]',
+    caughtBy: held('if tx.local returns its promise'),
   },
 ]

@@ -164,6 +164,11 @@ export class CallQueue {
     return this.#pendingCalls.has(participant)
   }
 
+  /** Whether a call, or a statement in the caller's own branch, has no result yet. */
+  get isBusy(): boolean {
+    return this.#pendingCalls.size > 0 || this.isCallingOwnBranch || this.own.operation?.isQuerying === true
+  }
+
   /** Whether an operation is running in one of the caller's own branches. */
   get isCallingOwnBranch(): boolean {
     return this.#callsInOwnBranches > 0

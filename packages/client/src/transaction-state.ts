@@ -57,6 +57,8 @@ export class TransactionState {
   hasFoundOtherAttempt = false
   /** Why the transaction must not commit. Unlike `rollbackReason`, it gives way to an error that the callback throws. */
   forbiddenCommit: string | undefined = undefined
+  /** How many callbacks of `tx.local` are running. They can outlive their branch and the transaction callback. */
+  localCallbacks = 0
   /** The latest lock conflict that a route has met behind a successful status. */
   conflict: Reason | undefined = undefined
   /** Called at the first failure, if the callback is still running. */

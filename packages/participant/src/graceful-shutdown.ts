@@ -1,6 +1,6 @@
 import { syncBuiltinESMExports } from 'node:module'
 import { constants } from 'node:os'
-import { sharedValue } from '@verdict/protocol/internal'
+import { flushHeldRequests, sharedValue } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
 import { OpenRequests } from './open-requests.ts'
@@ -111,6 +111,7 @@ class GracefulShutdown {
       await waitFor(() => this.#requests.describe(), this.#requests.end())
       const stopping = Promise.allSettled([...services].map((service) => service.stop()))
       await waitFor(() => 'running transactions and deferred calls', stopping.then(stopInstances))
+      await waitFor(() => 'requests that transactions have left behind', flushHeldRequests())
     } finally {
       await waitFor(() => 'the export of telemetry', flushTelemetry())
       this.#progress = 'done'

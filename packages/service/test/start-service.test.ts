@@ -1,5 +1,7 @@
+import { declarations } from '@verdict/protocol/internal'
 import { memoryResource, SimulatedDatabase, simulatedResource, startInProcess } from '@verdict/testing'
-import { expect, expectTypeOf, test, vi } from 'vitest'
+import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { allowedByOperator } from '../src/allowed-origins.ts'
 import { type ServiceOptions, startService } from '../src/index.ts'
 
 const servers = 'nats://127.0.0.1:1' // never used, because each mistake is found before
@@ -100,6 +102,24 @@ test('a service without calls refuses a POST that would commit outside the trans
   await using orders = await startService({ name: 'orders' })
   const sent = orders.transaction(() => fetch('http://127.0.0.1:2/charges', { method: 'POST' }))
   await expect(sent).rejects.toThrow('would commit independently of the transaction')
+})
+
+test.for([
+  ['http://localhost:8126', ['http://localhost:8126']],
+  [' "https://key@logs.example/1, http://apm:8200/ ," ', ['https://logs.example', 'http://apm:8200']],
+] as const)('VERDICT_ALLOW=%s allows its origins', async ([value, origins]) => {
+  vi.stubEnv('VERDICT_ALLOW', value)
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+    declarations.allowed = new Set()
+  })
+  await using _verdict = await startInProcess()
+  await using _orders = await startService({ name: 'orders' })
+  expect([...declarations.allowed]).toEqual(origins)
+})
+
+test.for(['secret.example', 'localhost:8126', 'https://*.example'])('VERDICT_ALLOW=%s is refused', (value) => {
+  expect(() => allowedByOperator({ VERDICT_ALLOW: `http://apm,${value}` })).toThrow(/^Entry 2 of VERDICT_ALLOW is not/)
 })
 
 test('disposing of a service stops its instance and its client', async () => {

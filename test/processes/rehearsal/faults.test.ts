@@ -170,10 +170,10 @@ describe('an event of the last service in a chain', () => {
     }
   }
 
-  test('fails all scenes with an abort if it is sent before the commit', () =>
+  test('fails the first scene with an abort if it is sent before the commit', () =>
     expectFaults(
       announcing((send) => send()),
-      ['abort', 'retry', 'overlap'],
+      ['abort'],
       'is sent before the commit',
     ))
 

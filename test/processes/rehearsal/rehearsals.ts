@@ -89,6 +89,14 @@ export function testSharedQueue(createQueue: () => (job: Job) => Promise<unknown
     )
   })
 
+  test('fails the scene with overlapping runs if the application hides the error, as a route does', async () => {
+    const enqueue = createQueue()
+    const rehearsal = ordering((n) => enqueue(() => reserve(n)))
+    const run = (n: number): Promise<unknown> =>
+      Promise.resolve(rehearsal.run(n)).catch(() => Promise.reject(new Error('status 500')))
+    await expectFaults({ ...rehearsal, run }, ['overlap'], 'AsyncResource.bind')
+  })
+
   test('passes if each job is wrapped in AsyncResource.bind', { timeout }, async () => {
     const enqueue = createQueue()
     await expectNoFault(() => ordering((n) => enqueue(AsyncResource.bind(() => reserve(n)))))

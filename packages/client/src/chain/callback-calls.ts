@@ -1,8 +1,18 @@
-import { cutReason, type Operation, type ParticipantName, participantName, reasonCodes } from '@verdict/protocol'
 import {
+  cutReason,
+  type Operation,
+  type ParticipantName,
+  participantName,
+  type Reason,
+  reasonCodes,
+} from '@verdict/protocol'
+import {
+  type Activity,
   type After,
+  announceMistake,
   calledInSavepoint,
   callsTo,
+  currentContext,
   type DelegationResult,
   type On,
   type OutgoingCalls,
@@ -34,6 +44,8 @@ function warnOfRefusal(message: string): void {
 export class CallbackCalls implements OutgoingCalls {
   readonly on: On
   readonly after: After
+  /** How the callback has ended. */
+  end: 'returned' | 'threw' | undefined
   readonly #transaction: TransactionScope
   readonly #state: TransactionState
   readonly #queue: CallQueue
@@ -54,8 +66,14 @@ export class CallbackCalls implements OutgoingCalls {
     this.#queue = queue
   }
 
+  get activity(): Activity {
+    if (this.end !== undefined && this.#state.localCallbacks === 0) return this.end
+    return this.#queue.isBusy ? 'busy' : 'idle'
+  }
+
   begin(called: ParticipantName, what: string): (operation: Operation) => Promise<DelegationResult> {
     if (this.#transaction.hasReturned) {
+      if (this.end === 'returned') announceMistake({ kind: 'lost-call', what })
       throw this.fail(
         `The transaction callback had already ended, so ${what} was not made. Await it inside the callback, or start it in afterCommit.`,
       )
@@ -84,6 +102,8 @@ export class CallbackCalls implements OutgoingCalls {
 
   fail(message: string): Error {
     if (!this.#transaction.hasReturned) warnOfRefusal(message)
+    const conflict = this.#transaction.isSealed ? undefined : this.#earlierConflict()
+    if (conflict !== undefined) this.#state.setRollbackOnly(conflict)
     // After an abort the caller already has an error, and needs no warning.
     if (this.#state.branches.rollbackReason === undefined) this.#transaction.refuse(message)
     surviveRejectionsOf(this.#transaction)
@@ -101,9 +121,17 @@ export class CallbackCalls implements OutgoingCalls {
   returned(): void {
     const [open] = this.#open
     if (open === undefined) return
+    announceMistake({ kind: 'lost-call', what: open.what })
     const message = `The transaction callback returned, but ${open.what} was still running. Await it before returning.`
     setRollbackOnly(this.#state.branches, cutReason({ code: reasonCodes.clientAborted, message, retryable: false }))
     this.#state.checkNotAborted()
+  }
+
+  /** A lock conflict that the callback has met. It stays the reason, because a request that follows it usually only reports it. */
+  #earlierConflict(): Reason | undefined {
+    const operations = [currentContext().operation, this.#queue.own.operation] // the first is that of `tx.local`
+    const reasons = operations.flatMap((one) => one?.errors?.map((error) => one.branch?.explain(error)) ?? [])
+    return reasons.find((reason) => reason?.retryable) ?? this.#state.conflict
   }
 
   /** After one failure all requests fail, also those that the callback has started and would await later. That must not end the process. */

@@ -78,12 +78,14 @@ export class LocalBranches {
       if (branch !== undefined) this.#usedByLocal.set(participantName(participant.name), branch)
       extend(context)
       ended = Promise.withResolvers()
+      this.#state.localCallbacks += 1
       try {
         returned = { value: await work(context) }
       } catch (error) {
         thrown = { error }
         throw error
       } finally {
+        this.#state.localCallbacks -= 1
         ended.resolve()
       }
     })

@@ -13,6 +13,7 @@ import {
   withHandledRejection,
 } from '@verdict/protocol'
 import {
+  type Activity,
   type After,
   calledInSavepoint,
   callsTo,
@@ -56,6 +57,7 @@ export class NestedCalls implements OutgoingCalls {
   readonly #open = new Set<{ readonly what: string }>()
   #forbidden: Error | undefined
   #made = 0
+  #unanswered = 0
 
   /** @param onLate gets the errors of calls that are made after the operation has returned */
   constructor(scope: OperationRun, run: Run, after: After, onLate: (error: Error) => void) {
@@ -69,6 +71,12 @@ export class NestedCalls implements OutgoingCalls {
 
   readonly on: On = (participant) =>
     callsTo((name, input) => withHandledRejection(this.#call(participant, name, input)))
+
+  get activity(): Activity {
+    const { hasReturned, hasEnded, response, isQuerying } = this.#scope
+    if (hasEnded && response?.writableEnded !== false) return hasReturned ? 'returned' : 'threw'
+    return isQuerying || this.#unanswered > 0 ? 'busy' : 'idle'
+  }
 
   begin(called: ParticipantName, what: string): (operation: Operation) => Promise<DelegationResult> {
     const { origin, job, branch } = this.#run
@@ -85,7 +93,9 @@ export class NestedCalls implements OutgoingCalls {
     const end = this.track(what)
     branch.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))
     return async (operation) => {
+      this.#unanswered += 1
       const result = await delegate(called, operation, strictHttpToSend(this.strictHttp))
+      this.#unanswered -= 1
       end()
       // The transaction reports the failure, whose cause may be in another service. It must not end this process if no code handles it.
       if (result.kind === 'refused' && result.response === undefined) surviveRejectionsOf(this.#scope)

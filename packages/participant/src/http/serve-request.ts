@@ -89,14 +89,15 @@ export function serveRequest(
       done(length > maxHttpBytes ? tooLarge(what) : undefined)
     },
   })
-  starting.set(socket, (response) =>
+  starting.set(socket, (response) => {
+    if (operation !== undefined) operation.response = response
     response.on('pipe', (source) => {
       // The route has kept its context up to here. The stream writes from the context in which its data arrives.
       if (isPiped || currentContext().operation !== operation || mayRunQueries(source)) return
       isPiped = true
       endInThisContext(response)
-    }),
-  )
+    })
+  })
   const onEarlyClose = (): void => reject(new Error(`${what} closed the connection before its response was complete.`))
   waiting.set(socket, () => {
     const response = Buffer.concat(chunks)

@@ -23,12 +23,17 @@ export interface CallOrigin {
   readonly delegate?: SendCall | undefined
 }
 
+/** How the code of an operation or a transaction callback has ended. Until then, whether one of its statements or calls is under way. */
+export type Activity = 'busy' | 'idle' | 'returned' | 'threw'
+
 /** The calls of an operation or a transaction callback, for code that finds them through the asynchronous context: HTTP clients and `verdict.join`. */
 export interface OutgoingCalls {
   readonly on: On
   readonly after: After
   /** The strict mode that the operation has received with its call (rule H9). */
   readonly strictHttp?: StrictHttp | undefined
+  /** What the code is doing. It can outlive its transaction. */
+  readonly activity: Activity
   /**
    * Begins a call whose operation is known later, and returns the function that sends it. Until the call has a result it counts as not awaited, so
    * the transaction aborts if the operation or callback returns. The transaction also aborts if a savepoint around the call is rolled back.

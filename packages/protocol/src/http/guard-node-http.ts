@@ -18,7 +18,8 @@ export function originOf({ protocol, host }: ClientRequest, port: RequestOptions
   return `${protocol}//${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-function originInHeader(request: ClientRequest): string {
+/** Returns the origin that the `Host` header of a request names. */
+export function originInHeader(request: ClientRequest): string {
   return `${request.protocol}//${String(request.getHeader('host'))}`
 }
 

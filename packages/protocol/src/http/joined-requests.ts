@@ -4,6 +4,7 @@ import { currentContext, runsInSnapshot } from '../context/current.ts'
 import { httpOperation } from '../messages/delegation.ts'
 import { warnOnce } from '../warning.ts'
 import { declarations } from './declarations.ts'
+import { isIndependent, urlsOf } from './network-requests.ts'
 
 /** The diagnostics channels on which Node announces requests of `fetch` and of `node:http`. */
 const httpChannels = ['undici:request:create', 'http.client.request.start']
@@ -63,6 +64,7 @@ function warnOfRequest(message: unknown): void {
   const { request } = Object(message)
   const what = inContextOf(request, runningCode)
   if (what === undefined || isJoined(request)) return
+  if (inContextOf(request, () => isIndependent(request.method, urlsOf('/', originOf(request) ?? '')))) return
   const isInSnapshot = inContextOf(request, runsInSnapshot)
   // A later subscriber may still refuse the request.
   void Promise.resolve().then(() => isJoined(request) || warn(what, request, isInSnapshot))
@@ -76,10 +78,13 @@ interface AnnouncedRequest {
   getHeader?(name: string): unknown
 }
 
+function originOf(request: AnnouncedRequest): string | undefined {
+  return URL.parse(String(request.origin ?? `${request.protocol}//${String(request.getHeader?.('host'))}`))?.origin
+}
+
 /** Reading and writing requests to each origin are reported separately, so that a harmless one does not hide another. */
 function warn(what: string, request: AnnouncedRequest, isInSnapshot: boolean): void {
-  const address = request.origin ?? `${request.protocol}//${String(request.getHeader?.('host'))}`
-  const origin = URL.parse(String(address))?.origin ?? 'an unknown origin'
+  const origin = originOf(request) ?? 'an unknown origin'
   const isRead = request.method === 'GET' || request.method === 'HEAD'
   const unseen = isInSnapshot
     ? 'show the snapshot, so its data may belong to another moment'

@@ -16,6 +16,7 @@ type FindingName =
   | 'retryFails'
   | 'noneCommits'
   | 'lostCall'
+  | 'sentAfterAbort'
   | 'hangs'
   | 'wrongAfterCommit'
   | 'wrongAfterAbort'
@@ -54,6 +55,12 @@ export const findings: Readonly<Record<FindingName, Finding>> = {
     'Verdict refused a call, because it was made in the context of a transaction that did not wait for it.',
     sharedQueue,
     'The code does not await a call or a request.',
+  ),
+  sentAfterAbort: finding(
+    'A request that the code does not await is sent although its transaction aborts.',
+    'It sends an email or changes another system. Send it with tx.after, or in afterCommit.',
+    'It goes to one of your services. Declare that service in `calls`, and await the request.',
+    'It only carries logs or telemetry. Add its origin to `allow`.',
   ),
   hangs: finding(
     'A run, or the work that it left behind, did not end in time.',

@@ -48,11 +48,21 @@ async function playScenes<T>(stage: Stage<T>): Promise<readonly RehearsalLine[]>
       lines.push({ scene })
     } catch (error) {
       if (!(error instanceof SceneFailure)) throw error
-      const { finding, seen, cause } = error
+      const { finding, cause } = error
+      const seen = [error.seen, ...describeForcedAborts(stage.forcedAborts)].join('\n      ')
       lines.push({ scene, fault: { scene, ...finding, seen, ...(cause !== undefined && { cause }) } })
-      // After these faults, `committed` would be wrong or old runs would still be writing.
-      if (scene === 'commit' || finding === findings.abortIsHidden || finding === findings.hangs) break
+      // Every later scene has aborts too, so it would report the same fault with other advice. After a hang, old runs would still be writing.
+      if (scene === 'commit' || scene === 'abort' || finding === findings.abortIsHidden || finding === findings.hangs)
+        break
     }
   }
   return lines
+}
+
+/** The application may have replaced the error of such an abort with its own, which would look like a fault. */
+function describeForcedAborts(count: number): readonly string[] {
+  if (count === 0) return []
+  return [
+    `rehearse itself aborted ${count === 1 ? 'one transaction' : `${count} transactions`} of these runs, so their failure is intended.`,
+  ]
 }

@@ -43,7 +43,7 @@ const descriptions: Readonly<Record<SceneName, string>> = {
  * @since 0.5
  */
 export class RehearsalReport {
-  /** The scenes that ran. A fault that would spoil the later scenes ends the rehearsal. */
+  /** The scenes that ran. A fault that would spoil the later scenes, or recur in them, ends the rehearsal. */
   readonly lines: readonly RehearsalLine[]
   /** The faults that were found, at most one for each scene. Empty if the code passed. */
   readonly faults: readonly RehearsalFault[]

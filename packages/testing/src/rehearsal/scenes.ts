@@ -1,4 +1,4 @@
-import { describeError, type Reason, reasonCodes } from '@verdict/protocol'
+import { type Reason, reasonCodes } from '@verdict/protocol'
 import { findings } from './findings.ts'
 import { type ChooseAbort, Gate } from './gate.ts'
 import type { SceneName } from './report.ts'
@@ -16,9 +16,6 @@ const conflict: Reason = {
 
 /** How often overlapping runs may all fail before that is a finding. Lock timeouts can cause it once, on a machine that stalls. */
 const maxRoundsWithoutCommit = 3
-
-/** Verdict's refusals of a call that its transaction does not wait for. They have no code of their own, and HTTP clients wrap them. */
-const lostCall = /callback had already ended, so|callback returned, but .+ was still running/
 
 /** The scenes in the order in which they run. Each throws `SceneFailure`. */
 export const scenes: readonly (readonly [SceneName, <T>(stage: Stage<T>) => Promise<void>])[] = [
@@ -38,7 +35,9 @@ async function commit<T>(stage: Stage<T>): Promise<void> {
 }
 
 async function abort<T>(stage: Stage<T>): Promise<void> {
-  await stage.check(await playAborted(stage, await stage.reset(1), finalAbort), findings.wrongAfterAbort)
+  const results = await playAborted(stage, await stage.reset(1), finalAbort)
+  await stage.check(results, findings.wrongAfterAbort)
+  stage.forbid('held-request', results, findings.sentAfterAbort)
 }
 
 /** The application may repeat the transaction itself. Otherwise the run is repeated, as by a user who tries again. */
@@ -61,8 +60,7 @@ async function overlap<T>(stage: Stage<T>): Promise<void> {
     const results = await stage.play(await stage.reset(stage.overlapping), gate)
     await stage.check(results, findings.wrongAfterOverlap)
     // The data is right then, but only because the transactions happened to end soon after their calls.
-    if (results.some((result) => result.status === 'rejected' && lostCall.test(describeError(result.reason))))
-      throw new SceneFailure(findings.lostCall, results)
+    stage.forbid('lost-call', results, findings.lostCall)
     return results
   }
   for (let rounds = 1; ; rounds += 1) {

@@ -1,4 +1,5 @@
 import { describeError } from '@verdict/protocol'
+import { type Mistake, watchMistakes } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { processClock, sleep } from '@verdict/runtime/internal'
 import type { Finding } from '../finding.ts'
@@ -55,6 +56,10 @@ export class Stage<T> {
   #lastRun = 0
   /** The duration of the latest run that had the stage to itself. */
   #aloneMs = 0
+  /** What Verdict has noticed during the latest runs. */
+  #mistakes: Mistake[] = []
+  /** How many transactions of the latest runs were made to abort. */
+  forcedAborts = 0
 
   constructor(world: InProcessWorld, options: Required<Rehearsal<T>>) {
     this.#world = world
@@ -81,6 +86,8 @@ export class Stage<T> {
   async play(runs: readonly number[], gate: Gate): Promise<readonly RunResult<T>[]> {
     const results: RunResult<T>[] = []
     const interception = this.#world.bus.intercept(gate.intercept)
+    this.#mistakes = []
+    const stopWatching = watchMistakes((mistake) => this.#mistakes.push(mistake))
     const startMs = timers.nowMs()
     try {
       for (const n of runs) void this.#run(n).then((result) => results.push(result))
@@ -97,6 +104,8 @@ export class Stage<T> {
     } finally {
       gate.open()
       interception[Symbol.dispose]()
+      stopWatching()
+      this.forcedAborts = gate.transactions.filter(({ fate }) => typeof fate === 'object').length
     }
     if (runs.length === 1) this.#aloneMs = results[0]?.tookMs ?? 0
     await this.#idle(results)
@@ -124,6 +133,12 @@ export class Stage<T> {
         if (isLast) throw new SceneFailure(finding, results, { error })
       }
     }
+  }
+
+  /** @throws SceneFailure with this finding, if the latest runs have made a mistake of this kind */
+  forbid(kind: Mistake['kind'], results: readonly RunResult<T>[], finding: Finding): void {
+    const seen = new Set(this.#mistakes.filter((mistake) => mistake.kind === kind).map(({ what }) => what))
+    if (seen.size > 0) throw new SceneFailure(finding, results, { error: new Error(`It was ${[...seen].join(', ')}.`) })
   }
 
   async #run(n: number): Promise<RunResult<T>> {
