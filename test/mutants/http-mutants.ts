@@ -206,9 +206,9 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H4: strict mode lets a writing request pass',
     package: 'protocol',
-    code: 'if (!isForbidden(method, urls, calls)) return undefined',
+    code: 'return isForbidden(method, urls, calls) ? calls.fail(whyForbidden(method, urls)) : undefined',
     replacement: 'return undefined',
-    caughtBy: requests('refuses a writing request to an undeclared origin in the callback'),
+    caughtBy: requests('refuses a writing request that cannot be held'),
   },
   {
     fault: 'H5: a statement after the response runs',
@@ -411,8 +411,8 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H9: the allow of a caller loosens a strict service',
     package: 'protocol',
-    code: 'declarations.isStrict ? [] : strictHttp?.allow',
-    replacement: 'strictHttp?.allow ?? (declarations.isStrict ? [] : undefined)',
+    code: 'declarations.isStrict ? [] : (strictHttp?.allow ?? [])',
+    replacement: 'strictHttp?.allow ?? []',
     caughtBy: requests('only the owner allows the origin'),
   },
   {

@@ -18,8 +18,8 @@ export const rehearsalMutants: readonly Mutant[] = [
   {
     fault: 'rehearse does not check the data after an abort',
     package: 'testing',
-    code: 'await stage.check(await playAborted(stage, await stage.reset(1), finalAbort), findings.wrongAfterAbort)',
-    replacement: 'await playAborted(stage, await stage.reset(1), finalAbort)',
+    code: 'await stage.check(results, findings.wrongAfterAbort)',
+    replacement: '',
     caughtBy: rehearsal('assert names the scene, its usual causes and the error of check'),
   },
   {
@@ -88,7 +88,7 @@ export const rehearsalMutants: readonly Mutant[] = [
   {
     fault: 'rehearse accepts a call in the context of another transaction if the data is right',
     package: 'testing',
-    code: 'lostCall.test(describeError(result.reason))',
+    code: 'seen.size > 0',
     replacement: 'false',
     caughtBy: withDatabases('a shared queue is found even if it makes only some runs fail, and the data is right'),
   },

@@ -997,6 +997,12 @@ describe('strict mode', () => {
     expect(arrived).toBe(1)
   })
 
+  test('refuses a writing request that cannot be held, because it has no agent', async () => {
+    const createConnection = (): net.Socket => net.connect(portOf(undeclared), '127.0.0.1')
+    expect(await abortOf(() => send(undeclared, { createConnection }))).toMatch('its origin is not declared')
+    expect(arrived).toBe(0)
+  })
+
   test('lets reading requests, outside() and allowed origins pass', async () => {
     expect(
       await abortOf(() => Promise.all([post(undeclared, { method: 'GET' }), outside(() => post(undeclared))])),
