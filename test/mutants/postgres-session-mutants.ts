@@ -165,7 +165,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'the second statement of a method above a pool is taken for the job of another call',
     'this.#losesContext || call.hasEnded',
     'true',
-    'keeps each statement in its transaction with a second statement',
+    'keeps each statement in its transaction with a second statement in a queue that binds its jobs',
   ),
   customCallRule(
     'a transaction commits without a write that a method above the pool has answered',
