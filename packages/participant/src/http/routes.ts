@@ -113,7 +113,7 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
   const [path = ''] = head.target.split(/[?#]/, 1)
   if (routes.allowed?.some(({ pattern }) => matches(pattern, method, path)) === false)
     throw refuse(
-      `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of ${participant}, or make the request in outside(() => …). Its routes are: ${describeEntries(routes.allowed, path)}.`,
+      `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of ${participant}. A request that only reads can also be made in outside(() => …). Its routes are: ${describeEntries(routes.allowed, path)}.`,
     )
   const what = `${method} ${path} of ${participant}`
   const serve = (hasConflict: () => boolean): Promise<Uint8Array> => {

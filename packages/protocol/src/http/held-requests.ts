@@ -7,7 +7,7 @@ import { announceMistake } from '../context/mistakes.ts'
 import type { UnitOfWork } from '../context/unit-of-work.ts'
 import { warnOnce } from '../warning.ts'
 import { activityOf, type Code, currentCode } from './code-activity.ts'
-import { checkMs, hasEnded, nextHoldStep } from './hold-rule.ts'
+import { checkMs, hasEnded, maxIdleMs, nextHoldStep } from './hold-rule.ts'
 import { mayBeHeld, whileReleasing, whyForbidden } from './network-requests.ts'
 import { clearTimeout, setTimeout } from './timers.ts'
 
@@ -24,6 +24,8 @@ const maxFlushMs = 2_000
 const maxBackgroundEndpoints = 100
 
 const tooMany = `This process already holds ${maxHeldRequests} such requests, or ${maxHeldBytes} bytes of them, which is the limit (not configurable).`
+
+const tooIdle = `Verdict assumed that the code waits for the request, because it had no statement, call or other request under way for ${maxIdleMs} ms.`
 
 /** A request that its HTTP client has not given a connection yet. */
 export interface Holdable {
@@ -135,7 +137,7 @@ function check(held: Held, elapsedMs: number, mustLeave: boolean): void {
   if (step === 'wait') held.idleMs = 0
   else if (step === 'idle') held.idleMs += elapsedMs
   else if (step === 'send') release(held)
-  else refuse(held, mustLeave ? tooMany : undefined)
+  else refuse(held, mustLeave ? tooMany : tooIdle)
 }
 
 function release(held: Held): void {
@@ -144,7 +146,7 @@ function release(held: Held): void {
   // Code that has thrown may have meant to wait, as in Promise.all.
   if (activityOf(held.code) === 'returned') noteBackground(endpointOf(held))
   warnOnce(
-    `Code in a transaction made a ${request.method} request to ${url.origin}, and did not wait for it. Such a request is sent when the transaction has ended, even if it has aborted, and once for each attempt. That is right for logs and telemetry: add the origin to the allow option or to VERDICT_ALLOW, which sends them at once and without this warning. Send anything else with tx.after or in afterCommit. If this is one of your services, declare it in the option calls, and await the request.`,
+    `Code in a transaction made a ${request.method} request to ${url.origin}, and ended without its response. Such a request is sent when the transaction has ended, even if it has aborted, and once for each attempt. That is right for logs and telemetry: add the origin to the allow option or to VERDICT_ALLOW, which sends them at once and without this warning. Send anything else with tx.after or in afterCommit. If this is one of your services, declare it in the option calls, and await the request.`,
     { code: 'VERDICT_REQUEST', about: `held ${url.origin}` },
   )
   const sending = context.runInAsyncScope(() => whileReleasing(() => request.send()))
@@ -152,7 +154,7 @@ function release(held: Held): void {
   void sending.then(() => state.sending.delete(sending))
 }
 
-function refuse(held: Held, cause: string | undefined): void {
+function refuse(held: Held, cause: string): void {
   state.held.delete(held)
   const error = abortFor(held, cause)
   // The transaction then has another reason, usually its budget.

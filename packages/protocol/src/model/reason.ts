@@ -106,7 +106,7 @@ export const reasonCodes = {
   draining: 'draining',
   /**
    * An operation made a call that cannot be part of the transaction: the call closes a cycle, the operation runs in `submit` or as a deferred call, or it
-   * began a transaction itself. The message names the remedy.
+   * began a transaction itself. It also reports a writing HTTP request to an undeclared origin. The message names the remedy.
    */
   nestedCall: 'nested-call',
   /** The participant does not accept the call: its `callers` lacks the caller or the owner of the transaction, or its `http` does not allow the route. */
