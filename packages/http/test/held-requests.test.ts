@@ -23,6 +23,7 @@ afterAll(() => cleanup.disposeAsync())
 const inProcess = cleanup.use(await startInProcess())
 const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(ignore)
 const declined = new Error('declined')
+const destroyResponse = new Error('The route destroys its response.')
 const patience = { timeout: 20_000 }
 
 function ignore(): void {
@@ -53,7 +54,9 @@ async function startService(name: string) {
   }
   const server = http.createServer((request, response) => {
     const respond = (status: number) => (): void => void response.writeHead(status).end()
-    void run(Number(request.url?.slice(1))).then(respond(200), respond(500))
+    void run(Number(request.url?.slice(1))).then(respond(200), (error) =>
+      error === destroyResponse ? response.destroy() : respond(500)(),
+    )
   })
   const participant = defineParticipant({
     name,
@@ -152,6 +155,18 @@ describe('a request that the code waits for', () => {
     )
     await flushHeldRequests()
     expect([reason?.message, countOf(path)]).toEqual([expect.stringContaining('origin is not declared'), 0])
+  })
+
+  test('fails after the abort, even if the response to an earlier request is never read', async () => {
+    const endless = await listen(
+      cleanup,
+      http.createServer((_, response) => void response.write('x')),
+    )
+    let sending: Promise<unknown> | undefined
+    const work = (): Promise<unknown> => fetch(endless).then(() => (sending = post(newPath())))
+    await reasonOf(verdict.transaction(work, { budgetMs: 300 }))
+    await vi.waitFor(() => expect(sending).toBeDefined(), patience)
+    await expect(sending).rejects.toThrow('fetch failed')
   })
 
   test('never arrives if other code has returned without a request to the same endpoint', async () => {
@@ -298,6 +313,39 @@ describe('a request that the code does not wait for', () => {
     expect(faults[0]?.seen).toContain('rehearse itself aborted one transaction')
   })
 
+  test('keeps its options, although the caller reuses them and closes its pool', async () => {
+    const pool = new undici.Pool(vendor)
+    const paths = [newPath(), newPath()]
+    let closing: Promise<void> | undefined
+    await verdict.transaction(() => {
+      const options = { method: 'POST', path: '' }
+      for (const path of paths) void pool.request(Object.assign(options, { path })).then(({ body }) => body.dump())
+      closing = pool.close()
+    })
+    await closing
+    expect(paths.map(countOf)).toEqual([1, 1])
+  })
+
+  test('is sent if its route destroys the response', async () => {
+    const path = newPath()
+    const work = async (): Promise<never> => {
+      void post(path)
+      throw destroyResponse
+    }
+    await reasonOf(pick(places, 'a route')(work))
+    await vi.waitFor(() => expect(countOf(path)).toBe(1), patience)
+  })
+
+  test('is followed by the rest of a queue before a stop completes', async () => {
+    const path = newPath()
+    let queue: Promise<unknown> = Promise.resolve()
+    await verdict.transaction(() => {
+      for (let line = 0; line < 3; line++) queue = queue.then(() => send(vendor + path))
+    })
+    await flushHeldRequests()
+    expect(countOf(path)).toBe(3)
+  })
+
   test('is sent and answered before a stop completes', async () => {
     for (const client of [post, (path: string) => send(vendor + path)]) {
       const path = newPath()
@@ -308,6 +356,20 @@ describe('a request that the code does not wait for', () => {
       })
     }
   })
+})
+
+test('a request that a mock answers, or whose Host header is allowed, is not held', async () => {
+  const mock = new undici.MockAgent()
+  mock.disableNetConnect()
+  mock.get(vendor).intercept({ path: '/mocked', method: 'POST' }).reply(204)
+  const host = `search.example:${new URL(vendor).port}`
+  joinHttp({}, { allow: [`http://${host}`] })
+  onTestFinished(() => joinHttp({}, { allow: [] }))
+  const { value } = await verdict.transaction(async () => [
+    (await undici.request(`${vendor}/mocked`, { method: 'POST', dispatcher: mock })).statusCode,
+    (await undici.request(vendor, { method: 'POST', headers: { host }, dispatcher: ownDispatcher })).statusCode,
+  ])
+  expect(value).toEqual([204, 200])
 })
 
 function warningsAbout(origin: string): unknown[] {

@@ -98,7 +98,11 @@ export function serveRequest(
       endInThisContext(response)
     })
   })
-  const onEarlyClose = (): void => reject(new Error(`${what} closed the connection before its response was complete.`))
+  const onEarlyClose = (): void => {
+    // A route that destroys its own response has ended, whereas one whose branch is cancelled keeps running (rule H11).
+    if (operation !== undefined && !signal.aborted && length <= maxHttpBytes) operation.response = undefined
+    reject(new Error(`${what} closed the connection before its response was complete.`))
+  }
   waiting.set(socket, () => {
     const response = Buffer.concat(chunks)
     const status = statusOf(response)

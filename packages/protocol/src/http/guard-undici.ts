@@ -17,7 +17,7 @@ interface AnnouncedRequest {
 }
 
 /** The DNS interceptor replaces the name in the origin with an address, and keeps it in the `Host` header, in some versions without the port. */
-function originsOf({ origin, host }: AnnouncedRequest): string[] {
+export function originsOf({ origin, host }: Pick<AnnouncedRequest, 'origin' | 'host'>): string[] {
   const url = URL.parse(String(origin))
   if (url === null) return []
   const real = url.origin

@@ -6,10 +6,10 @@ import { currentCalls, currentUnit } from '../context/current.ts'
 import { announceMistake } from '../context/mistakes.ts'
 import type { UnitOfWork } from '../context/unit-of-work.ts'
 import { warnOnce } from '../warning.ts'
-import { activityOf, type Code, currentCode } from './code-activity.ts'
+import { activityOf, type Code, currentCode, isAnyWriting } from './code-activity.ts'
 import { checkMs, hasEnded, maxIdleMs, nextHoldStep } from './hold-rule.ts'
 import { mayBeHeld, whileReleasing, whyForbidden } from './network-requests.ts'
-import { clearTimeout, setTimeout } from './timers.ts'
+import { setTimeout } from './timers.ts'
 
 /** How many requests one process holds. */
 export const maxHeldRequests = 10_000
@@ -33,8 +33,7 @@ export interface Holdable {
   /** Those that it may be meant for. The first one is named in messages. */
   readonly urls: readonly URL[]
   bytes(): number
-  /** Continues the request. Resolves when it has ended. */
-  send(): Promise<void>
+  send(): void
   fail(error: Error): void
 }
 
@@ -51,8 +50,6 @@ interface Held {
 const state = sharedValue('held requests', () => ({
   /** In the order in which they were made. */
   held: new Set<Held>(),
-  /** Those that were released, and have not ended. */
-  sending: new Set<Promise<void>>(),
   /** The endpoints of requests that code has returned without. */
   background: new Set<string>(),
   awaitedUnits: new WeakSet<UnitOfWork>(),
@@ -85,16 +82,22 @@ export function holdRequest(request: Holdable): (() => boolean) | undefined {
   }
 }
 
-/** Sends the requests that are still held after their code has ended, and waits a short time for all that were released. */
+/**
+ * Sends the requests that are still held after their code has ended, and waits a short time for their responses. That includes the requests which follow
+ * them, because some loggers send one at a time.
+ */
 export async function flushHeldRequests(): Promise<void> {
-  for (const held of [...state.held]) if (hasEnded(activityOf(held.code))) check(held, 0, true)
-  if (state.sending.size === 0) return
-  await new Promise((resolve) => {
-    const timer = setTimeout(resolve, maxFlushMs)
-    void Promise.all(state.sending)
-      .then(resolve)
-      .then(() => clearTimeout(timer))
-  })
+  const sendEnded = (): boolean => {
+    for (const held of [...state.held]) if (hasEnded(activityOf(held.code))) check(held, 0, true)
+    return isAnyWriting()
+  }
+  // The second look gives a client time to read a response and to make its next request.
+  for (let waitedMs = 0, wasWriting = false; waitedMs < maxFlushMs; waitedMs += checkMs) {
+    const isWriting = sendEnded()
+    if (!isWriting && !wasWriting) return
+    wasWriting = isWriting
+    await new Promise((resolve) => setTimeout(resolve, checkMs))
+  }
 }
 
 function scheduleCheck(): void {
@@ -149,9 +152,7 @@ function release(held: Held): void {
     `Code in a transaction made a ${request.method} request to ${url.origin}, and ended without its response. Such a request is sent when the transaction has ended, even if it has aborted, and once for each attempt. That is right for logs and telemetry: add the origin to the allow option or to VERDICT_ALLOW, which sends them at once and without this warning. Send anything else with tx.after or in afterCommit. If this is one of your services, declare it in the option calls, and await the request.`,
     { code: 'VERDICT_REQUEST', about: `held ${url.origin}` },
   )
-  const sending = context.runInAsyncScope(() => whileReleasing(() => request.send()))
-  state.sending.add(sending)
-  void sending.then(() => state.sending.delete(sending))
+  context.runInAsyncScope(() => whileReleasing(() => request.send()))
 }
 
 function refuse(held: Held, cause: string): void {

@@ -1,4 +1,5 @@
 import { Agent, type ClientRequest, type RequestOptions } from 'node:http'
+import { watchNodeRequest } from './code-activity.ts'
 import { originInHeader, originOf, takeOver } from './guard-node-http.ts'
 import { holdRequest } from './held-requests.ts'
 import { isJoined, markJoined } from './joined-requests.ts'
@@ -35,16 +36,15 @@ function hold(request: ClientRequest, options: RequestOptions, add: () => void):
     method: request.method,
     urls: urlsOf(request.path, originOf(request, options?.port), originInHeader(request)),
     bytes: () => request.writableLength,
-    send: () =>
-      new Promise((resolve) => {
-        request.once('close', resolve)
-        try {
-          add()
-        } catch (error) {
-          destroy(error as Error) // the caller of `request` would have received it
-          giveNoSocket()
-        }
-      }),
+    send() {
+      watchNodeRequest(request)
+      try {
+        add()
+      } catch (error) {
+        destroy(error as Error) // the caller of `request` would have received it
+        giveNoSocket()
+      }
+    },
     fail(error) {
       takeOver(request)
       destroy(error)

@@ -32,7 +32,7 @@ export function nextHoldStep(facts: HoldFacts): HoldStep {
   const { activity, hasOutcome, mustLeave } = facts
   if (hasEnded(activity)) return hasOutcome || mustLeave || facts.sealedMs >= maxOutcomeWaitMs ? 'send' : 'wait'
   if (mustLeave) return 'refuse'
-  if (activity === 'busy' || (facts.isBackground && !hasOutcome)) return 'wait'
+  if (!hasOutcome && (activity === 'busy' || facts.isBackground)) return 'wait'
   return facts.idleMs >= maxIdleMs ? 'refuse' : 'idle'
 }
 

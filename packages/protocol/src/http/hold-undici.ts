@@ -1,6 +1,5 @@
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { sharedValue } from '../context/copies.ts'
-import { undiciEnds } from './code-activity.ts'
+import { originsOf } from './guard-undici.ts'
 import { holdRequest } from './held-requests.ts'
 import { isJoined } from './joined-requests.ts'
 import { mayBeInTransaction, urlsOf } from './network-requests.ts'
@@ -25,11 +24,15 @@ interface DispatchOptions {
 /** The base class of `Agent`, `Pool` and `Client`. */
 interface DispatcherBase {
   dispatch: (this: object, options: DispatchOptions, handler: Handler) => boolean
+  close: (this: object, callback?: () => void) => unknown
 }
 
 const globalDispatchers = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))
 
 const patched = sharedValue('holding dispatchers', () => new WeakSet<object>())
+
+/** For each dispatcher, one promise for each of its held requests, which resolves when that request is no longer held. */
+const heldBy = new WeakMap<object, Set<Promise<void>>>()
 
 /**
  * Holds the requests of all dispatchers of the copies of undici that have made these dispatchers, or the global ones. The guard refuses those of other
@@ -41,10 +44,15 @@ export function holdUndiciRequests(...dispatchers: readonly unknown[]): void {
     const base = baseOf(dispatcher)
     if (base === undefined || patched.has(base)) continue
     patched.add(base)
-    for (const channel of undiciEnds) subscribe(channel, noteEnd)
-    const { dispatch } = base
+    const { dispatch, close } = base
     base.dispatch = function (options, handler) {
-      return dispatchOrHold(options, handler, () => dispatch.call(this, options, handler))
+      const isHeld = mayBeInTransaction() && hold(this, options, handler, dispatch)
+      return isHeld || dispatch.call(this, options, handler)
+    }
+    // `close` waits for the requests that were made before it.
+    base.close = function (callback) {
+      const held = heldBy.get(this)
+      return held?.size ? Promise.all(held).then(() => close.call(this, callback)) : close.call(this, callback)
     }
   }
 }
@@ -55,52 +63,65 @@ function baseOf(dispatcher: unknown): DispatcherBase | undefined {
   return undefined
 }
 
-function dispatchOrHold(options: DispatchOptions, handler: Handler, dispatch: () => boolean): boolean {
-  if (!mayBeInTransaction() || !options?.origin || options.upgrade || isJoined(options)) return dispatch()
+/** The origin of a `Pool` or a `Client`. An `Agent` has none. It passes each request on to one of them, unless a mock answers the request. */
+function originOf(dispatcher: object): URL | undefined {
+  const key = Object.getOwnPropertySymbols(dispatcher).find(({ description }) => description === 'url')
+  return key && Reflect.get(dispatcher, key)
+}
+
+/** Returns whether the request is held. */
+function hold(
+  dispatcher: object,
+  given: DispatchOptions,
+  handler: Handler,
+  dispatch: DispatcherBase['dispatch'],
+): boolean {
+  const origin = originOf(dispatcher)
+  if (!origin || !given || given.upgrade || isJoined(given)) return false
+  const options = { ...given, headers: copyOf(given.headers) } // the caller may use its objects for the next request
+  const { promise: released, resolve } = Promise.withResolvers<void>()
   const controller = { aborted: false, abort: (reason: Error): void => void (cancel?.() && fail(reason)) }
-  const fail = (error: Error): void =>
-    handler.onResponseError ? handler.onResponseError(controller, error) : handler.onError?.(error)
+  const fail = (error: Error): void => {
+    resolve()
+    if (handler.onResponseError) handler.onResponseError(controller, error)
+    else handler.onError?.(error)
+  }
+  const host = headerOf(options, 'host') ?? null
   const cancel = holdRequest({
     method: String(options.method),
-    urls: urlsOf(String(options.path), URL.parse(String(options.origin))?.origin ?? ''),
+    urls: urlsOf(String(options.path), ...originsOf({ origin: options.origin ?? origin, host })),
     bytes: () => sizeOf(options),
-    send: () => untilEnd(dispatch),
+    send() {
+      resolve()
+      dispatch.call(dispatcher, options, handler) // it gives its errors to the handler
+    },
     fail,
   })
-  if (cancel === undefined) return dispatch()
+  if (cancel === undefined) return false
+  const held = heldBy.get(dispatcher) ?? new Set()
+  heldBy.set(dispatcher, held.add(released))
+  void released.then(() => held.delete(released))
   // A handler reports that its request is given up only after this call. Undici makes the call again when it sends the request, as it does in a redirect.
   if (handler.onRequestStart) handler.onRequestStart(controller, {})
   else handler.onConnect?.(controller.abort)
   return true
 }
 
+/** Headers are an object, a list of alternating names and values, or an iterator, which a copy would use up. */
+function copyOf(headers: unknown): unknown {
+  if (typeof headers !== 'object' || headers === null) return headers
+  if (Array.isArray(headers)) return [...headers]
+  return Symbol.iterator in headers ? headers : { ...headers }
+}
+
+function headerOf({ headers }: DispatchOptions, name: string): string | undefined {
+  const list: readonly unknown[] = Array.isArray(headers) ? headers : Object.entries(Object(headers)).flat()
+  const at = list.findIndex((one, index) => index % 2 === 0 && String(one).toLowerCase() === name)
+  return at < 0 ? undefined : String(list[at + 1])
+}
+
 /** `fetch` passes its body as a stream, and states the length in a header. */
-function sizeOf({ body, headers }: DispatchOptions): number {
-  const { byteLength, length, size } = Object(body)
-  return Number(byteLength ?? length ?? size ?? Object(headers)['content-length']) || 0
-}
-
-/** For each released request that undici has announced, the function to call at its end. */
-const onEnd = sharedValue('released requests of undici', () => new WeakMap<object, () => void>())
-
-function noteEnd(message: unknown): void {
-  onEnd.get(Object(message).request)?.()
-}
-
-/** Dispatches a request, and resolves at its end. If its pool has no free connection, undici does not announce the request yet, and this resolves at once. */
-function untilEnd(dispatch: () => boolean): Promise<void> {
-  return new Promise((resolve) => {
-    let isAnnounced = false
-    const onCreate = (message: unknown): void => {
-      isAnnounced = true
-      onEnd.set(Object(message).request, resolve)
-    }
-    subscribe('undici:request:create', onCreate)
-    try {
-      dispatch() // it gives its errors to the handler
-    } finally {
-      unsubscribe('undici:request:create', onCreate)
-    }
-    if (!isAnnounced) resolve()
-  })
+function sizeOf(options: DispatchOptions): number {
+  const { byteLength, length, size } = Object(options.body)
+  return Number(byteLength ?? length ?? size ?? headerOf(options, 'content-length')) || 0
 }
