@@ -8,7 +8,7 @@ export const checkMs = 25
 export const maxIdleMs = 500
 
 /** How long a request waits for an outcome that has been requested. An outcome that is in doubt can take hours. */
-export const maxOutcomeWaitMs = 2_000
+const maxOutcomeWaitMs = 2_000
 
 /** What is known about a held request. */
 export interface HoldFacts {
