@@ -3,7 +3,7 @@
 FROM node:24-bookworm-slim
 
 # `verdict server` starts this program. It is linked statically, so it also runs on Debian.
-COPY --from=nats:2.10.27-alpine /usr/local/bin/nats-server /usr/local/bin/nats-server
+COPY --from=nats:2.15-alpine /usr/local/bin/nats-server /usr/local/bin/nats-server
 
 WORKDIR /opt/verdict
 # Installs the tarball of this clone's version, because packed/ may also hold other versions. OpenTelemetry is loaded

@@ -95,7 +95,7 @@ services:
       - make-users
 
   nats:
-    image: nats:2
+    image: nats:2.15
     command: [--config, /users.conf]
     volumes:
       [{ type: bind, source: ./users.conf, target: /users.conf, read_only: true, bind: { create_host_path: false } }]

@@ -42,7 +42,7 @@ export function debianProgram(packageName: string, path: string): string {
 
 /**
  * The path of a program from the given release of Debian, which need not be that of this machine. It comes from the mirror that this machine uses.
- * @param version - The version that the release has. It names the folder in .tools/.
+ * @param version - The version that the release has, or its first numbers. It names the folder in .tools/.
  * @throws Error when it cannot be fetched.
  */
 export function debianReleaseProgram(packageName: string, path: string, release: string, version: string): string {

@@ -24,7 +24,7 @@ to b, and a-b,stock-c are two cuts. each-link, each-two-links and all stand for 
   --show            prints verdict status, verdict doctor and /readyz at the end of each fault
   --hold SECONDS    how long a fault lasts at least (default: 6)
   --logs FOLDER     keeps the logs of the hosts, in a subfolder for each site
-  --nats VERSION    2.9.10 or 2.10.27 (default: the installed nats-server, or that of Debian)
+  --nats VERSION    2.9.10, 2.10.27 or 2.15 (default: the installed nats-server, or that of Debian)
   --previous        runs the days with servers and services of the previous release
   --share K/N       runs only the Kth of N equal parts of the days
   --costs           runs no day, but compares idle CPU and throughput with the previous release

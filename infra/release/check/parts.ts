@@ -27,7 +27,7 @@ export interface Part {
 const mutantShares = 6
 /** Each share has about 22 days, which take less than a minute each. */
 const hostShares = 6
-const natsVersions = ['2.9.10', '2.10.27']
+const natsVersions = ['2.9.10', '2.15']
 const search = { usesSeed: true, isTimed: true }
 
 function tests(name: string, script: string, args: () => readonly string[], env: Command['env'] = {}): Part {

@@ -63,7 +63,7 @@ test('systemd sends SIGTERM only to the main process of a server, and gives it a
 })
 
 test('the image has the version of nats-server that the manual names', () => {
-  const copy = /^COPY --from=nats:(\d+\.\d+\.\d+)-alpine \S+ \/usr\/local\/bin\/nats-server$/m
+  const copy = /^COPY --from=nats:(\d+\.\d+)-alpine \S+ \/usr\/local\/bin\/nats-server$/m
   expect(page.text).toContain(`\`nats-server\` ${copy.exec(deployed('Dockerfile'))?.[1]},`)
 })
 
