@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process'
 import { devNull } from 'node:os'
 import { join } from 'node:path'
 import { parseAllDocuments } from 'yaml'
-import { helmProgram } from '../../../infra/servers/programs.ts'
+import { kubernetesProgram } from '../../../infra/servers/kubernetes.ts'
 import type { Environment } from './files.ts'
 
-const helm = helmProgram()
+const helm = kubernetesProgram('helm')
 
 /** False only on a machine that has neither Helm nor `micromamba`. */
 export const hasHelm = helm !== undefined
