@@ -236,7 +236,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R9',
     fault: 'what is committed under another list is reported as a conflict, which clients of 0.1.0 take for an abort',
     package: 'participant',
-    code: 'message: isConflict ? otherList : message',
+    code: 'message: isConflict ? otherListFailure : message',
     replacement: 'message: isConflict ? message : message',
     caughtBy: [test('participant/one-phase', 'under another list than the committed one replies with no outcome')],
   },

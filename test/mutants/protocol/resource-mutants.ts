@@ -86,9 +86,9 @@ export const resourceMutants: readonly ProtocolMutant[] = [
     rule: 'R13',
     fault: 'a weak vote is not marked as weak',
     package: 'participant',
-    code: "return { kind: 'prepared', instance, token, durability, ...this.#fitting(results), ...optional }",
+    code: "return { kind: 'prepared', instance, token, durability, ...this.#resultsIfTheyFit(results), ...optional }",
     replacement:
-      "return { kind: 'prepared', instance, token, durability: 'full', ...this.#fitting(results), ...optional }",
+      "return { kind: 'prepared', instance, token, durability: 'full', ...this.#resultsIfTheyFit(results), ...optional }",
     caughtBy: [test('participant/votes', 'reports weak durability when the resource does')],
   },
   {

@@ -2,10 +2,13 @@ import type { World } from '@verdict/runtime'
 import type { Resource } from '../contract/resource.ts'
 import type { StoreIdentity } from '../core/row.ts'
 
-/** A check that takes longer is given up, so that one connection that hangs does not end all checks. */
+/** A check is abandoned after this time, so that one hanging connection does not block all later checks. */
 const giveUpMs = 15_000
 
-/** Finds out whether the address of a store has begun to reach another one. Open connections do not show that, because they stay with the old store. */
+/**
+ * Detects that the configured address now leads to a different store. Open connections cannot show this, because they
+ * stay connected to the old store.
+ */
 export class AddressCheck {
   readonly #resource: Pick<Resource<object>, 'identify'>
   readonly #store: StoreIdentity
@@ -22,7 +25,7 @@ export class AddressCheck {
     this.#clock = clock
   }
 
-  /** Never rejects. An unreachable address changes nothing: it is no difference, and does not end one. */
+  /** Runs one check. If the address is unreachable, `other` keeps its previous value. Never rejects. */
   async run(): Promise<void> {
     const { lineage } = this.#store
     const sinceMs = this.#clock.nowMs()

@@ -12,7 +12,7 @@ export class BranchTable {
   /** Branches that hold something in the resource, or will. */
   readonly #live = new Map<TransactionId, BranchRunner>()
   readonly #retired: BoundedMap<TransactionId, BranchRunner>
-  /** Ids that have an outcome here. No branch of theirs runs again. */
+  /** Ids whose outcome is known here. No branch with such an id may run again. */
   readonly #ended: BoundedMap<TransactionId, true>
 
   constructor(maxNotes: number) {
@@ -29,7 +29,7 @@ export class BranchTable {
     return [...this.#live.values()]
   }
 
-  /** How many branches are in each state. `waiting`: how many of them wait for admission. */
+  /** Counts the branches in each state. `waiting` is the number of branches that wait for admission. */
   counts(waiting: number): BranchCounts {
     const counts = { waiting, open: -waiting, prepared: 0 }
     for (const { branch } of this.#live.values()) counts[mayBeDropped(branch) ? 'open' : 'prepared'] += 1
@@ -56,7 +56,10 @@ export class BranchTable {
     return runner && rowOf(runner.branch)
   }
 
-  /** The values of a one-shot that was prepared here under this token. Another opening may have other values. */
+  /**
+   * Returns the results of a one-shot that was prepared here under this token. A run with another token may have
+   * different results.
+   */
   results(id: TransactionId, token: Token): readonly Payload[] | undefined {
     const vote = this.#live.get(id)?.branch.vote
     return vote?.kind === 'prepared' && vote.token === token ? vote.results : undefined
@@ -71,7 +74,7 @@ export class BranchTable {
     this.#live.set(runner.id, runner)
   }
 
-  /** Moves a branch to the retired ones. False if that was done before. */
+  /** Removes a branch from the live ones, and retains it unless it was released. Returns false if it was not live. */
   retire(runner: BranchRunner): boolean {
     const { id, branch } = runner
     if (this.#live.get(id) !== runner) return false

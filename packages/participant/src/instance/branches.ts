@@ -65,7 +65,7 @@ type Effect<K extends BranchEffect['kind']> = Extract<BranchEffect, { kind: K }>
 
 type Arrived<K extends Inbound['kind']> = Extract<Inbound, { kind: K }>
 
-/** How long a request that relies on an offer may be on its way. */
+/** The time allowed for a request to arrive after its sender has last relied on an offer. */
 const offerTransitMs = 100
 
 /** All branches of one instance: passes messages to them as events, and performs their effects. */
@@ -83,7 +83,7 @@ export class Branches {
   readonly #rollbacks = new Set<Promise<void>>()
   /** Callbacks of committed branches that are running. */
   readonly #callbacks = new Set<Promise<void>>()
-  /** For clients of this process, the functions that receive the reply to `endReadOnly`. */
+  /** The functions that receive the reply to `endReadOnly` for clients in this process. */
   readonly #localReplyHandlers = new WeakMap<ReplyAddress, (answer: EndReadOnlyAnswer) => void>()
   readonly #startedRequests = new StartedRequests()
   #offeredAtMs = Number.NEGATIVE_INFINITY
@@ -126,12 +126,12 @@ export class Branches {
     return this.#offeredAtMs + offerMs + offerTransitMs - this.#context.world.clock.nowMs()
   }
 
-  /** Whether this instance has a branch of the transaction, or has lately ended one. */
+  /** Whether this instance has a branch of the transaction, or has recently ended one. */
   knows(id: TransactionId): boolean {
     return this.#table.find(id) !== undefined || this.#table.hasEnded(id)
   }
 
-  /** @param isDirect whether the call was sent to this instance, and not to any */
+  /** @param isDirect whether the call was addressed to this instance rather than to the queue group */
   call({ message, replyTo }: Arrived<'call'>, isDirect: boolean): void {
     const { id, token } = message
     this.callers.heard(replyTo.inbox)
@@ -150,7 +150,7 @@ export class Branches {
     const runner = this.#table.find(message.id)
     if (runner !== undefined) this.#admission.promote(runner, message.otherBranches)
     if (message.operation === offerOperation) {
-      // With a rank, the question only serves to announce it.
+      // An offer request that carries a rank only announces that rank, and needs no reply.
       if (message.otherBranches === undefined) this.#offer(message, replyTo)
       return
     }
@@ -163,14 +163,20 @@ export class Branches {
     this.#apply(runner, { kind: 'locate-requested', call: arrivedCall(message, replyTo) })
   }
 
-  /** Offers to take HTTP requests. A full instance does so too, because a request can wait in its admission queue (rule H11). */
+  /**
+   * Offers to take HTTP requests. The instance offers even if it is full, because a request can wait in the admission
+   * queue (rule H11).
+   */
   #offer(message: Call, replyTo: ReplyAddress): void {
     if (!this.#context.takesCalls()) return
     this.#offeredAtMs = this.#context.world.clock.nowMs()
     this.#context.publisher.result(replyTo, message, undefined, { kind: 'free' })
   }
 
-  /** Handles the same search for a one-shot. An unknown one is not looked up in the resource: a copy of it that runs finds the row. */
+  /**
+   * Handles a search for the instance that runs a one-shot. An unknown one-shot is not looked up in the resource,
+   * because running it again would find its journal row.
+   */
   locatePrepare({ message, listed }: Arrived<'locate-prepare'>): void {
     const { id, list, digest } = message
     const existing = this.#table.find(id)
@@ -231,7 +237,7 @@ export class Branches {
     else this.#apply(runner, { kind: 'end-read-only-requested', token, calls, replyTo })
   }
 
-  /** Does the same for a client of this process, without a message. */
+  /** Like `endReadOnly`, but for a client in this process, so no message is sent. */
   #endReadOnlyHere(runner: BranchRunner, request: Parameters<LocalBranch['finish']>[0]): Promise<EndReadOnlyAnswer> {
     const { promise, resolve } = Promise.withResolvers<EndReadOnlyAnswer>()
     const replyTo: ReplyAddress = { inbox: '', request: 0 }
@@ -241,9 +247,9 @@ export class Branches {
   }
 
   #replyEndReadOnly({ id }: BranchRunner, { replyTo, token, answer }: Effect<'reply-end-read-only'>): void {
-    const take = this.#localReplyHandlers.get(replyTo)
-    if (take === undefined) this.#context.publisher.endReadOnlyAnswer(replyTo, { id, token }, answer)
-    else take(answer)
+    const handler = this.#localReplyHandlers.get(replyTo)
+    if (handler === undefined) this.#context.publisher.endReadOnlyAnswer(replyTo, { id, token }, answer)
+    else handler(answer)
   }
 
   prepare({ message, listed, named }: Arrived<'prepare'>): void {
@@ -276,7 +282,7 @@ export class Branches {
       void this.#onePhase.abortWithTombstone(inquiry, unknownBranch)
     } else {
       const reason = this.#refusalOf(id)
-      // An earlier copy may have committed at another instance.
+      // An earlier copy of the request may have committed at another instance.
       const isUnavailable = reason === draining || (reason !== undefined && this.#context.pause() !== undefined)
       if (isUnavailable && again) this.#context.publisher.onePhaseAnswer(replyTo, id, digest, { kind: 'busy' })
       else if (reason !== undefined) void this.#onePhase.abortWithTombstone(inquiry, reason)
@@ -290,7 +296,7 @@ export class Branches {
     if (runner !== undefined) this.#apply(runner, { kind: 'dropped', reason: abortedMeanwhile })
   }
 
-  /** The id has an outcome that is durable here. */
+  /** Called when the outcome of the id is durable in this store. */
   ended(id: TransactionId, outcome: Outcome): void {
     const runner = this.#table.live(id)
     const isCommitted = outcome === 'committed' && runner?.branch.stage === 'prepared'
@@ -319,7 +325,7 @@ export class Branches {
       runner.unit.end(row.state === 'aborted' ? 'aborted' : 'in-doubt')
   }
 
-  /** The resource has no prepared branch of this id. An open branch is not touched. */
+  /** Called when the resource has no prepared branch with this id. An open branch is not affected. */
   notPrepared(id: TransactionId): void {
     this.#inDoubt.ended(id)
     this.#forget(id)
@@ -333,15 +339,19 @@ export class Branches {
   }
 
   /**
-   * Reads the row of an id. If the branch is `prepared` in memory but not in the row, the branch is removed from memory: a failover, an operator or
-   * another instance has ended it.
-   * Two such branches stay in doubt. A committed one, since an operator may have committed it against the outcome, which only an inquiry
-   * brings here (rule R16). And a lost one-shot, whose vote the next sweep revokes (rule R13).
-   * @throws what the resource throws
+   * Reads the journal row of an id. If memory shows the branch as `prepared` but the row does not, then a failover, an
+   * operator or another instance has ended the branch, and it is removed from memory.
+   *
+   * In two cases the branch still stays in doubt:
+   * - It is committed. An operator may have committed it contrary to the outcome, which only an inquiry can reveal
+   *   (rule R16).
+   * - It is a one-shot that was lost. The next sweep revokes its vote (rule R13).
+   *
+   * @throws any error of the resource
    */
   async look(id: TransactionId): Promise<Row> {
     const before = this.#table.live(id)
-    // A branch that is prepared during the look may not be in the row yet.
+    // Check the stage before reading, because the row may not show a branch that is prepared during the read.
     const remembered = before?.branch.stage === 'prepared' ? before : undefined
     const row = await this.#context.resource.look(id)
     if (remembered !== undefined && remembered === this.#table.live(id) && isContradictedBy(remembered.branch, row)) {
@@ -364,7 +374,10 @@ export class Branches {
     return state !== 'underway'
   }
 
-  /** Rolls open branches back. One-shots are left to other instances. Prepared branches stay for those, or for the next start. */
+  /**
+   * Rolls back the open branches, and leaves one-shots to other instances. Prepared branches remain in the store for
+   * another instance or for the next start.
+   */
   async stop(): Promise<void> {
     for (const runner of this.#table.all) {
       if (mayBeDropped(runner.branch)) this.#apply(runner, { kind: 'instance-stopping', reason: draining })
@@ -394,15 +407,16 @@ export class Branches {
       this.#apply(existing, isUnderway ? { kind: 'locate-requested', call } : { kind: 'first-called', nonce, call })
       return
     }
-    // Only the instance's own process sends it a first call without an offer, and an offer for an operation is used at once.
+    // A first call reaches an instance directly either from its own process or after an offer. An offer for an
+    // operation is used immediately, so only HTTP requests need to be told apart.
     const isOwn = isDirect && (!isHttp || localRequests.has(localRequestKey(this.#context.participant, id)))
-    const turnsAway = isHttp && !isOwn && this.#context.givesWay()
+    const isRedirected = isHttp && !isOwn && this.#context.givesWay()
     if (isReminder) {
-      this.#context.publisher.result(replyTo, message, undefined, this.#replyToReminder(message, turnsAway))
+      this.#context.publisher.result(replyTo, message, undefined, this.#replyToReminder(message, isRedirected))
       return
     }
     const refusal = (): Reason | undefined =>
-      turnsAway ? draining : this.#refusalOf(id, otherBranches, message.args, isOwn)
+      isRedirected ? draining : this.#refusalOf(id, otherBranches, message.args, isOwn)
     const reason = isHttp && this.#startedRequests.has(message) ? requestForgotten : refusal()
     if (reason !== undefined) {
       this.#context.publisher.result(replyTo, message, undefined, { kind: 'refused', reason })
@@ -413,11 +427,14 @@ export class Branches {
     this.callers.opened(this.#begin(begun, otherBranches, watchAfterMs), message, replyTo.inbox)
   }
 
-  /** The reply to an owner that waits for an HTTP request without a branch here. `free` and `draining` both let it send the request again (rule H11). */
-  #replyToReminder(message: Call, turnsAway: boolean): CallOutcome {
+  /**
+   * Returns the reply for an owner that waits for an HTTP request which has no branch here. After `free` or `draining`,
+   * the owner may send the request again (rule H11).
+   */
+  #replyToReminder(message: Call, isRedirected: boolean): CallOutcome {
     if (!this.#startedRequests.isNew(message, this.#context.world.clock.nowMs()))
       return { kind: 'refused', reason: requestForgotten }
-    return turnsAway || this.#context.isDraining() ? { kind: 'refused', reason: draining } : { kind: 'free' }
+    return isRedirected || this.#context.isDraining() ? { kind: 'refused', reason: draining } : { kind: 'free' }
   }
 
   #oneShot(message: Prepare, operations: readonly Operation[]): void {
@@ -448,7 +465,10 @@ export class Branches {
     return !isKnown && takesWork && this.#admission.hasSlotFor(ownerOf(id), otherBranches)
   }
 
-  /** Why no branch of this id may be opened now. Undefined if it may. An overload counts as a failed branch. */
+  /**
+   * Returns the reason why no branch with this id may be opened now, or undefined if one may. A refusal for overload
+   * counts as a failed branch in the health statistics.
+   */
   #refusalOf(id: TransactionId, otherBranches?: number, args?: Payload, isOwn = false): Reason | undefined {
     if (this.#cleanup.isExpired(id)) return expired
     const { isDraining, outbox, recentBranches, world } = this.#context
@@ -483,7 +503,7 @@ export class Branches {
     return runner
   }
 
-  /** Sends an event to a branch. An error that this throws affects no other branch. */
+  /** Sends an event to a branch. If that throws, no other branch is affected. */
   #apply(runner: BranchRunner, event: BranchEvent): void {
     try {
       this.#advance(runner, event)
@@ -493,8 +513,8 @@ export class Branches {
   }
 
   /**
-   * Reports a branch whose handling threw. An open one is rolled back, so that it blocks no other. A prepared one stays, and the sweep
-   * finds it in the resource.
+   * Reports a branch whose handling threw. An open branch is rolled back, so that it does not block others. A prepared
+   * branch is kept, and the sweep will find it in the resource.
    */
   #poisoned(runner: BranchRunner, error: unknown): void {
     this.#context.stuckBranches.poisoned(runner.id, error)
@@ -502,7 +522,7 @@ export class Branches {
     try {
       this.#advance(runner, { kind: 'dropped', reason: poisoned })
     } catch {
-      // Sending the event threw again. The branch is ended all the same.
+      // The state machine threw again, so end the branch without it.
       this.#retire(runner)
       this.#rollback(runner)
     }
@@ -515,7 +535,7 @@ export class Branches {
     this.#context.instrumentation.stepped(branch, event, effects)
     if (branch.stage !== before) runner.report(before)
     if (branch.stage === 'read-only' && before !== 'read-only') this.#endedReaders.add(runner)
-    // Before the effects, since they may look the branch up.
+    // Retire the branch before performing the effects, because they may look it up.
     if (hasEnded(branch)) this.#retire(runner)
     for (const effect of effects) this.#perform(runner, effect)
     this.#wakeTimers.set(runner)
@@ -656,7 +676,10 @@ export class Branches {
   }
 }
 
-/** The timers that send the event `timer` to branches. A timer that is too early is kept: that costs less than a new one for each call. */
+/**
+ * The timers that send the event `timer` to branches. A timer that would fire too early is kept, because that is
+ * cheaper than setting a new one for each call.
+ */
 export class WakeTimers {
   readonly #context: Pick<InstanceContext, 'world' | 'settings'>
   readonly #wake: (runner: BranchRunner) => void

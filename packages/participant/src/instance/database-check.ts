@@ -10,7 +10,10 @@ export function isDatabaseLoss(error: unknown): boolean {
   return !(error instanceof ResourceRefusal) || error.reason.code === reasonCodes.resourceRefused
 }
 
-/** Finds out whether an instance can open branches. One that cannot gets no calls, so it has to find out by itself when it can again. */
+/**
+ * Tracks whether an instance can open branches. An instance that cannot receives no calls, so it must probe the
+ * database to notice the recovery.
+ */
 export class DatabaseCheck {
   readonly #resource: Pick<Resource<object>, 'open' | 'floors'>
   readonly #clock: Clock
@@ -25,7 +28,7 @@ export class DatabaseCheck {
     this.#onResult = onResult
   }
 
-  /** Notes whether a branch could be opened. */
+  /** Records the result of an attempt to open a branch. If the database is lost, schedules a probe. */
   note(isLost: boolean): void {
     if (this.#isStopped) return
     this.#onResult(isLost)

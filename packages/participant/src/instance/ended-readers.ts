@@ -4,8 +4,9 @@ import type { BranchRunner } from './branch-runner.ts'
 import type { InstanceContext } from './instance-context.ts'
 
 /**
- * Branches that have only read and have ended before their transaction, and whose owner will send the outcome. Code that their operations left running waits
- * for it. The commit protocol does not depend on this message, so it is sent once. Without it, a branch counts as `detached` after a time limit.
+ * Tracks branches that ended before their transaction because they only read, and whose owner will send the outcome.
+ * Code that their operations left running waits for that outcome. The owner sends it only once, because the commit
+ * protocol does not depend on it. If it does not arrive in time, the branch counts as `detached`.
  */
 export class EndedReaders {
   readonly #context: Pick<InstanceContext, 'world' | 'settings' | 'changed'>

@@ -44,9 +44,9 @@ export function findConflict(errors: readonly unknown[], failing: Failing): Reas
 }
 
 /**
- * Finds the reason behind an error response, because a route shows its errors only as a status. A lock conflict counts whatever the status is, and other
- * errors only if the route has failed.
- * @param errors those that the route's statements and calls have met, the newest first
+ * Finds the reason behind an HTTP error response, because a route exposes its errors only as a status. A lock conflict
+ * is reported whatever the status is. Other errors are reported only if the route has failed.
+ * @param errors the errors of the route's statements and calls, newest first
  */
 export function reasonBehind(response: Reason, errors: readonly unknown[], failing: Failing): Reason {
   const reasons = errors.map((error) => failureReason(error, failing))
@@ -59,7 +59,10 @@ export function reasonBehind(response: Reason, errors: readonly unknown[], faili
   return bounded({ ...(found ?? response), message: `${response.message} ${shown.message}` })
 }
 
-/** Returns the reason that the resource knows for an error, such as a lock time-out. Undefined if it is none of its errors. */
+/**
+ * Returns the resource's reason for an error, such as a lock timeout, or undefined if the resource does not recognize
+ * the error.
+ */
 export function resourceReason(
   error: unknown,
   failing: Pick<Failing, 'participant' | 'id' | 'lockTimeoutMs' | 'explain'>,
@@ -99,7 +102,10 @@ function whyFailed(error: unknown, failing: Failing): Reason {
   }
 }
 
-/** Names an exception of NestJS, which has `getStatus`, so that the caller can respond with the same class. */
+/**
+ * Returns the class name of a NestJS exception, which is recognized by `getStatus`, so that the caller can respond with
+ * the same class.
+ */
 function exceptionOf(error: unknown): Pick<Reason, 'exception'> {
   const { name, getStatus }: Readonly<Record<string, unknown>> = Object(error)
   const isException = typeof getStatus === 'function' && typeof name === 'string' && name !== ''
@@ -128,7 +134,7 @@ function withLockAdvice(reason: Reason, { id, lockTimeoutMs }: Pick<Failing, 'id
   return { ...reason, message, retryable: false }
 }
 
-/** Cuts the texts to what a log entry may carry. */
+/** Truncates the texts of a reason to the size that a log entry allows. */
 function bounded(reason: Reason): Reason {
   return cutReason({ ...reason, code: reason.code || reasonCodes.operationFailed })
 }

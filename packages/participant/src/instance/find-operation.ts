@@ -7,8 +7,8 @@ import { Refusal } from '../contract/refusal.ts'
 import type { InstanceContext } from './instance-context.ts'
 
 /**
- * Finds the definition of a called operation, and checks the input by its schema.
- * @throws Refusal for an operation that the instance does not have, and for input that does not fit
+ * Finds the definition of a called operation, and validates the input against its schema.
+ * @throws Refusal if the instance does not have the operation, or if the input is invalid
  */
 export async function findOperation(
   { operations, local }: Pick<InstanceContext, 'operations' | 'local'>,

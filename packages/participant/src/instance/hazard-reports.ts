@@ -10,8 +10,9 @@ interface Report {
 }
 
 /**
- * Repeats reports of hazards until their groups confirm them (rule R16). Without that a lost report would be the last one, since a group
- * does not resend a settled outcome. Before each report the outcome is applied again: the missing data may have been restored.
+ * Repeats each hazard report until the group confirms it (rule R16). A group does not resend a settled outcome, so
+ * nothing else would replace a lost report. The outcome is applied again before each report, because the missing data
+ * may have been restored.
  */
 export class HazardReports {
   readonly #context: InstanceContext
@@ -23,7 +24,10 @@ export class HazardReports {
     this.#cleanup = cleanup
   }
 
-  /** Begins to report a hazard. `again` applies the outcome once more. Returns false if this call comes from such a repetition. */
+  /**
+   * Starts reporting a hazard. `again` applies the outcome once more. Returns false if the same hazard is already being
+   * reported.
+   */
   begin(id: TransactionId, kind: ReportedHazard, again: () => void): boolean {
     const known = this.#unconfirmed.get(id)
     if (known?.kind === kind) return false
@@ -33,12 +37,12 @@ export class HazardReports {
     return true
   }
 
-  /** The group has recorded the hazard. */
+  /** Called when the group has recorded the hazard. */
   confirmed(id: TransactionId, kind: ReportedHazard): void {
     if (this.#unconfirmed.get(id)?.kind === kind) this.ended(id)
   }
 
-  /** The hazard is over. */
+  /** Stops reporting the hazard of this id. */
   ended(id: TransactionId): void {
     this.#unconfirmed.get(id)?.timer.cancel()
     this.#unconfirmed.delete(id)
@@ -53,8 +57,9 @@ export class HazardReports {
     const pauseMs = backoffMs(settings.inquiryPauseMs, times, settings.maxStuckRetryMs)
     const timer = world.clock.after(pauseMs, () => {
       this.#unconfirmed.delete(id)
-      // The group may have deleted the record of a transaction that old, and groups before 0.2 never confirm. Some attempts are made all
-      // the same: a restored participant may have to learn first that the transaction was committed.
+      // Give up on an expired transaction: the group may have deleted its record, and groups before 0.2 never confirm.
+      // A few attempts are still made, because a restored participant may first have to learn that the transaction was
+      // committed.
       if (times >= triesWhenExpired && this.#cleanup.isExpired(id)) return
       this.#wait(id, kind, again, times + 1)
       again()
@@ -63,5 +68,5 @@ export class HazardReports {
   }
 }
 
-/** Attempts for a transaction at or below the horizon. They take five minutes. */
+/** The number of attempts for a transaction at or below the horizon. Together they take five minutes. */
 const triesWhenExpired = 10

@@ -27,7 +27,7 @@ export class InDoubtBranches {
   readonly #context: InstanceContext
   readonly #missed: (doubt: InDoubtBranch) => Promise<boolean>
   readonly #recovery: Recovery = newRecovery()
-  /** When its group last answered an inquiry about a branch. */
+  /** For each branch, the time at which its group last answered an inquiry. */
   readonly #answeredAtMs = new Map<TransactionId, number>()
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #sweep: Timer | undefined
@@ -43,12 +43,15 @@ export class InDoubtBranches {
     return this.#recovery.watched.size
   }
 
-  /** The age of the oldest one, as far as this instance knows. 0 if there is none. */
+  /** The age of the oldest branch in doubt, as far as this instance knows, or 0 if there is none. */
   get oldestMs(): number {
     return oldestDoubtMs(this.#recovery, this.#context.world.clock.nowMs())
   }
 
-  /** The branches that another group should have decided. A group with the same name has replaced theirs, and one with another name is gone if it does not answer. */
+  /**
+   * Finds branches in doubt whose group is gone, and returns the first such group with its number of branches. A group
+   * counts as gone if `group` has replaced it under the same name, or if it has a different name and does not answer.
+   */
   orphansBeside(group: GroupId): InstanceFacts['orphans'] {
     const { world, settings } = this.#context
     const { name } = parseGroupId(group)
@@ -67,18 +70,21 @@ export class InDoubtBranches {
     return this.#recovery.watched.get(id)?.doubt.trace
   }
 
-  /** This instance has prepared the branch. */
+  /** Called when this instance has prepared the branch. */
   prepared(doubt: InDoubtBranch): void {
     this.#apply({ kind: 'prepared', doubt })
   }
 
-  /** The resource listed the branch. `old`: it has been prepared for the minimum age. */
+  /**
+   * Called when the resource shows the branch as prepared. `old` means that it has reached the minimum age for an
+   * inquiry.
+   */
   found(doubt: InDoubtBranch, old: boolean): void {
     this.#apply({ kind: 'found', doubt, old, fraction: this.#context.world.random.fraction() })
     if (!this.#recovery.watched.has(doubt.id)) this.#context.instrumentation.refused('maxDoubts')
   }
 
-  /** Its group has answered an inquiry about the branch, with or without an outcome. */
+  /** Called when the group has answered an inquiry about the branch, with or without an outcome. */
   answered(id: TransactionId): void {
     if (this.#recovery.watched.has(id)) this.#answeredAtMs.set(id, this.#context.world.clock.nowMs())
   }
@@ -93,7 +99,7 @@ export class InDoubtBranches {
     this.#apply({ kind: 'announced', group, term, fraction: this.#context.world.random.fraction() })
   }
 
-  /** NATS is connected again. Outcomes that were sent meanwhile are lost. */
+  /** Called when NATS has reconnected. Outcomes that were sent during the outage are lost. */
   reconnected(): void {
     this.#apply({ kind: 'reconnected', fraction: this.#context.world.random.fraction() })
   }
@@ -108,9 +114,10 @@ export class InDoubtBranches {
     try {
       const rows = await resource.inDoubt(minAgeMs, settings.maxDoubts)
       for (const row of rows) this.found(row, true)
-      // A full list contains only the oldest branches, so none can be missing from it.
+      // A list that reached the limit contains only the oldest branches, so absence from it proves nothing.
       const unlisted = rows.length < settings.maxDoubts ? missing(this.#recovery, rows, listedAtMs) : []
-      // One after another, which leaves look-ups for votes. If the resource cannot be read, the rest waits for the next sweep.
+      // Read one row at a time, to leave lookups available for votes. If the resource cannot be read, the remaining
+      // branches wait for the next sweep.
       for (const doubt of unlisted) if (this.#stopped || !(await this.#missed(doubt))) break
     } catch (error) {
       emit({ kind: 'failed', what: 'sweeping for prepared branches', error })
@@ -120,7 +127,7 @@ export class InDoubtBranches {
     this.#sweep = world.clock.after(settings.sweepMs, () => void this.sweep())
   }
 
-  /** Reports branches that are in doubt for too long as stuck. The report decides nothing. */
+  /** Reports branches as stuck if they have been in doubt for too long. The report does not affect their outcome. */
   #reportOverdue(): void {
     const { world, settings, stuckBranches } = this.#context
     for (const { id, ageMs } of overdue(this.#recovery, world.clock.nowMs(), settings.alarmAfterMs)) {

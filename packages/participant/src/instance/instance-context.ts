@@ -43,18 +43,21 @@ export interface InstanceContext {
   readonly threw: (id: TransactionId, what: string, error: unknown) => void
   /** Counts a message that was dropped because this limit was reached. */
   readonly dropped: (limit: keyof CompleteSettings) => void
-  /** Whether the instance stops, and refuses new branches. */
+  /** Whether the instance is stopping, and therefore refuses new branches. */
   readonly isDraining: () => boolean
-  /** Why the instance takes no new work, although it is running. Undefined if it does. */
+  /** Returns why the running instance takes no new work, or undefined if it is not paused. */
   readonly pause: () => Pause | undefined
-  /** The same for the transactions that its own process begins. */
+  /** Like `pause`, but only for reasons that also stop the transactions begun by the instance's own process. */
   readonly storePause: () => Pause | undefined
   /** Whether the instance leaves new calls to other instances, because one of them is in a better state. */
   readonly givesWay: () => boolean
-  /** Called with whether the attempt to open a branch has shown that the database is lost. */
+  /** Called after an attempt to open a branch. `isLost` is true if the attempt showed that the database is lost. */
   readonly triedDatabase: (isLost: boolean) => void
-  /** Whether the instance receives first calls. A paused one does so only to refuse them. */
+  /** Whether the instance receives first calls. A paused instance receives them only to refuse them. */
   readonly takesCalls: () => boolean
-  /** Called when a branch or an outcome has ended. An instance that stops waits until all have. */
+  /**
+   * Called when a branch has ended or an outcome has been applied, so that a stopping instance can check whether it is
+   * idle.
+   */
   readonly changed: () => void
 }

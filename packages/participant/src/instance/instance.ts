@@ -57,7 +57,7 @@ export interface InstanceOptions {
   readonly operations: Readonly<Record<string, AnyOperation>>
   readonly local: AnyOperation
   readonly access: InstanceContext['access']
-  /** Takes code of this process, for the branch of one instance. */
+  /** Registers code of this process to run in a branch of the given instance. */
   readonly accept: (instance: InstanceId, work: (context: object) => Promise<void>) => LocalWork
   /** Connects the client of the relay. Undefined if this process has no client. */
   readonly connectRelay: OutboxOptions['connect']
@@ -69,14 +69,15 @@ export interface InstanceOptions {
   readonly settings: CompleteSettings
   readonly observer: Observer | undefined
   /**
-   * Runs before the first call is accepted. Meanwhile branches that earlier runs left prepared are ended, since they may hold locks that the migration needs.
+   * Runs before the first call is accepted. While it runs, the instance ends the branches that earlier runs left
+   * prepared, because they may hold locks that the migration needs.
    */
   readonly migrate: (() => unknown) | undefined
   /** Whether the application has paused the instance. It is read when the instance starts to take calls. */
   readonly isPaused?: () => boolean
   /** Whether the reason for that pause is a shutdown. */
   readonly isShuttingDown?: (() => boolean) | undefined
-  /** Whether the instance is paused while the server of its routes does not listen. */
+  /** Whether to pause the instance while the HTTP server of its routes is not listening. */
   readonly needsListening?: boolean
 }
 
@@ -108,10 +109,10 @@ export class Instance {
   readonly #databaseCheck: DatabaseCheck
   #serverPhase: ServerPhase | undefined
   readonly #unwatchServer: (() => void) | undefined
-  /** Whether the migration has run, so that there may be new branches. */
+  /** Whether the migration has finished, so that new branches may be opened. */
   #hasStarted = false
-  /** The error with which NATS refused a subscription. An instance without all of them must not start. */
-  #refused: Error | undefined
+  /** The error with which NATS refused a subscription. The instance must not start if any subscription is missing. */
+  #subscriptionError: Error | undefined
   #isDraining = false
   readonly #whenIdle = new Set<() => void>()
   #stopped: Promise<void> | undefined
@@ -138,10 +139,10 @@ export class Instance {
     const { migrate } = options
     instance.#watchStore()
     if (migrate === undefined) instance.#takeCalls()
-    await instance.#orStop(() => instance.#subscribed())
+    await instance.#stopOnFailure(() => instance.#subscribed())
     await instance.#inDoubt.sweep(migrate && 0) // a migration may wait for the locks of the youngest branches, too
     if (migrate !== undefined) {
-      await instance.#orStop(async () => {
+      await instance.#stopOnFailure(async () => {
         await migrate()
         if (instance.#isDraining) return
         instance.#takeCalls()
@@ -233,7 +234,7 @@ export class Instance {
       pause: () => this.#currentPauses.current,
       storePause: () => this.#pauses.ofStore,
       givesWay: () => this.#givesWay,
-      // An instance that is alone gets all calls in any case.
+      // A single instance receives all calls anyway, so the result matters only if there are others.
       triedDatabase: (isLost) => {
         if (storeCheck?.hasSeenPeer) this.#databaseCheck.note(isLost)
       },
@@ -272,7 +273,7 @@ export class Instance {
     const groups = (message: BusMessage): void => this.#dispatch(message, readGroup(addressee, message))
     const groupsToAll = (message: BusMessage): void => this.#dispatch(message, readGroupToAll(addressee, message))
     const onRefused = (error: Error): void => {
-      this.#refused ??= error
+      this.#subscriptionError ??= error
     }
     const onForeign = (subject: string): void => this.#reject(subject, foreignMessage().message)
     const handlers = { onRefused, onForeign }
@@ -288,7 +289,8 @@ export class Instance {
       fairQueue.subscribe(of.controlAll('*', participant), groupsToAll, handlers),
       fairQueue.subscribe(of.news('*'), groups, handlers),
     ]
-    // A message that reveals a closing server is dropped, like those that arrive after it. Its sender repeats it for another instance.
+    // When a message arrives, the instance may find that its HTTP server is closing. It then drops the message, and
+    // its sender repeats it so that another instance receives it.
     const unlessGivingWay = (handle: (message: BusMessage) => void) => (message: BusMessage) => {
       if (!this.#givesWay) handle(message)
     }
@@ -298,7 +300,7 @@ export class Instance {
     ]
   }
 
-  /** From now on there are new branches and jobs, unless the instance is paused. */
+  /** Starts accepting new branches and running jobs, unless the instance is paused. */
   #takeCalls(): void {
     this.setPaused(this.#options.isPaused?.() === true)
     this.#outbox.start()
@@ -307,7 +309,7 @@ export class Instance {
     if (this.#storeCheck?.hasSeenPeer) this.#storeCheck.queryPeers() // so that a paused instance gives way at once
   }
 
-  /** Pauses or resumes the instance for the application. */
+  /** Pauses or resumes the instance at the application's request. */
   setPaused(isPaused: boolean): void {
     const { participant, isShuttingDown } = this.#options
     const describe = isShuttingDown?.() ? shuttingDown : pausedByApplication
@@ -319,7 +321,11 @@ export class Instance {
     return this.#pauses
   }
 
-  /** Without `needsListening` a closing server is only a weakness, because released programs serve routes of a server that does not listen. */
+  /**
+   * Updates the pauses from the state of the HTTP server. Without `needsListening`, a closing server only makes the
+   * instance prefer others, because programs written for earlier releases serve routes of a server that is not
+   * listening.
+   */
   #checkServer(): void {
     const { access, participant, needsListening } = this.#options
     const phase = access.routes && phaseOf(access.routes.given)
@@ -338,7 +344,10 @@ export class Instance {
     return (prefersOthers && peers.hasWorkingPeer) || (failsAllCalls && peers.awaitsPeers)
   }
 
-  /** A paused instance leaves the calls to the others. If none of them works, it stays in the queue group, so that callers learn the reason at once. */
+  /**
+   * Joins or leaves the queue groups. A paused instance leaves the calls to other instances. If none of them is
+   * working, it stays subscribed, so that callers learn the reason immediately.
+   */
   #updateQueues(): void {
     if (!this.#context.takesCalls()) {
       for (const subscription of this.#queueSubscriptions) subscription.unsubscribe()
@@ -371,12 +380,12 @@ export class Instance {
 
   /** Whether the instance accepts calls, and the connection is healthy. */
   get isReady(): boolean {
-    // Errors of the past do not count.
+    // With `Infinity`, `trouble` ignores past errors and reports only the current state.
     const takesWork = this.#hasStarted && !this.#isDraining && this.#currentPauses.current === undefined
     return takesWork && this.#options.world.bus.trouble?.(Infinity) === undefined
   }
 
-  /** Whether the instance takes no new branches any more. */
+  /** Whether the instance is stopping, and therefore takes no new branches. */
   get isStopping(): boolean {
     return this.#isDraining
   }
@@ -387,11 +396,11 @@ export class Instance {
    */
   async #subscribed(): Promise<void> {
     await this.#options.world.bus.flush()
-    if (this.#refused !== undefined) throw this.#refused
+    if (this.#subscriptionError !== undefined) throw this.#subscriptionError
   }
 
   /** Runs a step of the start. If it fails, the instance stops. */
-  async #orStop(step: () => Promise<void>): Promise<void> {
+  async #stopOnFailure(step: () => Promise<void>): Promise<void> {
     try {
       await step()
     } catch (error) {
@@ -409,7 +418,10 @@ export class Instance {
     return this.#stopped
   }
 
-  /** Stops the instance at the request of the program, so that operators are not alarmed. Does no more than `stop` if a failure has begun the stop. */
+  /**
+   * Stops the instance at the program's request, and reports the stop as planned so that operators are not alarmed. If
+   * a failure has already begun the stop, this is the same as `stop`.
+   */
   stopAsPlanned(): Promise<void> {
     this.#stopped ??= this.#drainAndStop().then(() => this.#reporter.reportPlannedStop())
     return this.#stopped
@@ -420,8 +432,9 @@ export class Instance {
     this.#updateQueues()
     this.#outbox.drain()
     const { world, settings } = this.#options
-    // A request that is on its way when the subscription ends is lost, and its owner has to abort. So the instance stays to refuse requests until its offers
-    // have lapsed (rule H11). A bus without a connection has no such requests.
+    // A request that is in transit when the subscription ends is lost, and its owner has to abort. So the instance
+    // keeps running, and refuses requests, until its offers have expired (rule H11). A bus without a connection has no
+    // requests in transit.
     const stayMs = world.bus.whenRegained === undefined ? 0 : Math.min(settings.drainMs, this.#branches.offersLeftMs)
     if (stayMs > 0) await sleep(world.clock, stayMs)
     await this.#idle(settings.drainMs - Math.max(0, stayMs))
@@ -443,7 +456,7 @@ export class Instance {
 
   /**
    * Runs all due jobs, and resolves once no branch is open or in doubt here. For tests.
-   * @param upTo deferred calls that wait until then are due now
+   * @param upTo deferred calls that are scheduled up to this time are treated as due
    * @returns whether a job was run or forwarded
    */
   async waitUntilIdle(upTo?: Date): Promise<boolean> {
@@ -481,51 +494,52 @@ export class Instance {
     }
     switch (inbound.kind) {
       case 'call':
-        this.#contain(inbound.message.id, () =>
+        this.#isolate(inbound.message.id, () =>
           instrumentation.arrived(inbound, () => this.#branches.call(inbound, isDirect)),
         )
         return
       case 'locate-call':
-        this.#contain(inbound.message.id, () => this.#branches.locateCall(inbound))
+        this.#isolate(inbound.message.id, () => this.#branches.locateCall(inbound))
         return
       case 'locate-one-phase':
-        this.#contain(inbound.message.id, () => this.#branches.locateOnePhase(inbound))
+        this.#isolate(inbound.message.id, () => this.#branches.locateOnePhase(inbound))
         return
       case 'locate-prepare':
-        this.#contain(inbound.message.id, () => this.#branches.locatePrepare(inbound))
+        this.#isolate(inbound.message.id, () => this.#branches.locatePrepare(inbound))
         return
       case 'relayed':
-        this.#contain(inbound.message.id, () => this.#branches.delegationReply(inbound))
+        this.#isolate(inbound.message.id, () => this.#branches.delegationReply(inbound))
         return
       case 'present':
         this.#branches.callers.heard(inbound.inbox)
         return
       case 'release':
-        this.#contain(inbound.message.id, () => this.#branches.release(inbound.message))
+        this.#isolate(inbound.message.id, () => this.#branches.release(inbound.message))
         return
       case 'end-read-only':
-        this.#contain(inbound.message.id, () =>
+        this.#isolate(inbound.message.id, () =>
           instrumentation.arrived(inbound, () => this.#branches.endReadOnly(inbound)),
         )
         return
       case 'one-phase':
-        this.#contain(inbound.message.id, () =>
+        this.#isolate(inbound.message.id, () =>
           instrumentation.arrived(inbound, () => this.#branches.commitOnePhase(inbound)),
         )
         return
       case 'prepare':
-        this.#contain(inbound.message.id, () => instrumentation.arrived(inbound, () => this.#branches.prepare(inbound)))
+        this.#isolate(inbound.message.id, () => instrumentation.arrived(inbound, () => this.#branches.prepare(inbound)))
         return
       case 'outcome': {
         const { id, outcome, digest, token, trace, unhurried, sentMs } = inbound.message
-        // The branch is in the right store, so an answer from this one would be false. The leader sends the outcome again.
+        // This instance is on the wrong store and the branch is in the right one, so a reply from here would be false.
+        // The leader will send the outcome again.
         if (this.#storeCheck?.isOnWrongStore && !this.#branches.knows(id)) return
         const origin = { trace, awaited: true, isUnhurried: unhurried, sentMs }
-        this.#contain(id, () => this.#phaseTwo.apply(id, { kind: outcome, digest, token }, origin))
+        this.#isolate(id, () => this.#phaseTwo.apply(id, { kind: outcome, digest, token }, origin))
         return
       }
       case 'inquiry-answer':
-        for (const answer of inbound.message.answers) this.#contain(answer.id, () => this.#answered(answer))
+        for (const answer of inbound.message.answers) this.#isolate(answer.id, () => this.#answered(answer))
         return
       case 'hazard-noted':
         this.#phaseTwo.hazardConfirmed(inbound.message)
@@ -546,7 +560,7 @@ export class Instance {
         if (inbound.message.waits) this.#waits?.queried(inbound.group, inbound.message.waits)
         return
       case 'victim':
-        this.#contain(inbound.message.id, () => this.#waits?.abort(inbound.message))
+        this.#isolate(inbound.message.id, () => this.#waits?.abort(inbound.message))
         return
       case 'end-call':
         this.#outbox.onOperatorRequest(inbound)
@@ -563,8 +577,11 @@ export class Instance {
     this.#context.emit({ kind: 'rejected', subject, why, ...(sender === undefined ? {} : { sender }) })
   }
 
-  /** Handles a message about one transaction. An error that this throws affects no other transaction, and is reported. */
-  #contain(id: TransactionId, work: () => void): void {
+  /**
+   * Handles a message about one transaction. If `work` throws, the error is reported and no other transaction is
+   * affected.
+   */
+  #isolate(id: TransactionId, work: () => void): void {
     try {
       work()
     } catch (error) {
@@ -585,7 +602,7 @@ function noSchedules(participant: ParticipantName): string {
   return `${participant} has schedules, but its resource does not support them or lacks their table. \`verdict postgres schema\` or \`verdict mysql schema\` prints the SQL for the table.`
 }
 
-/** Gives the outbox what it needs of an instance. */
+/** Builds the interface through which the outbox uses the instance. */
 function outboxHost(
   context: InstanceContext,
   admission: AdmissionQueue<Admittable>,

@@ -20,7 +20,7 @@ export class JournalCleanup {
   readonly #timer: WakeTimer
   #stopped = false
 
-  /** @param floors those of the resource at the start */
+  /** @param floors the resource's floors when the instance starts */
   constructor(context: InstanceContext, floors: ReadonlyMap<GroupId, Epoch>) {
     this.#context = context
     this.#timer = new WakeTimer(context.world.clock, () => this.#apply({ kind: 'timer' }))
@@ -32,7 +32,7 @@ export class JournalCleanup {
     return isExpired(this.#state, id)
   }
 
-  /** Takes the horizon that each message of a group carries. */
+  /** Records a group's horizon, which every message of the group carries. */
   horizonSeen(group: GroupId, horizon: Epoch): void {
     if (horizon > knownHorizon(this.#state, group)) this.#apply({ kind: 'horizon-seen', group, horizon })
   }

@@ -1,10 +1,13 @@
 import { groupOf, type TransactionId } from '@verdict/protocol'
 import type { InstanceContext } from './instance-context.ts'
 
-/** Rows that are read at a time. The reads share connections with recovery, which is more urgent. */
+/** The maximum number of concurrent reads. They share connections with recovery, which is more urgent. */
 const maxReads = 2
 
-/** Ids that wait for a read. Beyond this the oldest is dropped, because the leader has probably stopped waiting for it. */
+/**
+ * The maximum number of ids that wait for a read. Beyond it the oldest id is dropped, because the leader has probably
+ * stopped waiting for that one.
+ */
 const maxWaiting = 512
 
 /** Reports a one-phase commit to a leader that searches for it on behalf of `look` (rule R9). It only reads, so it cannot change an outcome. */

@@ -63,7 +63,7 @@ export class OnePhaseOutcomes {
   async #writeTombstone({ id, digest }: OnePhaseInquiry, reason: Reason): Promise<OnePhaseAnswer> {
     const { resource, emit } = this.#context
     const written = await resource.tombstone(id, digest)
-    // No copy of the id can commit any more, but no row shows whether an earlier copy has.
+    // With `expired`, the id can no longer commit, but no row shows whether an earlier attempt did.
     if (written === 'busy' || written === 'expired') return { kind: written }
     if (written === 'exists') return answerFor(await resource.look(id), digest, reason)
     emit({ kind: 'finished', id, outcome: 'aborted' })

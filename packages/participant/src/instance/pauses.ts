@@ -5,7 +5,8 @@ import type { Pause } from '@verdict/protocol/internal'
  * The parts of an instance that can pause it. If several do, the reason of the first is reported.
  *
  * - `store`: the instance must not write at all.
- * - `application`, `server`: the instance still runs the transactions that its own process begins, because those belong to requests that it has accepted.
+ * - `application`, `server`: the instance still runs the transactions that its own process begins, because those belong
+ *   to requests that it has already accepted.
  */
 const sources = ['store', 'application', 'server'] as const
 
@@ -41,7 +42,10 @@ export class Pauses {
     return this.#current !== undefined || this.#weaknesses.size > 0
   }
 
-  /** Whether every new call would fail here. With a database that refuses branches some may still work, such as those that only read. */
+  /**
+   * Whether every new call would fail here. A database that refuses branches does not count, because some calls may
+   * still work, such as those that only read.
+   */
   get failsAllCalls(): boolean {
     return this.#current !== undefined || this.#weaknesses.has('closing')
   }
@@ -61,7 +65,10 @@ export class Pauses {
   }
 }
 
-/** What a caller of a paused instance gets. The code is not `draining`, because callers would then wait for another instance. */
+/**
+ * Returns the reason that callers of a paused instance receive. Its code is not `draining`, because callers would then
+ * wait for another instance.
+ */
 export function pausedReason({ message }: Pause): Reason {
   return { code: reasonCodes.resourceRefused, message, retryable: true }
 }

@@ -40,8 +40,8 @@ export class PhaseTwo {
   readonly #reports: HazardReports
   readonly #pending = new Map<TransactionId, PendingOutcome>()
   /** Answers that are being applied, by owner. */
-  readonly #shares: FairQuota
-  readonly #pauses = new Set<Timer>()
+  readonly #inProgress: FairQuota
+  readonly #retryTimers = new Set<Timer>()
   #stopped = false
 
   constructor(
@@ -56,14 +56,17 @@ export class PhaseTwo {
     this.#branches = branches
     this.#table = table
     this.#inDoubt = inDoubt
-    this.#shares = new FairQuota(context.settings.maxEndings)
+    this.#inProgress = new FairQuota(context.settings.maxEndings)
   }
 
   get isIdle(): boolean {
     return this.#pending.size === 0
   }
 
-  /** Applies a group's answer. At most one answer of an id is applied at a time. An outcome replaces an answer without an outcome, never the reverse. */
+  /**
+   * Applies a group's answer. Only one answer per id is applied at a time. An answer with an outcome replaces a pending
+   * answer without one, but never the reverse.
+   */
   apply(id: TransactionId, answer: GroupAnswer, origin: Origin): void {
     const pending: PendingOutcome = { answer, origin, atMs: this.#context.world.clock.nowMs() }
     const before = this.#pending.get(id)
@@ -73,12 +76,12 @@ export class PhaseTwo {
       return
     }
     const owner = ownerOf(id)
-    if (this.#shares.isSpent(owner)) {
+    if (this.#inProgress.isSpent(owner)) {
       this.#context.dropped('maxEndings')
       return
     }
     this.#pending.set(id, pending)
-    this.#shares.take(owner)
+    this.#inProgress.take(owner)
     void this.#applyWithRetries(id).catch((error: unknown) => {
       this.#complete(id)
       this.#context.stuckBranches.poisoned(id, error)
@@ -86,7 +89,7 @@ export class PhaseTwo {
     })
   }
 
-  /** The group has recorded a hazard that was reported here. */
+  /** Called when the group has recorded a hazard that this instance reported. */
   hazardConfirmed({ id, kind }: Pick<HazardNoted, 'id' | 'kind'>): void {
     this.#reports.confirmed(id, kind)
   }
@@ -94,7 +97,7 @@ export class PhaseTwo {
   stop(): void {
     this.#stopped = true
     this.#reports.stop()
-    for (const pause of this.#pauses) pause.cancel()
+    for (const pause of this.#retryTimers) pause.cancel()
   }
 
   async #applyWithRetries(id: TransactionId): Promise<void> {
@@ -118,7 +121,7 @@ export class PhaseTwo {
   }
 
   #complete(id: TransactionId): void {
-    if (this.#pending.delete(id)) this.#shares.giveBack(ownerOf(id))
+    if (this.#pending.delete(id)) this.#inProgress.giveBack(ownerOf(id))
   }
 
   /** Whether the attempts have failed for so long that the branch counts as stuck. If so, it is reported. */
@@ -186,7 +189,8 @@ export class PhaseTwo {
   ): Promise<OutcomeAttempt> {
     const { branch, ending } = finish
     const { digest, token } = branch
-    // After a forced rollback the branch ends as by an abort, since a store may refuse to discard a branch of another history.
+    // A branch whose rollback was forced is ended as aborted, because a store may refuse to discard a branch from
+    // another history.
     const resourceEnding = ending === 'released' ? 'aborted' : ending
     let busy: Error | undefined
     const finished = await this.#context.resource.finish({ id, digest, token }, resourceEnding, (error) => {
@@ -214,7 +218,7 @@ export class PhaseTwo {
     const written = await this.#context.resource.tombstone(id, pending.answer.digest, (error) => {
       busy = error
     })
-    // A floor protects like a tombstone: no branch of this id can be prepared any more.
+    // `expired` is as good as a tombstone, because the floor prevents any branch with this id from being prepared.
     if (written !== 'done' && written !== 'expired') return again(busy)
     this.#context.emit({ kind: 'finished', id, outcome: 'aborted' })
     this.#acknowledge(id, pending, 'aborted', { state: 'aborted' })
@@ -245,16 +249,16 @@ export class PhaseTwo {
       hazard,
       `Received ${answer.kind} for digest ${answer.digest}${token}; found: ${found}.`,
     )
-    this.#doubt(id, row)
+    this.#updateDoubt(id, row)
   }
 
   #ignore(id: TransactionId, answer: GroupAnswer, row: Row): void {
     if (row.state === 'prepared') this.#context.emit({ kind: 'ignored', id, told: answer.kind })
-    this.#doubt(id, row)
+    this.#updateDoubt(id, row)
   }
 
-  /** A branch that stays prepared stays in doubt. */
-  #doubt(id: TransactionId, row: Row): void {
+  /** Keeps the branch in doubt if its row is still prepared, and otherwise stops tracking it. */
+  #updateDoubt(id: TransactionId, row: Row): void {
     if (row.state === 'prepared') this.#inDoubt.found({ id, digest: row.digest, token: row.token }, true)
     else this.#branches.notPrepared(id)
   }
@@ -262,10 +266,10 @@ export class PhaseTwo {
   #pause(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#context.world.clock.after(delayMs, () => {
-        this.#pauses.delete(timer)
+        this.#retryTimers.delete(timer)
         resolve()
       })
-      this.#pauses.add(timer)
+      this.#retryTimers.add(timer)
     })
   }
 }

@@ -78,13 +78,17 @@ export class Publisher {
     this.#publish(answerSubject(inbox, { kind: 'participant', participant }), { request, message })
   }
 
-  /** Checks whether a client is connected. The probe is a `stayed`, like that of a leader, because clients of earlier releases ignore it without a warning. */
+  /**
+   * Checks whether a client is connected. The probe is a `stayed` message, like a leader's probe, because clients of
+   * earlier releases ignore that type without a warning.
+   */
   probe(inbox: string, onNoResponders: () => void): void {
     const { participant, instance } = this.#sender
     this.#publish(
       answerSubject(inbox, { kind: 'participant', participant }),
       { request: 0, message: { type: 'stayed', session: 0 as Revision, isOver: false, instance } },
-      // Only the NATS server replies there. It is the one subject on which a participant may receive "no responders".
+      // Only the NATS server replies to this subject. It is the only one on which a participant may receive "no
+      // responders".
       { replyTo: this.#subjects.standingInstance(participant, instance), onNoResponders },
     )
   }
@@ -111,7 +115,10 @@ export class Publisher {
     this.#send(id, { type: 'vote', id, digest, vote: this.#sign(vote) })
   }
 
-  /** Acknowledges an outcome that is final and durable, and no other (rule R13). If the group does not wait for it, it is sent together with the next vote. */
+  /**
+   * Acknowledges an outcome, which must be final and durable (rule R13). If the group is not waiting for the
+   * acknowledgement, it may be delayed and sent together with the next vote.
+   */
   acknowledge(
     id: TransactionId,
     digest: Digest,
@@ -120,7 +127,7 @@ export class Publisher {
     { isUnhurried, times }: { readonly isUnhurried?: boolean | undefined; readonly times?: ClockReadings | undefined },
   ): void {
     const { instance } = this.#sender
-    const optional = { ...this.#fitting(results), ...(times !== undefined && { times }) }
+    const optional = { ...this.#resultsIfTheyFit(results), ...(times !== undefined && { times }) }
     const message: ParticipantMessage = { type: 'ack', id, digest, instance, applied, ...optional }
     this.#send(id, message, isUnhurried ? { patienceMs: unhurriedMs } : undefined)
   }
@@ -173,12 +180,12 @@ export class Publisher {
       case 'prepared': {
         const { token, results, locksOnly } = vote
         const optional = locksOnly === undefined ? {} : { locksOnly }
-        return { kind: 'prepared', instance, token, durability, ...this.#fitting(results), ...optional }
+        return { kind: 'prepared', instance, token, durability, ...this.#resultsIfTheyFit(results), ...optional }
       }
       case 'read-only': {
         const { token, results, declared } = vote
         const optional = declared === undefined ? {} : { declared }
-        return { kind: 'read-only', instance, token, ...this.#fitting(results), ...optional }
+        return { kind: 'read-only', instance, token, ...this.#resultsIfTheyFit(results), ...optional }
       }
       case 'refused':
       case 'busy':
@@ -186,8 +193,8 @@ export class Publisher {
     }
   }
 
-  /** Omits results that would take more than half of the largest payload. The vote counts without them (rule R5). */
-  #fitting(results: readonly Payload[] | undefined): { readonly results?: readonly Payload[] } {
+  /** Omits the results if they exceed half of the maximum payload. A vote is valid without them (rule R5). */
+  #resultsIfTheyFit(results: readonly Payload[] | undefined): { readonly results?: readonly Payload[] } {
     if (results === undefined) return {}
     const bytes = results.reduce((sum, { length }) => sum + length, 0)
     return bytes <= this.#bus.maxPayloadBytes / 2 ? { results } : {}
@@ -196,15 +203,16 @@ export class Publisher {
   #fittingAnswer(answer: OnePhaseAnswer): OnePhaseAnswer {
     if (answer.kind !== 'committed' && answer.kind !== 'read-only') return answer
     const { results, ...rest } = answer
-    return { ...rest, ...this.#fitting(results) }
+    return { ...rest, ...this.#resultsIfTheyFit(results) }
   }
 
   #answer(replyTo: ReplyAddress, message: CallResult | ReadOnlyEnded | LoneDecided | Failure): void {
     const subject = answerSubject(replyTo.inbox, { kind: 'participant', participant: this.#sender.participant })
-    // Clients of 0.1.0 take a conflict for an abort. But the id is committed, under the list that its row names.
+    // Clients of 0.1.0 would mistake a conflict for an abort, although the id is committed under the branch list in its
+    // row. So a conflict is sent as a failure.
     const isConflict = message.type === 'loneDecided' && message.answer.kind === 'conflict'
     this.#instrumentation.leaving(message, replyTo)
-    this.#publish(subject, { request: replyTo.request, message: isConflict ? otherList : message })
+    this.#publish(subject, { request: replyTo.request, message: isConflict ? otherListFailure : message })
   }
 
   #send(id: TransactionId, message: ParticipantMessage, options?: PublishOptions): void {
@@ -212,7 +220,7 @@ export class Publisher {
     this.#publish(this.#subjects.vote(groupOf(id), this.#sender.participant), { request: 0, message }, options)
   }
 
-  /** Publishes a message. One that exceeds the largest payload is dropped and reported. */
+  /** Publishes a message. If it exceeds the maximum payload, it is dropped and reported. */
   #publish(subject: string, packet: Packet, options?: PublishOptions): void {
     try {
       this.#bus.publish(subject, encodePacket(packet), options)
@@ -226,7 +234,7 @@ export class Publisher {
 /** How long an acknowledgement may be delayed if the group does not wait for it. Most services send another message within this time. */
 const unhurriedMs = 20
 
-const otherList: Failure = {
+const otherListFailure: Failure = {
   type: 'failure',
   code: reasonCodes.conflict,
   message:

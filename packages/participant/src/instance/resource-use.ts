@@ -6,7 +6,10 @@ import { ParticipantError } from '../core/errors.ts'
 interface Use {
   readonly participant: ParticipantName
   readonly facts: Promise<ResourceFacts>
-  /** How many instances use it. After hot reloading the earlier one may still be ending its branches. */
+  /**
+   * The number of instances that use the resource. After a hot reload, the old instance may still be ending its
+   * branches.
+   */
   instances: number
   /** Set once the last instance has stopped using it. */
   stopped?: Promise<void>
@@ -15,8 +18,11 @@ interface Use {
 const uses = new WeakMap<Resource<object>, Use>()
 
 /**
- * Starts a resource for an instance, unless another instance of the same participant has started it. One resource serves one participant, since it names
- * prepared branches after it. Under another name a committed branch would be rolled back: that participant asks its group, which does not know the branch.
+ * Starts a resource for an instance, unless another instance of the same participant has already started it.
+ *
+ * A resource can serve only one participant, because it names prepared branches after that participant. If a branch
+ * were prepared under another participant's name, that participant would ask the group about it. The group would not
+ * know such a branch, so it would be rolled back even though the transaction had committed.
  * @throws ParticipantError `already-serving` if another participant uses the resource
  */
 export async function startResource(resource: Resource<object>, context: ResourceContext): Promise<ResourceFacts> {
@@ -26,7 +32,8 @@ export async function startResource(resource: Resource<object>, context: Resourc
     await before.stopped.catch(() => undefined) // reported by the instance that stopped it
     return startResource(resource, context)
   }
-  if (before !== undefined && before.participant !== participant) throw shared(participant, before.participant)
+  if (before !== undefined && before.participant !== participant)
+    throw alreadyServingError(participant, before.participant)
   const use = before ?? { participant, facts: resource.start(context), instances: 0 }
   uses.set(resource, use)
   use.instances += 1
@@ -39,9 +46,9 @@ export async function startResource(resource: Resource<object>, context: Resourc
 }
 
 /**
- * Starts a resource and stops it again, to find mistakes in its configuration while NATS is unreachable. If the resource would have to ask a group before it
- * creates its journal, it creates none yet.
- * @throws what the resource's `start` throws
+ * Starts a resource and stops it again, to find mistakes in its configuration while NATS is unreachable. If the
+ * resource must ask a group before creating its journal, the journal is not created yet.
+ * @throws any error of the resource's `start`
  */
 export async function checkResource(resource: Resource<object>, participant: ParticipantName): Promise<void> {
   const postponed = new Error('The journal is created once NATS is reachable.')
@@ -64,7 +71,7 @@ export async function stopResource(resource: Resource<object>): Promise<void> {
   await use.stopped
 }
 
-function shared(participant: ParticipantName, other: ParticipantName): ParticipantError {
+function alreadyServingError(participant: ParticipantName, other: ParticipantName): ParticipantError {
   return new ParticipantError(
     'already-serving',
     `${participant} was given the resource that ${other} already uses in this process. A resource can belong to only one participant, because after a crash the other participant would roll back its committed branches. Give ${participant} a separate resource. If both use the same database, call postgres({ … }) once for each.`,

@@ -27,7 +27,10 @@ import {
 } from '../core/store-differences.ts'
 import { AddressCheck } from './address-check.ts'
 
-/** How long a starting instance waits for a reply. A leader may need a flush of its group for it. An instance that is slower hangs. */
+/**
+ * How long a starting instance waits for a reply. A leader may have to flush its group's log before it replies. An
+ * instance that takes longer is assumed to hang.
+ */
 const answerMs = 1_000
 
 /** Two instances that subscribed within this time of each other may have missed each other's request. */
@@ -36,7 +39,7 @@ const newlyMs = 10_000
 /** How often a running instance checks its address and asks the groups. Each check opens one connection to the store. */
 const checkMs = 5_000
 
-/** How often a paused instance asks the others. */
+/** How often a paused instance queries the other instances. */
 const peerCheckMs = 1_000
 /** After this time without a reply, another instance counts as gone. */
 const peerSilenceMs = 2_500
@@ -64,15 +67,15 @@ export interface StoreWatcher {
 interface Peer {
   readonly atMs: number
   readonly takesWork: boolean
-  /** Present if this instance has to give way to the other one. */
+  /** Set if the two instances use different stores, and this instance is the one that must stop taking work. */
   readonly difference: StoreDifference | undefined
 }
 
 type Listener = Pick<Standing, 'instance' | 'listens'>
 
 /**
- * Whether this one of two instances on different stores has to give way: the one that started later. Both come to the same result. If both have
- * just started, their ids decide.
+ * Of two instances on different stores, the one that started later must stop. Returns whether that is `self`. If both
+ * have just started, their ids decide. Both instances reach the same conclusion.
  */
 export function mustStop(self: Listener, other: Listener): boolean {
   if (other.listens === 'not-yet') return false
@@ -82,11 +85,13 @@ export function mustStop(self: Listener, other: Listener): boolean {
 }
 
 /**
- * Checks that a participant uses one store (rule R9). A one-phase commit is decided by a row, which an instance on another store would not
- * find. And each instance has to be able to end the prepared branches of the others.
+ * Checks that all instances of a participant use the same store (rule R9). This is necessary because a one-phase commit
+ * is decided by a journal row, which an instance on another store would not find, and because each instance must be
+ * able to end the prepared branches of the others.
  *
- * An instance asks the others before it takes calls, and answers those that start later. It also asks the groups which store they have
- * recorded, since it may be the only instance. While it runs, it asks the groups again, and checks which store its address reaches.
+ * An instance queries the other instances before it takes calls, and answers those that start later. Because it may be
+ * the only instance, it also asks the groups which store they have recorded. While it runs, it periodically asks the
+ * groups again, and checks which store its address leads to.
  */
 export class StoreCheck {
   readonly #ports: StoreCheckPorts
@@ -120,12 +125,12 @@ export class StoreCheck {
     const check = new StoreCheck(ports)
     try {
       await check.#queryInstances()
-      if (check.#recall !== undefined) await check.#requestAndWait(check.#groups, check.#recall, 'recalled')
+      if (check.#recall !== undefined) await check.#requestAndWait(check.#groupsSubject, check.#recall, 'recalled')
       return check
     } catch (error) {
       // Otherwise only the log of this process would show the refusal. The group must not record the store.
       if (check.#peerDifference !== undefined && check.#recall !== undefined)
-        check.#request(check.#groups, { ...check.#recall, onlyAsks: true, onlyIfRefused: true })
+        check.#request(check.#groupsSubject, { ...check.#recall, onlyAsks: true, onlyIfRefused: true })
       check.stop()
       throw error
     }
@@ -143,7 +148,7 @@ export class StoreCheck {
     })
   }
 
-  /** Why the instance must take no new work. Undefined if it may. */
+  /** The reason why the instance must take no new work, or undefined if there is none. */
   get difference(): StoreDifference | undefined {
     const { participant, store } = this.#ports
     const { other } = this.#address
@@ -151,7 +156,9 @@ export class StoreCheck {
     return refusal ?? this.#peerDifference ?? (other && differenceFromAddress(participant, store, other))
   }
 
-  /** Whether the participant works on another store than this instance, so that a missing row here proves nothing. */
+  /**
+   * Whether the participant's real store differs from this instance's store. If so, a missing row here proves nothing.
+   */
   get isOnWrongStore(): boolean {
     return [...this.#refusals.values()].some(({ isReplaced }) => isReplaced) || this.#peerDifference !== undefined
   }
@@ -161,12 +168,12 @@ export class StoreCheck {
     return this.#hasSeenPeer
   }
 
-  /** Whether the other instances have not had time to reply since this one was paused. */
+  /** Whether this instance was paused so recently that the other instances have not had time to reply. */
   get awaitsPeers(): boolean {
     return this.#awaitsPeers
   }
 
-  /** Whether another instance takes new work. It is current only while this instance is paused. */
+  /** Whether another instance takes new work. The value is kept up to date only while this instance is paused. */
   get hasWorkingPeer(): boolean {
     return [...this.#peers.values()].some(({ takesWork }) => takesWork)
   }
@@ -175,7 +182,7 @@ export class StoreCheck {
     return [...this.#peers.values()].find(({ difference }) => difference !== undefined)?.difference
   }
 
-  /** Repeats the checks from now on. */
+  /** Starts the periodic checks. */
   watch(watcher: StoreWatcher): void {
     this.#watcher = watcher
     this.#checkLater()
@@ -186,7 +193,7 @@ export class StoreCheck {
   recheckGroups(): void {
     if (this.#refusals.size > 0) this.queryGroups()
     else if (this.#recall !== undefined)
-      this.#request(this.#groups, { ...this.#recall, isRunning: true, onlyIfRefused: true })
+      this.#request(this.#groupsSubject, { ...this.#recall, isRunning: true, onlyIfRefused: true })
   }
 
   /**
@@ -234,7 +241,7 @@ export class StoreCheck {
     for (const reply of this.#repliedGroups.values()) listener(reply)
   }
 
-  /** Asks the new leader of a group. */
+  /** Queries the groups again when one of them announces a new term. */
   announced(group: GroupId, term: number): void {
     if ((this.#terms.get(group) ?? 0) >= term) return
     this.#terms.set(group, term)
@@ -243,10 +250,10 @@ export class StoreCheck {
 
   /** Asks all groups again. An idle group sends nothing by itself, so an instance that has missed its reply would never learn of it. */
   queryGroups(): void {
-    if (this.#recall !== undefined) this.#request(this.#groups, { ...this.#recall, isRunning: true })
+    if (this.#recall !== undefined) this.#request(this.#groupsSubject, { ...this.#recall, isRunning: true })
   }
 
-  /** Stops answering, since the next instance may use another store. Idempotent. */
+  /** Stops checking and answering, because the next instance may use another store. Idempotent. */
   stop(): void {
     this.#watcher = undefined
     this.#checkTimer?.cancel()
@@ -255,7 +262,7 @@ export class StoreCheck {
     this.#requests?.unsubscribe()
   }
 
-  get #groups(): string {
+  get #groupsSubject(): string {
     return this.#ports.subjects.recall(this.#ports.participant)
   }
 
@@ -263,18 +270,19 @@ export class StoreCheck {
     const { subjects, participant, world } = this.#ports
     const all = subjects.standing(participant)
     await this.#requestAndWait(all, this.#standing(), 'standing')
-    // Instances that ask at this moment may have missed each other. From here on one of two receives the other's message.
+    // Two instances that start at the same moment may have missed each other's request. Each subscribes and then sends
+    // again, so at least one of them receives the other's message.
     this.#requests = world.bus.subscribe(all, ({ payload }) => this.#answerInstance(payload))
     this.#listensSinceMs = world.clock.nowMs()
     await world.bus.flush()
     this.#send(all)
     await world.bus.flush()
-    this.#check()
+    this.#throwIfDifferent()
   }
 
   /**
-   * Sends a request, and resolves with the first reply, or if there is nothing to reply.
-   * @throws the conflict that was found, if any
+   * Sends a request, and resolves at the first reply, when there are no responders, or after `answerMs`.
+   * @throws ParticipantError if a difference between the stores was found
    */
   async #requestAndWait(subject: string, message: Message, reply: Message['type']): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -283,10 +291,10 @@ export class StoreCheck {
     this.#request(subject, message)
     await promise
     timer.cancel()
-    this.#check()
+    this.#throwIfDifferent()
   }
 
-  #check(): void {
+  #throwIfDifferent(): void {
     if (this.difference !== undefined) throw errorOf(this.difference)
   }
 
@@ -331,7 +339,8 @@ export class StoreCheck {
     // A group that was restored replaces the one with the same name.
     const { name } = parseGroupId(reply.group)
     if (difference === undefined) this.#acceptedBy.add(reply.group)
-    // Released programs rely on this: an embedded store, which has no address, stays in use until its process stops or another store replaces it.
+    // An embedded store has no address. Once accepted, it stays in use until its process stops or another store
+    // replaces it. Programs written for earlier releases rely on this.
     const mayStay = resource.identify === undefined && this.#acceptedBy.has(reply.group) && !difference?.isReplaced
     if (difference === undefined || mayStay) this.#refusals.delete(name)
     else this.#refusals.set(name, difference)
@@ -371,7 +380,10 @@ function isTestGroup(group: GroupId): boolean {
   return parseGroupId(group).incarnation.startsWith(testGroupPrefix)
 }
 
-/** Returns undefined for a message that is damaged, or of a later version. It must not keep an instance from starting. */
+/**
+ * Returns undefined for a message that is damaged or comes from a later version, because such a message must not
+ * prevent an instance from starting.
+ */
 function readMessage(payload: Uint8Array): Message | undefined {
   try {
     return decodePacket(payload).message
@@ -381,7 +393,10 @@ function readMessage(payload: Uint8Array): Message | undefined {
   }
 }
 
-/** Asks whether a group remembers this store for a participant, without making it remember one. False if no group replies in time. */
+/**
+ * Asks whether a group has recorded this store for a participant, without causing it to be recorded. Returns false if
+ * no group replies in time.
+ */
 export async function isStoreRemembered(
   { world, subjects, participant }: Pick<StoreCheckPorts, 'world' | 'subjects' | 'participant'>,
   { lineage, text }: { readonly lineage: string; readonly text: string },

@@ -7,14 +7,14 @@ import type { BranchTable } from './branch-table.ts'
 import type { InDoubtBranches } from './in-doubt-branches.ts'
 import type { InstanceContext } from './instance-context.ts'
 
-/** Votes by the rows in the store, whichever instance wrote them (rules R5, R13). */
+/** Votes according to the journal rows in the store, regardless of which instance wrote them (rules R5, R13). */
 export class StoreVoter {
   readonly #context: InstanceContext
   readonly #table: BranchTable
   readonly #inDoubt: InDoubtBranches
-  readonly #look: (id: TransactionId) => Promise<Row>
-  /** Look-ups in progress, by owner of the transaction. */
-  readonly #looks: FairQuota
+  readonly #readRow: (id: TransactionId) => Promise<Row>
+  /** The lookups in progress, counted per transaction owner. */
+  readonly #lookups: FairQuota
 
   /** @param look reads a row from the resource, and rejects if that fails */
   constructor(
@@ -26,41 +26,48 @@ export class StoreVoter {
     this.#context = context
     this.#table = table
     this.#inDoubt = inDoubt
-    this.#look = look
-    this.#looks = new FairQuota(context.settings.maxLooks)
+    this.#readRow = look
+    this.#lookups = new FairQuota(context.settings.maxLooks)
   }
 
-  /** Reads the row and votes under the list. Without a row the vote is `otherwise`. */
+  /**
+   * Votes on this branch list according to the transaction's journal row. If there is no row, sends the vote
+   * `otherwise`.
+   */
   async vote(id: TransactionId, { list, digest }: SealedList, otherwise: UnsignedVote): Promise<void> {
     const { dropped, publisher } = this.#context
-    if (this.#looks.isSpent(ownerOf(id))) {
+    if (this.#lookups.isSpent(ownerOf(id))) {
       dropped('maxLooks')
       publisher.vote(id, digest, busyUnderway)
       return
     }
     const row = await this.look(id)
-    // The inquiry needs the list, since the instance that prepared the branch may be gone with its copy (rule R6).
+    // Keep the branch list for a later inquiry, because the instance that prepared the branch may have died, and its
+    // copy of the list with it (rule R6).
     if (row.state === 'prepared' && row.digest === digest) {
       this.#inDoubt.found({ id, digest, token: row.token, list }, false)
     }
     publisher.vote(id, digest, voteFor(this.#withResults(id, row), digest, otherwise))
   }
 
-  /** The row of an id; `underway` if the resource fails. Never rejects. */
+  /** Reads the journal row of an id. Returns `underway` if the resource fails. Never rejects. */
   async look(id: TransactionId): Promise<Row> {
     const owner = ownerOf(id)
-    this.#looks.take(owner)
+    this.#lookups.take(owner)
     try {
-      return await this.#look(id)
+      return await this.#readRow(id)
     } catch (error) {
       this.#context.threw(id, 'looking for a row', error)
       return { state: 'underway' }
     } finally {
-      this.#looks.giveBack(owner)
+      this.#lookups.giveBack(owner)
     }
   }
 
-  /** Adds the values of a prepared one-shot, which the store may not show, but the instance that ran it has in memory. */
+  /**
+   * Adds the results of a prepared one-shot to its row. The store may not show them, but the instance that ran the
+   * one-shot has them in memory.
+   */
   #withResults(id: TransactionId, row: Row): Row {
     if (row.state !== 'prepared' || row.results !== undefined) return row
     const results = this.#table.results(id, row.token)

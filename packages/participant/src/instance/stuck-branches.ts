@@ -19,7 +19,7 @@ interface StuckBranch {
   readonly code: TroubleCode | undefined
   readonly note: string
   readonly sinceMs: number
-  /** When to stop reporting it. The same cause may begin it again. */
+  /** When to stop reporting the branch. The same cause may start the reports again. */
   readonly untilMs: number
 }
 
@@ -31,8 +31,8 @@ export interface StuckBranchesPorts {
 }
 
 /**
- * Branches that this instance cannot end (rule R16). They are reported to their groups at intervals, so that `status` shows them, and once
- * to the observer. The reports decide nothing.
+ * Branches that this instance cannot end (rule R16). They are reported once to the observer, and periodically to their
+ * groups, so that `status` shows them. The reports do not affect any outcome.
  */
 export class StuckBranches {
   readonly #ports: StuckBranchesPorts
@@ -44,7 +44,7 @@ export class StuckBranches {
     this.#ports = ports
   }
 
-  /** Begins to report a branch that has been stuck for `ageMs`, or reports another cause from now on. */
+  /** Starts reporting a branch that has been stuck for `ageMs`. If it is already being reported, updates the cause. */
   begin(id: TransactionId, kind: TroubleKind, note: string, ageMs = 0, code?: TroubleCode): void {
     const { world, settings, emit } = this.#ports
     const before = this.#branches.get(id)
@@ -64,7 +64,7 @@ export class StuckBranches {
     this.begin(id, 'poisoned', messageOf(error))
   }
 
-  /** The branch has ended, or is no longer here. */
+  /** Called when the branch has ended, or is no longer at this instance. */
   ended(id: TransactionId): void {
     this.#branches.delete(id)
   }
