@@ -157,7 +157,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     rule: 'R34',
     fault: 'two leaders number the requests of operators alike',
     package: 'coordinator',
-    code: 'this.#last = context.term * perTerm',
+    code: 'this.#last = context.term * numbersPerTerm',
     replacement: 'this.#last = Math.round(context.clock.wallMs())',
     caughtBy: [test('coordinator/call-orders', 'ends no request, though the clocks of both show the same time')],
   },

@@ -15,12 +15,13 @@ import { horizonOf, isUnaccounted } from '../core/machine/retention.ts'
 import type { Deliveries } from './deliveries.ts'
 import type { LeaderContext } from './leader-context.ts'
 
-/** The hazard of a participant that has done the opposite of an outcome. */
+/** For each outcome, the hazard of a participant that has done the opposite. */
 const opposites = { committed: 'committed-met-aborted', aborted: 'aborted-met-committed' } as const
 
 /**
- * What participants report about an outcome (rules R8, R16). Acknowledgements are held in memory, and logged once all have arrived. A participant
- * that could not apply the outcome, or did the opposite, has a hazard, whichever message shows it.
+ * Handles what participants report about an outcome (rules R8, R16). Acknowledgements are kept in memory, and logged
+ * once all have arrived. If any message shows that a participant could not apply the outcome, or did the opposite, a
+ * hazard is recorded.
  */
 export class Acknowledgements {
   readonly #context: LeaderContext
@@ -48,7 +49,7 @@ export class Acknowledgements {
     }
   }
 
-  /** A committed row that its participant wants to delete acknowledges the commit (rule R12). */
+  /** Treats a committed row that its participant wants to delete as an acknowledgement of the commit (rule R12). */
   swept(participant: ParticipantName, instance: Sweep['instance'], { id, digest, token }: Sweep['rows'][number]): void {
     const record = recordOf(this.#context.space, id)
     if (record === undefined) return
@@ -97,7 +98,10 @@ export class Acknowledgements {
     )
   }
 
-  /** Confirms a hazard that is recorded, or whose transaction is deleted, so that the participant stops reporting it. */
+  /**
+   * Confirms a hazard, so that the participant stops reporting it. The hazard must be recorded, or the record of its
+   * transaction deleted.
+   */
   #confirmHazard(participant: ParticipantName, { id, kind, instance }: HazardReport): void {
     if (instance === undefined) return
     const { space, publisher } = this.#context
@@ -107,7 +111,8 @@ export class Acknowledgements {
       record &&
       (record.hazards.some((recorded) => recorded.participant === participant && recorded.kind === kind) ||
         (kind === 'effects-lost' && mayLackRow(space, record, participant)))
-    // A restored group may still get a record of the transaction, and record the hazard then.
+    // A restored group may still recover the transaction's record and would record the hazard then, so it does not
+    // confirm yet.
     if (isNoted ?? (parseId(id).epoch <= horizon && !isUnaccounted(space, id))) {
       publisher.send(participant, instance, { type: 'hazardNoted', id, kind, horizon })
     }

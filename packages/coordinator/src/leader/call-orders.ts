@@ -8,16 +8,19 @@ import {
 } from '@verdict/protocol'
 import type { LeaderContext } from './leader-context.ts'
 
-/** Requests without a reply that are remembered. Operators send one at a time. */
-const maxPassed = 256
+/** The maximum number of unanswered requests that are remembered. Operators send one request at a time. */
+const maxForwarded = 256
 
-/** Numbers for the requests of one term. A leader passes on fewer. */
-const perTerm = 2 ** 24
+/** The size of the range of request numbers that each term gets. No leader forwards that many requests. */
+const numbersPerTerm = 2 ** 24
 
-/** An operator's repeated request is passed on again only after this time. Before, an instance may still be at work on it. */
+/**
+ * A repeated request is forwarded again only after this time, because until then an instance may still be working on
+ * it.
+ */
 const repeatMs = 1_000
 
-interface Passed {
+interface Forwarded {
   readonly order: EndCall
   readonly as: OwnerName
   readonly replyTo: ReplyAddress
@@ -25,36 +28,37 @@ interface Passed {
 }
 
 /**
- * Passes operators' requests for deferred calls on to the participants that store the calls (rule R34). So they need the same permission as all operator
- * commands, and a replica logs them.
+ * Forwards operators' requests about deferred calls to the participants that store the calls (rule R34). Because the
+ * requests go through the leader, they need the same permission as all other operator commands, and a replica logs
+ * them.
  */
 export class CallOrders {
   readonly #context: LeaderContext
-  /** By their numbers. */
-  readonly #passed = new Map<number, Passed>()
+  /** The forwarded requests that have no reply yet, by request number. */
+  readonly #forwarded = new Map<number, Forwarded>()
   #last: number
 
   constructor(context: LeaderContext) {
     this.#context = context
-    this.#last = context.term * perTerm // no other leader has these numbers, so a late reply to an earlier leader is recognized
+    this.#last = context.term * numbersPerTerm // no other leader has these numbers, so a late reply to an earlier leader is recognized
   }
 
-  /** @param as the owner's name that the request was sent under */
+  /** @param as the owner name under which the request was sent */
   take(order: EndCall, as: OwnerName, replyTo: ReplyAddress): void {
     const { clock, publisher } = this.#context
     const atMs = clock.nowMs()
-    const isAtWork = [...this.#passed.values()].some(
+    const isInProgress = [...this.#forwarded.values()].some(
       (passed) =>
         passed.replyTo.inbox === replyTo.inbox &&
         passed.replyTo.request === replyTo.request &&
         atMs < passed.atMs + repeatMs,
     )
-    if (isAtWork) return
+    if (isInProgress) return
     this.#last += 1
     const n = this.#last
-    this.#passed.set(n, { order, as, replyTo, atMs })
-    const [oldest] = this.#passed.keys()
-    if (oldest !== undefined && this.#passed.size > maxPassed) this.#passed.delete(oldest)
+    this.#forwarded.set(n, { order, as, replyTo, atMs })
+    const [oldest] = this.#forwarded.keys()
+    if (oldest !== undefined && this.#forwarded.size > maxForwarded) this.#forwarded.delete(oldest)
     const { participant } = order
     publisher.send(participant, undefined, { ...order, passed: { as, n } }, () => {
       const message = `No instance of ${participant} is connected. Check that its service runs, under this name and in the same namespace.`
@@ -68,9 +72,9 @@ export class CallOrders {
 
   answered(participant: ParticipantName, answer: CallEnded): void {
     const { publisher, observe } = this.#context
-    const passed = this.#passed.get(answer.n)
+    const passed = this.#forwarded.get(answer.n)
     if (passed?.order.participant !== participant) return
-    this.#passed.delete(answer.n)
+    this.#forwarded.delete(answer.n)
     const { order, as, replyTo } = passed
     const { ended, count } = answer
     if (order.end !== undefined && ended)

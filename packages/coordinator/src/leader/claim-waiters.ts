@@ -3,10 +3,13 @@ import { type Claim, claimOf, holdersOf } from '../core/machine/coordination/cla
 import { type StoredRecord, unsettledUnder } from '../core/machine/records.ts'
 import type { LeaderContext } from './leader-context.ts'
 
-/** Waiting clients, for all keys. A request beyond this gets no reply: the client repeats it, and gets one then. */
+/**
+ * The maximum number of waiting clients over all keys. A request beyond the limit is dropped, and the client repeats
+ * it.
+ */
 const maxWaiting = 20_000
 
-/** A waiting client repeats its request every 5 s at most. After this time without one it is removed. */
+/** A waiting client repeats its request at least every 5 s. It is removed if no request arrives for this long. */
 const timeoutMs = 20_000
 
 interface Waiting {
@@ -20,9 +23,9 @@ export class ClaimWaiters {
   readonly #context: LeaderContext
   readonly #waitingFor: (record: StoredRecord) => readonly string[]
   readonly #waiting = new Map<Key, Map<Revision, Waiting>>()
-  /** Keys whose next holder waits until every database has applied what was committed under them before (rule R21). */
+  /** Keys whose next holder is waiting for every database to apply the earlier commits under the key (rule R21). */
   readonly #heldUp = new Set<Key>()
-  /** Claims that hold a key which clients wait for, and that may be ended early. */
+  /** For each key that clients wait for, the holding claims that may be ended early (`quick`). */
   readonly #quick = new Map<Key, readonly Claim[]>()
   #count = 0
 
@@ -35,7 +38,7 @@ export class ClaimWaiters {
     this.#waiting.clear()
   }
 
-  /** Whether a client waits until databases have applied earlier commits. */
+  /** Whether any client is waiting for databases to apply earlier commits. */
   get isHeldUp(): boolean {
     return this.#heldUp.size > 0
   }
@@ -56,7 +59,7 @@ export class ClaimWaiters {
     this.#noteHolders(key)
   }
 
-  /** The queue of a key has changed: the clients whose claims hold it now get a reply. */
+  /** Called when the queue of a key has changed. Replies to the clients whose claims now hold the key. */
   queueChanged(key: Key): void {
     const waiters = this.#waiting.get(key)
     if (waiters === undefined) return
@@ -68,7 +71,9 @@ export class ClaimWaiters {
     this.#noteHolders(key)
   }
 
-  /** Claims have ended without a release: clients that wait for one get a reply. */
+  /**
+   * Called when claims have ended without being released. Replies to the clients that were waiting with those claims.
+   */
   claimsLost(key: Key): void {
     const { space } = this.#context
     for (const [token, waiter] of this.#waiting.get(key) ?? []) {
@@ -76,12 +81,12 @@ export class ClaimWaiters {
     }
   }
 
-  /** A client has released a claim, so it no longer waits for it. */
+  /** Called when a client has released a claim, and so is no longer waiting with it. */
   claimReleased(key: Key, token: Revision): void {
     this.#drop(key, token)
   }
 
-  /** Removes clients that have stopped to repeat their requests. */
+  /** Removes clients that have stopped repeating their requests. */
   prune(): void {
     const goneMs = this.#context.clock.nowMs() - timeoutMs
     for (const [key, waiters] of this.#waiting) {
@@ -89,14 +94,14 @@ export class ClaimWaiters {
     }
   }
 
-  /** Claims that hold a key which other clients wait for, and that may be ended early (rule R19). */
+  /** The claims that may be ended early and hold a key for which other clients are waiting (rule R19). */
   get quickHolders(): readonly (readonly [Key, Claim])[] {
     return [...this.#quick].flatMap(([key, claims]) =>
       claims.filter(({ token }) => !this.#waiting.get(key)?.has(token)).map((claim) => [key, claim] as const),
     )
   }
 
-  /** Updates which claims and commits hold up the waiting clients of a key. */
+  /** Updates `#quick` and `#heldUp`, which track what blocks the waiting clients of a key. */
   #noteHolders(key: Key): void {
     const { space } = this.#context
     const waiters = this.#waiting.get(key)
@@ -130,8 +135,8 @@ export class ClaimWaiters {
   }
 
   /**
-   * Whether a claim holds its key. With one permit the next claim does so only when every database has applied what was committed under the key
-   * before (rule R21).
+   * Returns whether a claim holds its key. If the key has a single permit, the next claim holds it only once every
+   * database has applied the earlier commits under the key (rule R21).
    */
   #stateOf(key: Key, token: Revision, isEarly: boolean): Pick<Awaited, 'is' | 'behind'> {
     const { space } = this.#context

@@ -55,22 +55,34 @@ import type { LeaderContext } from './leader-context.ts'
 
 type RequestEvent = Extract<CommitEvent, { kind: 'commitRequested' | 'abortRequested' }>
 
-/** The transactions that this leader collects votes for. Each exists once, and all requests for it wait together (rule R2). */
+/**
+ * The transactions for which this leader is collecting votes. Each transaction has one entry, which all requests for it
+ * share (rule R2).
+ */
 export class Commits {
   readonly #context: LeaderContext
   readonly #instances: InstanceRouter
   readonly #coordination: Coordination
   readonly #deliveries: Deliveries
   readonly #barriers: Pick<Barriers, 'pass'>
-  /** A third of the retention at most: after a longer time the record could be deleted before the transaction is decided (rule R11). */
+  /**
+   * The longest budget. It is at most a third of the retention, because otherwise a transaction could still be
+   * undecided when records of its epoch are deleted (rule R11).
+   */
   readonly #maxBudgetMs: number
   readonly #pending = new Map<TransactionId, PendingCommit>()
   readonly #timers = new TimerQueue<TransactionId>()
   readonly #timer: WakeTimer
   readonly #voteQuota: VoteQuota
-  /** The transactions and bytes of each sender: of owners those that they requested, of participants those that their inquiries resumed. */
-  readonly #shares: { readonly maxUnderway: FairQuota; readonly maxUnderwayBytes: FairQuota }
-  /** The results of read-only transactions, by digest. They are not logged, so without these a late copy of the request would run again. */
+  /**
+   * Limits the transactions and bytes of each sender. An owner is charged for the transactions that it requested, and a
+   * participant for those that its inquiries resumed.
+   */
+  readonly #senderQuotas: { readonly maxUnderway: FairQuota; readonly maxUnderwayBytes: FairQuota }
+  /**
+   * The results of read-only transactions, by digest. Such transactions are not logged, so without this cache a late
+   * copy of the request would run again.
+   */
   readonly #readOnly: RecentResults<Digest>
   readonly #decodeErrors = new DecodeErrors<ParticipantName>()
 
@@ -89,7 +101,7 @@ export class Commits {
     this.#barriers = barriers
     this.#maxBudgetMs = Math.min(maxBudgetMs, Math.floor(retentionMs / budgetsPerRetention))
     this.#voteQuota = new VoteQuota(settings)
-    this.#shares = {
+    this.#senderQuotas = {
       maxUnderway: new FairQuota(settings.maxUnderway),
       maxUnderwayBytes: new FairQuota(settings.maxUnderwayBytes),
     }
@@ -106,7 +118,7 @@ export class Commits {
     return this.#pending.has(id)
   }
 
-  /** The pending commits, the oldest first, with the participants that have not voted. */
+  /** Lists the pending commits, oldest first, each with the participants that have not voted. */
   list(limit: number): Collecting[] {
     const nowMs = this.#context.clock.nowMs()
     // The map is in order of arrival.
@@ -118,13 +130,17 @@ export class Commits {
     }))
   }
 
-  /** Drops all pending commits, since none is a promise (rule R2). The waiting clients get a reply that makes them retry, and find the next leader. */
+  /**
+   * Drops all pending commits, which is safe because nothing has been promised for them (rule R2). The waiting clients
+   * get a reply that makes them retry at the next leader.
+   */
   stop(): void {
     this.#timer.stop()
     try {
       for (const [id, pending] of this.#pending) this.#replyPending(id, pending)
     } catch {
-      // A replica that has failed may no longer read its store. Then no reply is sent, and the clients time out and retry.
+      // A replica that has failed may be unable to read its store. In that case no reply is sent, and the clients time
+      // out and retry.
     }
     this.#pending.clear()
   }
@@ -139,7 +155,12 @@ export class Commits {
     const logOperations = message.steps ?? logOperationsOf(list, operations)
     const how = { ordered: ordered === true, serializable: isolation === 'serializable' }
     const sealed = { list, digest, operations, logOperations, ...how }
-    this.#take(id, waiter, { kind: 'commitRequested', sealed, endsAtMs, begunAtMs: nowMs - ageMs, trace, about }, bytes)
+    this.#handleRequest(
+      id,
+      waiter,
+      { kind: 'commitRequested', sealed, endsAtMs, begunAtMs: nowMs - ageMs, trace, about },
+      bytes,
+    )
   }
 
   /** Handles the owner's request to abort a transaction whose commit it requested before. `bytes` is the size of its message. */
@@ -147,14 +168,15 @@ export class Commits {
     const { id, list, digest, reason, trace } = message
     const waiter: Waiter = { replyTo, digest, wait: 'decided', oneShot: list[0]?.kind === 'oneShot' }
     const sealed = { list, digest, operations: undefined }
-    this.#take(id, waiter, { kind: 'abortRequested', sealed, reason, trace }, bytes)
+    this.#handleRequest(id, waiter, { kind: 'abortRequested', sealed, reason, trace }, bytes)
   }
 
   /** Resumes a transaction without a record, because a participant holds a prepared branch of it (rule R6). */
   resume(participant: ParticipantName, held: HeldBranch): void {
     const { id, digest, token } = held
     if (!this.#pending.has(id)) {
-      // The participant will inquire again, and there may be room by then. No valid id has a later epoch than the group's.
+      // If the sender is over its limits, the participant inquires again later, when there may be room. An id with a
+      // later epoch than the group's is invalid.
       if (
         this.#refusal(participant, held.list ?? [], 'ended') !== undefined ||
         parseId(id).epoch > epochOf(this.#context.space)
@@ -169,8 +191,8 @@ export class Commits {
   }
 
   /**
-   * Aborts a pending commit for an operator; false when there is none. Only the last operator's request gets the result. An earlier one is repeated,
-   * and finds the record.
+   * Aborts a pending commit at an operator's request. Returns false if the commit is not pending. Only the latest
+   * request receives the result. An earlier request is repeated by its sender, and then finds the record.
    */
   force(id: TransactionId, actor: Actor, reason: Reason, onApplied: (applied: Applied) => void): boolean {
     const pending = this.#pending.get(id)
@@ -181,8 +203,9 @@ export class Commits {
   }
 
   /**
-   * Ends pending commits with an id of this epoch or before. Once the horizon has passed it no decision could be recorded, and no client would get a
-   * reply (rule R11). Only an idempotency key that was stored for long is so old (rule R17).
+   * Ends the pending commits whose ids belong to this epoch or an earlier one. Once the horizon has passed the epoch,
+   * no decision could be recorded for them, and their clients would get no reply (rule R11). Only an idempotency key
+   * that was stored for a long time can be that old (rule R17).
    */
   endUpTo(epoch: Epoch): void {
     const { clock, stuck } = this.#context
@@ -207,17 +230,20 @@ export class Commits {
     }
     // A vote without results is valid (rule R5), so results are left out when there is no room for them.
     const { results: _, ...bare } = vote
-    const hasRoom = !this.#shares.maxUnderwayBytes.isSpent(pending.sender)
+    const hasRoom = !this.#senderQuotas.maxUnderwayBytes.isSpent(pending.sender)
     if (hasRoom) this.#addBytes(pending, bytes)
     this.#advance(id, { kind: 'voted', participant, digest, vote: hasRoom ? vote : bare })
   }
 
-  /** Stores that an unreadable message of a participant arrived. It may have been the vote that a transaction waits for. */
+  /**
+   * Notes that a participant has sent an unreadable message. It may have been a vote for which a transaction is
+   * waiting.
+   */
   undecodable(participant: ParticipantName, error: WireError): void {
     this.#decodeErrors.note(participant, participant, error, this.#context.clock.nowMs())
   }
 
-  #take(id: TransactionId, waiter: Waiter, event: RequestEvent, bytes: number): void {
+  #handleRequest(id: TransactionId, waiter: Waiter, event: RequestEvent, bytes: number): void {
     const { space, settings, instrumentation } = this.#context
     const { list } = event.sealed
     const record = recordOf(space, id)
@@ -254,7 +280,10 @@ export class Commits {
     this.#advance(id, event)
   }
 
-  /** Replies that the id has expired, after a leadership check: its epoch is at or below the horizon, so nothing is recorded, and nothing will be. */
+  /**
+   * Replies, after a leadership check, that the id has expired. Its epoch is at or below the horizon, so it has no
+   * record and never will.
+   */
   #expire(id: TransactionId, waiter: Waiter): void {
     const { space, afterLeadershipCheck } = this.#context
     afterLeadershipCheck(() => {
@@ -265,8 +294,11 @@ export class Commits {
   }
 
   /**
-   * Why one more transaction of this sender is refused, which is counted then; undefined if it is not. Limits apply to each sender and participant, so that
-   * others are not affected. Transactions may always be ended, even if the participant has many outcomes to acknowledge, because they hold locks until then.
+   * Returns the reason for refusing another transaction from this sender, and counts the refusal. Returns undefined if
+   * the transaction is accepted.
+   *
+   * The limits apply per sender and per participant, so that others are not affected. The limit on unacknowledged
+   * outcomes does not apply to a request that ends a transaction, because the transaction holds locks until it ends.
    */
   #refusal(
     sender: string,
@@ -274,10 +306,12 @@ export class Commits {
     purpose: 'begun' | 'ended',
   ): string | undefined {
     const { settings, instrumentation } = this.#context
-    const spent = (['maxUnderway', 'maxUnderwayBytes'] as const).find((name) => this.#shares[name].isSpent(sender))
+    const spent = (['maxUnderway', 'maxUnderwayBytes'] as const).find((name) =>
+      this.#senderQuotas[name].isSpent(sender),
+    )
     if (spent !== undefined) {
       instrumentation.refused(spent)
-      const usage = `${this.#shares[spent].of(sender)} ${spent === 'maxUnderway' ? 'transactions' : 'bytes'}`
+      const usage = `${this.#senderQuotas[spent].of(sender)} ${spent === 'maxUnderway' ? 'transactions' : 'bytes'}`
       return `${sender} has ${usage} in progress, and the group accepts no more from it for now (${spent}: ${settings[spent]}, not configurable). Try again.`
     }
     for (const { participant } of list) {
@@ -301,13 +335,13 @@ export class Commits {
     const commit = newCommit(id, parseId(id).mark === 'kept')
     const fresh = { commit, sender, waiters: [], sinceMs: this.#context.clock.nowMs(), messages: 0, bytes: 0 }
     this.#pending.set(id, fresh)
-    this.#shares.maxUnderway.take(sender)
+    this.#senderQuotas.maxUnderway.take(sender)
     return fresh
   }
 
   #addBytes(pending: PendingCommit, bytes: number): void {
     pending.bytes += bytes
-    this.#shares.maxUnderwayBytes.take(pending.sender, bytes)
+    this.#senderQuotas.maxUnderwayBytes.take(pending.sender, bytes)
   }
 
   #drop(id: TransactionId): void {
@@ -317,8 +351,8 @@ export class Commits {
     for (const { listed, vote } of pending.commit.branches) {
       if (vote === 'awaited') this.#voteQuota.remove(listed.participant, sender, pending.awaitedBytes ?? 0)
     }
-    this.#shares.maxUnderway.giveBack(sender)
-    this.#shares.maxUnderwayBytes.giveBack(sender, pending.bytes)
+    this.#senderQuotas.maxUnderway.giveBack(sender)
+    this.#senderQuotas.maxUnderwayBytes.giveBack(sender, pending.bytes)
     this.#pending.delete(id)
     this.#timers.set(id, undefined)
   }
@@ -330,14 +364,17 @@ export class Commits {
     const voter = event.kind === 'voted' && isAwaited(commit, event.participant) ? event.participant : undefined
     const effects = advanceCommit(commit, event, this.#context.clock.nowMs(), this.#context.settings)
     this.#context.instrumentation.commitStepped(commit, event, effects)
-    this.#count(pending, voter)
+    this.#updateVoteQuotas(pending, voter)
     this.#timers.set(id, wakeAtMs(commit))
     this.#timer.setNoLaterThan(this.#timers.nextMs())
     for (const effect of effects) this.#perform(id, pending, effect)
   }
 
-  /** Updates the quotas of participants whose votes are awaited, or no longer awaited. */
-  #count(pending: PendingCommit, voter: ParticipantName | undefined): void {
+  /**
+   * Updates the vote quotas. Every awaited participant is charged once the branch list is known, and `voter` is
+   * credited once its vote is no longer awaited.
+   */
+  #updateVoteQuotas(pending: PendingCommit, voter: ParticipantName | undefined): void {
     const { commit, sender, bytes } = pending
     if (pending.awaitedBytes === undefined && commit.sealed !== undefined) {
       pending.awaitedBytes = bytes
@@ -382,7 +419,8 @@ export class Commits {
   }
 
   /**
-   * Replies to the waiting clients that the transaction only read. That is true for this list alone: clients with another list have to retry, and start anew.
+   * Replies to the waiting clients that the transaction only read. This holds only for the branch list that was voted
+   * on, so clients with a different list must retry, which starts a new commit.
    */
   #replyReadOnly(id: TransactionId, pending: PendingCommit): void {
     const { commit, waiters } = pending
@@ -411,7 +449,10 @@ export class Commits {
     )
   }
 
-  /** Proposes a decision, and resolves with the result of applying it. Rejects when it was not recorded, or that is unknown. */
+  /**
+   * Proposes a decision, and resolves with the result of applying it. Rejects if the decision was not recorded, or if
+   * that is unknown.
+   */
   async decide(decision: Decision, logOperations?: readonly Operation[]): Promise<Applied> {
     const { clock, propose, instrumentation, observe } = this.#context
     const under =
@@ -460,7 +501,10 @@ export class Commits {
     }
   }
 
-  /** The log is overloaded, or leadership is lost. The commit is dropped, and the waiting clients have to retry (rules R2, R6). */
+  /**
+   * Called when the proposal has failed, because the log is overloaded or leadership is lost. Drops the commit, and
+   * makes the waiting clients retry (rules R2, R6).
+   */
   #undecided(id: TransactionId, pending: PendingCommit, error: Error): void {
     if (this.#context.isStopped) return
     this.#context.instrumentation.undecided(id, error)
@@ -499,7 +543,8 @@ export class Commits {
       return
     }
     const onNoResponders = this.#onNoResponders(id, participant, instance)
-    // Without operations an instance only looks into the store, as any can. The first copy of a one-shot goes to the instance that NATS chooses.
+    // A prepare without operations only makes the instance read its store, which any instance can do. The first copy of
+    // a one-shot goes to the instance that NATS chooses.
     if (instance === undefined && operations === undefined) {
       const branch = commit.branches.find(({ listed }) => listed.participant === participant)
       const named = branch?.listed.kind === 'called' ? branch.listed.instance : undefined
@@ -507,7 +552,10 @@ export class Commits {
     } else publisher.send(participant, instance, message(), onNoResponders)
   }
 
-  /** Made outside of `#sendPrepare`, because the bus keeps it for seconds: it must not hold the message in memory. */
+  /**
+   * Creates the callback outside `#sendPrepare`, because the bus keeps it for seconds, and a closure created there
+   * would keep the message in memory.
+   */
   #onNoResponders(id: TransactionId, participant: ParticipantName, instance: InstanceId | undefined): () => void {
     return () => this.#advance(id, { kind: 'unreachable', participant, instance })
   }
@@ -530,36 +578,36 @@ export class Commits {
   }
 }
 
-/** One transaction that votes are collected for, with the clients that wait for its outcome. */
+/** A transaction whose votes are being collected, with the clients that wait for its outcome. */
 interface PendingCommit {
   readonly commit: Commit
-  /** The sender whose quota it counts for: its owner, or the participant whose inquiry resumed it. */
+  /** The sender whose quota is charged: the transaction's owner, or the participant whose inquiry resumed it. */
   readonly sender: string
   readonly waiters: Waiter[]
   /** Receives the result of applying the entry, for an operator that ordered the abort. */
   operator?: (applied: Applied) => void
-  /** When this leader learned of it. */
+  /** When this leader learned of the transaction. */
   readonly sinceMs: number
   /** When its owner first requested the commit. */
   requestedAtMs?: number
   /** When the last necessary vote arrived. */
   collectedAtMs?: number
-  /** Prepares that were sent, and votes that arrived. */
+  /** The number of prepares sent and votes received. */
   messages: number
   /** Bytes of its requests and results. */
   bytes: number
-  /** The bytes that count for the participants whose votes are awaited; undefined until its list is known. */
+  /** The bytes charged to each participant whose vote is awaited. Undefined until the branch list is known. */
   awaitedBytes?: number
 }
 
-/** What the commit has cost so far; undefined when its owner did not request it from this leader. */
+/** Returns what the commit has cost so far, or undefined if its owner did not request it from this leader. */
 function costOf({ requestedAtMs, collectedAtMs, messages }: PendingCommit, nowMs: number): CommitCost | undefined {
   if (requestedAtMs === undefined) return undefined
   const collectedMs = collectedAtMs ?? nowMs
   return { messages, votesMs: rounded(collectedMs - requestedAtMs), logMs: rounded(nowMs - collectedMs) }
 }
 
-/** The age of an attempt, as messages carry it. */
+/** Rounds the age of an attempt, and clamps it to the range that messages allow. */
 function wholeAge(ms: number): number {
   return Math.min(maxBudgetMs, Math.max(0, Math.round(ms)))
 }
@@ -573,10 +621,13 @@ function rounded(ms: number): number {
   return Math.max(0, Math.round(ms * 1_000) / 1_000)
 }
 
-/** The inverse share of `maxUnderwayBytes` that one participant may take: three that do not reply leave room for all others. */
-const awaitedShare = 4
+/**
+ * Transactions that wait for one participant may use `maxUnderwayBytes` divided by this number. So even three
+ * unresponsive participants leave room for the others.
+ */
+const awaitedBytesDivisor = 4
 
-/** What waits for the votes of one participant, by sender. */
+/** The transactions and bytes that wait for one participant's votes, counted per sender. */
 interface QuotaUsage {
   readonly transactions: FairQuota
   readonly bytes: FairQuota
@@ -591,14 +642,16 @@ class VoteQuota {
     this.#settings = settings
   }
 
-  /** Why no more transactions of this sender may wait for a participant; undefined while they may. */
+  /**
+   * Returns the reason why no more transactions of this sender may wait for the participant, or undefined if they may.
+   */
   refusal(participant: ParticipantName, sender: string): string | undefined {
     const usage = this.#usages.get(participant)
     if (usage === undefined) return undefined
     const { transactions, bytes } = usage
     if (!transactions.isSpent(sender) && !bytes.isSpent(sender)) return undefined
     const { maxAwaitedVotes } = this.#settings
-    return `${participant} has not voted on ${transactions.of(sender)} transactions of ${sender}, of ${bytes.of(sender)} bytes, yet (maxAwaitedVotes: ${maxAwaitedVotes}, or ${this.#mostBytes} bytes, not configurable). Until it does, new transactions of ${sender} that use it are refused.`
+    return `${participant} has not voted on ${transactions.of(sender)} transactions of ${sender}, of ${bytes.of(sender)} bytes, yet (maxAwaitedVotes: ${maxAwaitedVotes}, or ${this.#maxBytes} bytes, not configurable). Until it does, new transactions of ${sender} that use it are refused.`
   }
 
   add(participant: ParticipantName, sender: string, bytes: number): void {
@@ -614,12 +667,12 @@ class VoteQuota {
     if (usage?.transactions.total === 0) this.#usages.delete(participant)
   }
 
-  get #mostBytes(): number {
-    return this.#settings.maxUnderwayBytes / awaitedShare
+  get #maxBytes(): number {
+    return this.#settings.maxUnderwayBytes / awaitedBytesDivisor
   }
 
   #newUsage(participant: ParticipantName): QuotaUsage {
-    const usage = { transactions: new FairQuota(this.#settings.maxAwaitedVotes), bytes: new FairQuota(this.#mostBytes) }
+    const usage = { transactions: new FairQuota(this.#settings.maxAwaitedVotes), bytes: new FairQuota(this.#maxBytes) }
     this.#usages.set(participant, usage)
     return usage
   }

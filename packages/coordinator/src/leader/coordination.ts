@@ -38,13 +38,19 @@ export type CoordinationRequest = Enter | Stay | Act | Await | View | Survey
 /** How often the time since the last message of each session is measured. */
 const tickMs = 150
 
-/** Ticks between two calls of `prune`. */
+/** The number of ticks between two calls of `prune`. */
 const ticksPerPruning = 60
 
-/** A session expires when its client was silent for its time to live times this factor: later than the client itself considers it expired (rule R22). */
+/**
+ * A session expires once its client has been silent for its time to live multiplied by this factor. So the client
+ * always considers the session expired before the leader does (rule R22).
+ */
 const ttlFactor = 9 / 8
 
-/** Probes in a row without a receiver, after which a client's quick claims end. A client that changes to another NATS server is connected again by then. */
+/**
+ * A client's quick claims end after this many consecutive probes without a receiver. That leaves enough time for a
+ * client to reconnect to another NATS server.
+ */
 const goneAfterTicks = 5
 
 interface SessionTimeout {
@@ -55,19 +61,21 @@ interface SessionTimeout {
 /** Whether a client receives probes. */
 interface Reachability {
   hasNoResponders: boolean
-  /** Probes in a row that had no receiver. */
+  /** The number of consecutive probes that had no receiver. */
   missedProbes: number
 }
 
 /**
- * The leader's part in locks, elections, settings and instance lists (rules R18, R19). What it has in memory may be lost at any time: clients repeat their
- * requests, and the silence of sessions is measured anew.
+ * The leader's part in locks, elections, settings and instance lists (rules R18, R19). Its state in memory may be lost
+ * at any time, because clients repeat their requests, and the next leader measures the silence of each session from
+ * zero.
  *
- * A lock passes through it in this order:
- * 1. `enter` creates the client's session, and `act` adds its claim to the queue of the key. Both are entries of the log.
+ * A lock goes through these steps:
+ * 1. `enter` creates the client's session, and `act` adds its claim to the queue of the key. Both are log entries.
  * 2. If others hold the key, the client sends `await`. `ClaimWaiters` replies once the claim holds the key.
  * 3. `stay` keeps the session alive. If a client is silent for too long, `#tick` ends its session and all its claims.
- * 4. A later `stay` has the released claims. `ReleaseBatcher` ends them in one entry, and the next holder gets its reply.
+ * 4. A later `stay` lists the released claims. `ReleaseBatcher` ends them in one entry, and the next holder gets its
+ *    reply.
  */
 export class Coordination {
   readonly #context: LeaderContext
@@ -75,7 +83,10 @@ export class Coordination {
   readonly #watchers: Watchers
   readonly #releases: ReleaseBatcher
   readonly #timeouts = new Map<Revision, SessionTimeout>()
-  /** Sessions whose end is proposed. Until the result is known no client gets the reply that its session still exists. */
+  /**
+   * Sessions whose end has been proposed. Until the result is known, the leader must not confirm to a client that its
+   * session still exists.
+   */
   readonly #ending = new Set<Revision>()
   readonly #reachability = new Map<Revision, Reachability>()
   #regained: Subscription | undefined
@@ -83,7 +94,7 @@ export class Coordination {
   #tickedAtMs = 0
   #ticks = 0
 
-  /** @param waitingFor the participants that have not applied the outcome of a record */
+  /** @param waitingFor returns the participants that have not applied the outcome of a record */
   constructor(context: LeaderContext, waitingFor: (record: StoredRecord) => readonly string[]) {
     this.#context = context
     this.#waiters = new ClaimWaiters(context, waitingFor)
@@ -91,7 +102,10 @@ export class Coordination {
     this.#releases = new ReleaseBatcher(context, (claims) => this.#endReleased(claims))
   }
 
-  /** Starts to measure silence, from zero for every session: this leader does not know what earlier ones received. */
+  /**
+   * Starts measuring the silence of every session from zero, because this leader does not know what earlier leaders
+   * received.
+   */
   start(): void {
     const { space, world } = this.#context
     for (const [session, { ttlMs }] of sessionsIn(space)) this.#timeouts.set(session, { ttlMs, silentMs: 0 })
@@ -108,19 +122,24 @@ export class Coordination {
     this.#waiters.stop()
   }
 
-  /** Proposes the pending releases, so that they precede every later proposal: a transaction that needs a released lock is refused. */
+  /**
+   * Proposes the pending releases now, so that they precede every later proposal. A transaction that needs a released
+   * lock is then refused.
+   */
   recordReleases(): void {
     this.#releases.record()
   }
 
-  /** Whether a client waits until databases have applied earlier commits. */
+  /** Whether any client is waiting for databases to apply earlier commits. */
   get isAwaited(): boolean {
     return this.#waiters.isHeldUp
   }
 
-  /** Handles a request of a client. Replies about keys follow once the state contains all releases. */
+  /**
+   * Handles a client's request. Requests that read keys are answered only after all pending releases have been applied.
+   */
   take(message: CoordinationRequest, owner: OwnerName, replyTo: ReplyAddress): void {
-    if (this.#isTooOld(replyTo)) return
+    if (this.#refuseIfFormatTooOld(replyTo)) return
     switch (message.type) {
       case 'enter':
         this.#enter(message, owner, replyTo)
@@ -144,9 +163,9 @@ export class Coordination {
     }
   }
 
-  /** An operator revokes a claim. */
+  /** Revokes a claim at an operator's request. */
   dismiss({ place: key, token, by, because }: Dismiss, as: OwnerName, replyTo: ReplyAddress): void {
-    if (this.#isTooOld(replyTo)) return
+    if (this.#refuseIfFormatTooOld(replyTo)) return
     const { clock, publisher, propose, observe } = this.#context
     const resolution = { by, as, because, atMs: Math.round(clock.wallMs()) }
     propose({ kind: 'dismiss', place: key, token, resolution, clockUs: this.#clockUs }).then((applied) => {
@@ -157,7 +176,7 @@ export class Coordination {
     }, unanswered)
   }
 
-  /** These keys have changed: their new holders and their watchers get replies. */
+  /** Called when these keys have changed. Replies to their new holders and to their watchers. */
   changed(keys: readonly Key[]): void {
     for (const key of keys) {
       this.#waiters.queueChanged(key)
@@ -165,7 +184,7 @@ export class Coordination {
     }
   }
 
-  /** Every database has applied these transactions, so the next holders may continue. */
+  /** Called when every database has applied these transactions, so that the next holders of their keys may continue. */
   settled(ids: readonly TransactionId[]): void {
     if (!this.#waiters.isHeldUp) return
     const { space } = this.#context
@@ -248,8 +267,8 @@ export class Coordination {
   }
 
   /**
-   * Adds the time since the last tick to each session's silence, two ticks at most. A leader that was paused received nothing meanwhile, and must not
-   * end sessions for that (rule R19).
+   * Adds the time since the last tick to each session's silence, but no more than two ticks. A leader that was paused
+   * could not receive anything during the pause, so it must not end sessions because of that silence (rule R19).
    */
   #tick(): void {
     const { clock, observe } = this.#context
@@ -274,7 +293,7 @@ export class Coordination {
     this.#watchers.prune()
   }
 
-  /** Ends sessions. Returns the keys where they had claims. */
+  /** Ends sessions, and returns the keys on which they had claims. */
   async #end(sessions: readonly Revision[]): Promise<readonly Key[]> {
     for (const session of sessions) this.#ending.add(session)
     try {
@@ -286,7 +305,10 @@ export class Coordination {
     }
   }
 
-  /** Ends released claims. Their clients know that, so only the next holders are notified. */
+  /**
+   * Ends released claims. The clients that released them already know, so only the next holders and the watchers are
+   * notified.
+   */
   async #endReleased(claims: readonly Released[]): Promise<void> {
     const applied = await this.#context.propose({ kind: 'end', sessions: [], claims, clockUs: this.#clockUs })
     for (const { place: key, token } of claims) this.#waiters.claimReleased(key, token)
@@ -300,13 +322,16 @@ export class Coordination {
     return keys
   }
 
-  /** Claims of these keys have ended, but were not released by their clients. */
+  /** Called when claims on these keys have ended without being released by their clients. */
   #claimsLost(keys: readonly Key[]): void {
     for (const key of keys) this.#waiters.claimsLost(key)
     this.changed(keys)
   }
 
-  /** Sends probes to clients that hold quick claims which others wait for, and ends these claims when the client is not connected (rule R19). */
+  /**
+   * Probes the clients whose quick claims block other clients, and ends those claims if the client is not connected
+   * (rule R19).
+   */
   #probe(): void {
     const quick = this.#waiters.quickHolders
     const probed = new Set(quick.map(([, { session }]) => session))
@@ -336,7 +361,7 @@ export class Coordination {
     reachability.hasNoResponders = false
     const packet = encodePacket({ request: 0, message: { type: 'stayed', session, isOver: false } })
     world.bus.publish(answerSubject(inbox, { kind: 'replica', group, replica: self }), packet, {
-      // Not for a reply: the NATS server reports there that the probe had no receiver.
+      // No reply is expected. The NATS server uses this subject to report that the probe had no receiver.
       replyTo: subjects.vote(group, logParticipant),
       onNoResponders: () => {
         reachability.hasNoResponders = true
@@ -344,8 +369,11 @@ export class Coordination {
     })
   }
 
-  /** Refuses a request that the group's format does not support. The reply needs a leadership check, since another leader may have raised the format. */
-  #isTooOld(replyTo: ReplyAddress): boolean {
+  /**
+   * Refuses the request and returns true if the group's format is too old for it. The reply needs a leadership check,
+   * because another leader may have raised the format.
+   */
+  #refuseIfFormatTooOld(replyTo: ReplyAddress): boolean {
     const { space, publisher, afterLeadershipCheck } = this.#context
     const isTooOld = (): boolean => formatOf(space) < coordinatingFormat
     if (!isTooOld()) return false

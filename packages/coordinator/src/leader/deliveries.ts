@@ -44,8 +44,9 @@ interface PendingDelivery {
 }
 
 /**
- * Sends outcomes to their branches until each has acknowledged, in paced waves, and replies to the clients that wait for that. An outcome for a
- * participant that does not keep up goes back to the store, so that it takes neither memory nor time from the others.
+ * Sends each outcome to its branches, in paced waves, until all have acknowledged it, and replies to the clients that
+ * wait for that. If a participant does not keep up, its outcomes are dropped from memory and later read from the store
+ * again, so that they take neither memory nor time from other participants.
  */
 export class Deliveries {
   readonly #context: LeaderContext
@@ -55,7 +56,7 @@ export class Deliveries {
   readonly #timers = new TimerQueue<TransactionId>()
   readonly #backlog: Backlog
   readonly #settling: TransactionId[] = []
-  /** Aborts of this wave that every participant which is known to have held a branch has acknowledged. */
+  /** Aborts in this wave that have been acknowledged by every participant known to have held a branch. */
   readonly #acknowledgedAborts: TransactionId[] = []
   readonly #recent: RecentResults
   readonly #waveTimer: WakeTimer
@@ -63,8 +64,11 @@ export class Deliveries {
   /** When the replies that are held back must be sent. */
   readonly #holds = new TimerQueue<TransactionId>()
   readonly #holdTimer: WakeTimer
-  /** The key of the last unsettled record of earlier leaders that was read from the store; undefined when all were. */
-  #inherited: { readonly after: string | undefined } | undefined = { after: undefined }
+  /**
+   * The position of the scan for unsettled records that earlier leaders left in the store. Undefined once all have been
+   * read.
+   */
+  #inheritedScan: { readonly after: string | undefined } | undefined = { after: undefined }
   #nextWaveMs = Number.NEGATIVE_INFINITY
   #settlingSinceMs = 0
   #bytes = 0
@@ -81,7 +85,7 @@ export class Deliveries {
     this.#holdTimer = new WakeTimer(clock, () => this.#endHolds(clock.nowMs()))
   }
 
-  /** Begins with the outcomes that earlier leaders left unsettled. */
+  /** Starts delivering the outcomes that earlier leaders left unsettled. */
   start(): void {
     this.#wave()
   }
@@ -93,23 +97,29 @@ export class Deliveries {
     try {
       this.#endHolds(Number.POSITIVE_INFINITY)
     } catch {
-      // A replica that has failed may no longer read its store. Then the clients ask the next leader.
+      // A replica that has failed may be unable to read its store. In that case the clients ask the next leader.
     }
   }
 
-  /** Outcomes that some branch has not acknowledged, as far as this leader has read them from the store. */
+  /**
+   * The number of outcomes that some branch has not acknowledged. Records that this leader has not yet read from the
+   * store are not counted.
+   */
   get count(): number {
     return this.#pending.size + this.#backlog.size
   }
 
-  /** How many outcomes of an owner a participant has not acknowledged, if they are too many to begin more transactions; undefined otherwise. */
+  /**
+   * Returns how many of an owner's outcomes a participant has not acknowledged, if that is too many to begin more
+   * transactions. Otherwise returns undefined.
+   */
   excessUnacknowledged(participant: ParticipantName, owner: string): number | undefined {
     return this.#backlog.hasTooManyUnacknowledged(participant, owner)
       ? this.#backlog.unacknowledgedBy(participant, owner)
       : undefined
   }
 
-  /** The participants that have not acknowledged some outcomes, the one with the oldest first. */
+  /** Lists the participants that have unacknowledged outcomes, starting with the one whose outcome is oldest. */
   awaited(limit: number): readonly AwaitedParticipant[] {
     const { clock } = this.#context
     const nowMs = clock.nowMs()
@@ -127,8 +137,8 @@ export class Deliveries {
   }
 
   /**
-   * For each of these outcomes, the participants that have not acknowledged it. For records of earlier leaders that this one has not read yet: all
-   * recipients, since they acknowledge again.
+   * Returns, for each record, the participants that have not acknowledged its outcome. For a record of an earlier
+   * leader that this leader has not read yet, that is all recipients, because all of them must acknowledge again.
    */
   waitingFor(records: readonly StoredRecord[]): readonly (readonly ParticipantName[])[] {
     const stored = records.filter(({ id }) => !this.#pending.has(id))
@@ -142,8 +152,9 @@ export class Deliveries {
   }
 
   /**
-   * One of these participants that has not acknowledged a commit which was decided before this time. It may miss one, because only outcomes in memory are
-   * checked. That is safe, since a snapshot is verified by the branches that are still prepared.
+   * Returns one of these participants that has not acknowledged a commit decided before `beforeWallMs`. It may overlook
+   * such a participant, because only outcomes in memory are checked. That is safe, because a snapshot is verified
+   * against the branches that are still prepared.
    */
   lagging(participants: ReadonlySet<ParticipantName>, beforeWallMs: number): ParticipantName | undefined {
     for (const { delivery } of this.#pending.values()) {
@@ -155,7 +166,10 @@ export class Deliveries {
     return [...participants].find((participant) => this.#backlog.isCrowded(participant))
   }
 
-  /** Begins to send an outcome. `results` came with the votes. `isUnhurried` means that no client waits until it is applied. */
+  /**
+   * Starts delivering an outcome. `results` came with the votes. `isUnhurried` means that no client is waiting for the
+   * outcome to be applied.
+   */
   begin(record: StoredRecord, results?: Results, isUnhurried = false): void {
     if (record.settled || record.restored || this.#context.isStopped) return
     const existing = this.#pending.get(record.id)
@@ -166,7 +180,8 @@ export class Deliveries {
     }
     const delivery = newDelivery(record, { isUnhurried })
     if (this.#pending.size >= this.#context.settings.maxDelivering) {
-      // The outcome is sent once, and a participant that misses it inquires. It is sent again from the store when there is room.
+      // There is no room in memory, so the outcome is sent only once for now, and a participant that misses it will
+      // inquire. When there is room, it is read from the store and sent again.
       for (const effect of this.#step(delivery, { kind: 'timer', heldBack: [] })) {
         if (effect.kind === 'sendOutcome') this.#send(delivery, effect)
       }
@@ -182,12 +197,14 @@ export class Deliveries {
   /** Replies with the outcome, now or once every branch has applied it. `results` came with the votes, if they are known. */
   reply(record: StoredRecord, waiter: Waiter, results?: Results): void {
     const { settings, instrumentation } = this.#context
-    const isPatient = waiter.wait === 'applied' && waiter.digest === record.digest && record.outcome === 'committed'
-    // The record of an earlier leader may still wait in the store. It is only read if its participants keep up.
-    if (isPatient && this.#keepsUp(record)) this.begin(record)
+    const waitsUntilApplied =
+      waiter.wait === 'applied' && waiter.digest === record.digest && record.outcome === 'committed'
+    // A record of an earlier leader may not have been loaded from the store yet. Its delivery starts now only if its
+    // participants keep up.
+    if (waitsUntilApplied && this.#keepsUp(record)) this.begin(record)
     const pending = this.#pending.get(record.id)
-    const isOnItsWay = pending !== undefined && !this.#isApplied(record) && !record.hazards.some(isOpen)
-    if (isPatient && isOnItsWay) {
+    const isBeingDelivered = pending !== undefined && !this.#isApplied(record) && !record.hazards.some(isOpen)
+    if (waitsUntilApplied && isBeingDelivered) {
       instrumentation.displaced(joinWaiters(pending.waiters, waiter, settings.maxWaiters), pending.waiters)
     } else this.#reply(record, waiter, results)
   }
@@ -235,13 +252,15 @@ export class Deliveries {
     return record?.outcome === outcome && record.hazards.length === 0
   }
 
-  /** A hazard was recorded: the waiting clients get a reply, since the commit is no full success. */
+  /**
+   * Called when a hazard was recorded. Replies to the waiting clients now, because the commit has not fully succeeded.
+   */
   hazardRecorded(record: StoredRecord): void {
     this.hazardsChanged(record)
     for (const waiter of this.#pending.get(record.id)?.waiters.splice(0) ?? []) this.#reply(record, waiter)
   }
 
-  /** The hazards of a record have changed: one was reported, or an operator has resolved some. */
+  /** Called when a hazard of the record was reported, or resolved by an operator. */
   hazardsChanged(record: StoredRecord): void {
     if (this.#pending.has(record.id)) this.#advance(record.id, { kind: 'hazardsChanged', record })
     else this.begin(record)
@@ -253,7 +272,7 @@ export class Deliveries {
     this.#advance(record.id, { kind: 'resendRequested' })
   }
 
-  /** The records of these transactions were deleted. */
+  /** Drops the cached results of transactions whose records were deleted. */
   forget(ids: readonly TransactionId[]): void {
     for (const id of ids) this.#recent.drop(id)
   }
@@ -287,7 +306,7 @@ export class Deliveries {
     this.#timers.set(id, deliveryWakeAtMs(delivery))
     for (const effect of effects) this.#perform(pending, effect)
     const hasRecipientDone = effects.some(({ kind }) => kind === 'recipientDone')
-    // Nothing is on its way any more: the outcome waits for participants that were held back.
+    // No message is in flight any more, so the outcome waits only for participants that were held back.
     if (hasRecipientDone && awaitedBy(delivery, { wasSent: true }).length === 0) this.#returnToStore(id)
     this.#armWave()
   }
@@ -300,7 +319,7 @@ export class Deliveries {
     const waitingFor = awaitedBy(delivery)
     if (waitingFor.length === 0 || !waitingFor.every((participant) => this.#backlog.isCrowded(participant)))
       return false
-    // The clients retry, which costs less than keeping them for hours.
+    // Make the clients retry, which is cheaper than keeping their requests for hours.
     for (const waiter of waiters.splice(0)) this.#reply(delivery.record, waiter)
     this.#drop(id)
     this.#timers.set(id, undefined)
@@ -363,7 +382,10 @@ export class Deliveries {
     else this.#armSettle()
   }
 
-  /** A decision is being proposed. If the `settled` entry is due soon, it is proposed now, so that both share their messages and their flush. */
+  /**
+   * Called when a decision is being proposed. If the `settled` entry is due soon, proposes it now, so that both entries
+   * share their messages and their disk flush.
+   */
   settleAlong(): void {
     const { clock, settings } = this.#context
     if (this.#settling.length === 0 || clock.nowMs() - this.#settlingSinceMs < settings.settleDelayMs / 2) return
@@ -441,12 +463,15 @@ export class Deliveries {
     return this.#context.settings.maxDelivering - this.#pending.size
   }
 
-  /** Sends an outcome again. The record of an abort may be deleted before all have acknowledged it: their inquiries are answered with `expired`. */
+  /**
+   * Sends an outcome again. The record of an abort may be deleted before every participant has acknowledged it. Their
+   * inquiries are then answered with `expired`.
+   */
   #resend(id: TransactionId): void {
     const { space } = this.#context
     const record = recordOf(space, id)
     const delivery = this.#pending.get(id)?.delivery
-    // Format 1 keeps no abort for its participants, and has no command for this.
+    // Format 1 does not retain an abort until its participants have acknowledged it, and has no `heard` command.
     const awaitsHolders = record !== undefined && !record.heard && formatOf(space) >= 2
     if (awaitsHolders && delivery !== undefined && awaitsOnlyUnopened(delivery)) this.#acknowledgedAborts.push(id)
     if (record === undefined) this.#remove(id, 'the group has forgotten the transaction')
@@ -454,7 +479,7 @@ export class Deliveries {
   }
 
   #mayLoad(): boolean {
-    return (this.#inherited !== undefined || this.#backlog.isReady) && this.#room > 0
+    return (this.#inheritedScan !== undefined || this.#backlog.isReady) && this.#room > 0
   }
 
   /** Loads waiting outcomes from the store: first those whose participants have room again, then those of earlier leaders. */
@@ -469,9 +494,9 @@ export class Deliveries {
       const how = { waitingFor: waiting.waitingFor, patient: true }
       stuck.isolate(record.id, () => this.#deliverStored(record, how))
     }
-    if (this.#inherited === undefined || left === 0) return
-    const { records, last } = unsettled(space, left, this.#inherited.after)
-    this.#inherited = last === undefined ? undefined : { after: last }
+    if (this.#inheritedScan === undefined || left === 0) return
+    const { records, last } = unsettled(space, left, this.#inheritedScan.after)
+    this.#inheritedScan = last === undefined ? undefined : { after: last }
     for (const record of records) {
       stuck.isolate(record.id, () => this.#deliverStored(record, { waitingFor: recipientsOf(record), patient: false }))
     }
@@ -520,7 +545,7 @@ function unacknowledgedOf({ id, decidedAtMs }: DecisionRecord, index: LogIndex):
   return { index, owner: ownerOf(id), decidedAtMs }
 }
 
-/** Clocks of two machines differ, so an age may be negative. */
+/** Rounds an age and clamps it to zero. It can be negative because the clocks of two machines differ. */
 function wholeMs(ms: number): number {
   return Math.max(0, Math.round(ms))
 }

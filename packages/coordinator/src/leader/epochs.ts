@@ -9,8 +9,9 @@ import type { Deliveries } from './deliveries.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 /**
- * Moves the group's epoch while there is work, and deletes records behind the horizon that follows it (rule R11). After the last work it continues
- * until the horizon has passed that, too. Then every old record is deleted, here and at the participants, and the log rests.
+ * Advances the group's epoch while there is work, and deletes the records behind the horizon, which trails the epoch
+ * (rule R11). After the last transaction it keeps advancing until the horizon has passed that transaction too. By then
+ * every old record has been deleted, here and at the participants, and the log becomes idle.
  */
 export class Epochs {
   readonly #context: LeaderContext
@@ -47,7 +48,10 @@ export class Epochs {
       this.#propose({ kind: 'advance', keptEpochs: manifest.keptEpochs })
   }
 
-  /** Proposes one command at a time, to spare a slow log. If it is refused, the next tick proposes it again. */
+  /**
+   * Proposes one command at a time, so as not to burden a slow log. If the proposal is refused, the next tick repeats
+   * it.
+   */
   #propose(command: CommandOf<'advance' | 'forget'>): void {
     if (this.#isProposing) return
     this.#isProposing = true

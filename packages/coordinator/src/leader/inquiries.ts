@@ -40,7 +40,10 @@ export class Inquiries {
     this.#unaccounted = unaccounted
   }
 
-  /** Returns applied records at once. That there is none needs a leadership check first (rules R1, R3). */
+  /**
+   * Replies immediately if all records exist. Reporting that a record is missing needs a leadership check first (rules
+   * R1, R3).
+   */
   look(subject: string, { ids, notes, searchMs }: Look, replyTo: ReplyAddress): void {
     const { space, group, refuse, afterLeadershipCheck, instrumentation } = this.#context
     const foreign = ids.find((id) => groupOf(id) !== group)
@@ -72,7 +75,10 @@ export class Inquiries {
     return kind === 'none' && parseId(id).mark === 'once' && !this.#commits.has(id)
   }
 
-  /** Replies with the records. If they do not fit into one message, it has only the first ones, and the client requests the others again. */
+  /**
+   * Replies with the records. If they do not fit into one message, the reply contains only the first ones, and the
+   * client requests the rest again.
+   */
   #replyFound(replyTo: ReplyAddress, found: readonly Found[], wantsNotes = false): void {
     const halvings = Array.from({ length: Math.ceil(Math.log2(found.length)) + 1 }, (_, times) =>
       found.slice(0, Math.ceil(found.length / 2 ** times)),
@@ -108,8 +114,9 @@ export class Inquiries {
   }
 
   /**
-   * A branch from an epoch that the group has not reached proves that its store is an old copy, which may lack the commit of that branch (rule R15). In a
-   * larger group the other replicas detect a copy, and one participant must not be able to stop it.
+   * A branch from an epoch that the group has not reached proves that the group's store is an old copy, which may lack
+   * the commit of that branch (rule R15). This check applies only to a group with one voter. In a larger group the
+   * other replicas detect an old copy, and a single participant must not be able to stop the group.
    */
   #checkStoreAge(participant: ParticipantName, branches: readonly HeldBranch[]): void {
     const { space, replica, observe, afterLeadershipCheck } = this.#context
@@ -138,7 +145,10 @@ export class Inquiries {
     return { id: held.id, digest: held.digest, answer: 'pending' }
   }
 
-  /** Answers a sweep, which also acknowledges the commits that are still recorded. That a record is deleted needs a leadership check first (rule R12). */
+  /**
+   * Answers a sweep, and treats its rows as acknowledgements of the commits that are still recorded. Reporting that a
+   * record was deleted needs a leadership check first (rule R12).
+   */
   swept(participant: ParticipantName, { instance, rows }: Sweep): void {
     const { space, group, publisher, stuck, afterLeadershipCheck } = this.#context
     const ofGroup = rows.filter(({ id }) => groupOf(id) === group)
@@ -154,8 +164,8 @@ export class Inquiries {
     }
     const newRows = ofGroup.filter(({ id }) => isUnaccounted(space, id) && isNewRow(recordOf(space, id), participant))
     if (newRows.length === 0) afterLeadershipCheck(answer)
-    // Until the group has recorded such a commit, the row is its only trace. If the proposal fails no reply is sent, and the participant repeats the
-    // sweep.
+    // Until a restored group has recorded such a commit, the row is its only trace, so record it before replying. If
+    // the proposal fails, no reply is sent, and the participant repeats the sweep.
     else
       this.#unaccounted.swept(participant, newRows).then(
         () => afterLeadershipCheck(answer),

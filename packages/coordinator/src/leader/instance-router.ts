@@ -1,14 +1,17 @@
 import type { Announce, GroupMessage, InstanceId, ParticipantName } from '@verdict/protocol'
 import type { LeaderContext } from './leader-context.ts'
 
-/** Instances that are remembered for each participant. Every start of a process makes a new one, and a few live ones are enough. */
+/**
+ * The number of instances remembered for each participant. Every process start creates a new instance, and a few live
+ * ones are enough.
+ */
 const maxInstances = 8
 
 type RouterContext = Pick<LeaderContext, 'publisher' | 'clock' | 'isStopped'>
 
 /**
- * Chooses the instance of a participant to send to, among those that this leader has received messages from, the latest first. NATS could choose one
- * that hangs, again and again.
+ * Chooses which instance of a participant receives a message. It prefers the instances that this leader has heard from
+ * most recently, because NATS might repeatedly choose an instance that hangs.
  */
 export class InstanceRouter {
   readonly #context: RouterContext
@@ -19,7 +22,7 @@ export class InstanceRouter {
     this.#context = context
   }
 
-  /** When this leader has received the last message of a participant; undefined if none. */
+  /** Returns when this leader last received a message from the participant, or undefined if it never has. */
   lastContactAtMs(participant: ParticipantName): number | undefined {
     return this.#lastContactAtMs.get(participant)
   }
@@ -40,10 +43,11 @@ export class InstanceRouter {
   }
 
   /**
-   * Sends to an instance other than `silent`: first to the one with the latest message, then to the one before. After all of them it leaves the
-   * choice to NATS, since each may hang by now.
-   * @param nth how often another instance was tried before
-   * @param message makes the message for each attempt, because it must carry the latest horizon
+   * Sends a message to an instance other than `silent`. Successive attempts go through the known instances, starting
+   * with the one that was heard from most recently. After the last of them NATS chooses, because all of them may hang
+   * by now.
+   * @param nth the number of earlier attempts that went to other instances
+   * @param message builds the message for each attempt, because it must carry the latest horizon
    */
   sendToAnother(
     participant: ParticipantName,
@@ -52,7 +56,7 @@ export class InstanceRouter {
     message: () => Exclude<GroupMessage, Announce>,
     onNoResponders?: () => void,
   ): void {
-    // The bus may still report that an earlier message had no receiver.
+    // This can be called after the stop, when the bus reports that an earlier message had no receiver.
     if (this.#context.isStopped) return
     const { publisher } = this.#context
     const instances = this.#instances.get(participant)
@@ -69,7 +73,10 @@ export class InstanceRouter {
   }
 }
 
-/** How many of so many attempts went to another instance than the named one, before the last: the attempts alternate. */
+/**
+ * Attempts alternate between the branch's own instance and the others. Given the number of attempts including the
+ * current one, returns how many earlier attempts went to the others.
+ */
 export function earlierTries(sent = 1): number {
   return Math.floor((sent - 1) / 2)
 }

@@ -3,15 +3,16 @@ import { type CommitFound, maxSearchMs } from '@verdict/protocol/internal'
 import { FairQuota } from '@verdict/runtime'
 import type { LeaderContext } from './leader-context.ts'
 
-/** Searches that one owner may run at a time. Each one makes every instance read its journal. */
+/** The maximum number of concurrent searches per owner. Each search makes every instance read its journal. */
 const maxSearches = 256
 
 /** Ends a search, with the commit if a participant has reported it. */
 type OnSearchEnd = (found: Found | undefined) => void
 
 /**
- * Finds one-phase commits, of which the group has no record, in the journals of the participants (rule R9). The leader does not know the participants of
- * a transaction, so it queries all instances. Only a committed row is a result: silence proves nothing.
+ * Searches the participants' journals for one-phase commits, of which the group has no record (rule R9). The leader
+ * does not know the participants of such a transaction, so it queries all instances. Only a committed row counts as a
+ * result, because silence proves nothing.
  */
 export class JournalSearches {
   readonly #context: Pick<LeaderContext, 'clock' | 'announce'>

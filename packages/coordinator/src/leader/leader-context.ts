@@ -14,7 +14,7 @@ import type { Instrumentation } from '../telemetry/instrumentation.ts'
 import type { Publisher } from './publisher.ts'
 import { StuckTransactions } from './stuck-transactions.ts'
 
-/** What a replica gives to its leader. */
+/** The dependencies that a replica passes to its leader. */
 export interface LeaderPorts {
   readonly world: World
   readonly namespace: Namespace
@@ -42,25 +42,35 @@ export interface LeaderContext extends LeaderPorts {
   readonly clock: Clock
   /** The applied state. */
   readonly space: ReadableSpace
-  /** How long settled transactions are retained, at the pace of the epochs. */
+  /** How long settled transactions are retained: the number of kept epochs times the length of an epoch. */
   readonly retentionMs: number
   readonly stuck: StuckTransactions
-  /** Whether leadership has ended. Each part looks here before it acts on a timer, a message or a result. */
+  /** Whether leadership has ended. Each part checks this before it acts on a timer, a message or a result. */
   isStopped: boolean
-  /** Whether ids of the present epoch may be in use: a client has received it, or a record was made in it (rule R11). */
+  /**
+   * Whether ids of the current epoch may be in use, because a client has received the epoch or a record was written in
+   * it (rule R11).
+   */
   isEpochUsed: boolean
-  /** Proposes a command and resolves with the result of applying it. Rejects when it was not applied, or that is unknown. */
+  /**
+   * Proposes a command and resolves with the result of applying it. Rejects if the command was not applied, or if that
+   * is unknown.
+   */
   readonly propose: (command: Command) => Promise<Applied>
   /**
-   * Calls `reply` once a leadership check has succeeded, as is necessary before a reply that nothing is recorded (rules R1, R3). The reply goes to
-   * `replyTo`. When leadership is lost no reply is sent: the client retries at the next leader.
+   * Calls `reply` once a leadership check has succeeded. The check is required before replying that nothing is recorded
+   * (rules R1, R3). If leadership is lost, no reply is sent, and the client retries at the next leader. `replyTo`
+   * identifies the unanswered request for telemetry.
    */
   readonly afterLeadershipCheck: (reply: () => void, replyTo?: ReplyAddress) => void
-  /** Announces this leader, so that holders of prepared branches inquire now. `report` requests a report of each instance, and `search` a one-phase commit. */
+  /**
+   * Announces this leader, so that holders of prepared branches inquire now. `report` asks each instance for a report,
+   * and `search` asks each to look for a one-phase commit.
+   */
   readonly announce: (more?: Pick<Announce, 'report' | 'search' | 'waits'>) => void
   /** The message that `announce` sends. */
   readonly announcement: () => Announce
-  /** Replies that a request cannot be used. */
+  /** Replies that a request is malformed, and reports it to the observer. */
   readonly refuse: (subject: string, replyTo: ReplyAddress, why: string) => void
   /** Reports a message that can be read, but contradicts what is known of its transaction. */
   readonly reportMismatch: (participant: ParticipantName, why: string) => void
@@ -109,5 +119,8 @@ export function leaderContext(ports: LeaderPorts): LeaderContext {
   return context
 }
 
-/** For a proposal that fails, since leadership is lost or the log is overloaded. No reply is sent, and the sender of the request retries. */
+/**
+ * The rejection handler for a proposal that fails because leadership is lost or the log is overloaded. It sends no
+ * reply, so the sender of the request retries.
+ */
 export function unanswered(): void {}

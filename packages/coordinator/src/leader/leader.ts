@@ -40,20 +40,25 @@ import { Unaccounted } from './unaccounted.ts'
 import { upgrade, upgradeNewGroup } from './upgrade.ts'
 
 /**
- * The work of a replica while it leads: it receives requests, votes and inquiries, proposes decisions to the log, and sends outcomes to participants.
- * It exists from the moment when an entry of its term is applied until leadership is lost, and subscribes to the group's subjects for exactly that
- * time (rule R15). So there is no reply "not leader".
+ * The work of a replica while it leads: it receives requests, votes and inquiries, proposes decisions to the log, and
+ * sends outcomes to participants. A `Leader` exists from the moment an entry of its term is applied until leadership is
+ * lost, and subscribes to the group's subjects for exactly that time (rule R15). That is why the protocol has no "not
+ * leader" reply.
  *
- * A commit passes through its parts in this order:
- * 1. A client's `commit` arrives here. `Commits` adds it to the pending ones and sends `prepare` to each participant.
- * 2. Each `vote` arrives here, and `Commits` passes it to `core/commit.ts`. With the last vote that returns the decision.
- * 3. `Commits` proposes the decision to the log. `core/machine/decisions.ts` applies it, on every replica.
+ * A commit goes through these steps:
+ * 1. A client's `commit` arrives here. `Commits` adds it to the pending commits and sends `prepare` to each
+ *    participant.
+ * 2. Each `vote` arrives here, and `Commits` passes it to `core/commit.ts`, which returns the decision after the last
+ *    vote.
+ * 3. `Commits` proposes the decision to the log. `core/machine/decisions.ts` applies it on every replica.
  * 4. `Commits` passes the record to `Deliveries`, which replies to the client and sends `outcome` to each participant.
- * 5. Each `ack` arrives here. `Acknowledgements` checks it and passes it to `Deliveries`, which resends the outcome until all have arrived.
- * 6. `Deliveries` proposes that the transaction is settled. `Coordination` passes on the locks that waited for it.
+ * 5. Each `ack` arrives here. `Acknowledgements` checks it and passes it to `Deliveries`, which resends the outcome
+ *    until all participants have acknowledged it.
+ * 6. `Deliveries` proposes that the transaction is settled. `Coordination` then hands over the locks that waited for
+ *    it.
  */
 export class Leader {
-  /** The transactions that votes are collected for. */
+  /** The transactions whose votes are being collected. */
   readonly commits: Commits
   /** The outcomes that participants have not acknowledged. */
   readonly deliveries: Deliveries
@@ -123,14 +128,15 @@ export class Leader {
     this.deadlocks.stop()
     this.#barriers.stop()
     this.#coordination.stop()
-    // First, since it records why open spans end. The replies of the others only make clients retry.
+    // This comes before the calls below, because it records why the open spans end. Their replies only make clients
+    // retry.
     this.#context.instrumentation.deposed()
     this.#inquiries.searches.stop()
     this.commits.stop()
     this.deliveries.stop()
   }
 
-  /** Reads a request with a reply address; undefined when it cannot be used. */
+  /** Decodes a request and checks its reply address. Returns undefined if the request is invalid. */
   #readRequest({
     subject,
     payload,
@@ -147,7 +153,10 @@ export class Leader {
     return { owner, replyTo: { inbox, request: packet.request }, message: packet.message }
   }
 
-  /** Handles a request of an operator. NATS permissions give the subject to operators only, so the subject is the proof (rule R15). */
+  /**
+   * Handles an operator's request. NATS permissions allow only operators to publish on this subject, so the subject
+   * itself proves the authorization (rule R15).
+   */
   #onOperatorRequest(arrived: BusMessage): void {
     const request = this.#readRequest(arrived)
     if (request === undefined) return
@@ -184,7 +193,8 @@ export class Leader {
   }
 
   /**
-   * Handles a request of a client. `allowed` lists the messages of subjects that only read: users with permission for these may not begin anything (rule R15).
+   * Handles a client's request. For a read-only subject, `allowed` lists the accepted message types, because a user who
+   * may only read must not be able to begin anything (rule R15).
    */
   #onClientRequest(arrived: BusMessage, allowed?: readonly Message['type'][]): void {
     const request = this.#readRequest(arrived)
@@ -333,7 +343,9 @@ export class Leader {
   }
 }
 
-/** Requests without which a group may rest: they neither need ids nor get new ones (rule R11). */
+/**
+ * Whether a request lets the group stay idle, because it neither uses transaction ids nor leads to new ones (rule R11).
+ */
 function isIdle({ type }: Message): boolean {
   return type === 'stay' || type === 'await' || type === 'view' || type === 'survey' || type === 'search'
 }

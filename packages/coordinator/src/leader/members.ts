@@ -14,13 +14,13 @@ type Refusal = Required<Reconfigured>['refused']
 
 const changeKinds = { add: 'addLearner', promote: 'promote', remove: 'remove' } as const
 
-/** Refusals of the log that mean: the change was made before. */
+/** Refusals by the log which mean that the change has already been made. */
 const alreadyApplied: readonly MembershipError['why'][] = ['alreadyMember', 'alreadyVoter', 'notMember']
 
 /**
- * Carries out an operator's change of the group's members or leader (rule R15). A change that was made before is reported as done, since operators
- * repeat commands without a reply. A reply is sent only after the change is committed, or after a leadership check. `as` is the owner's name that the
- * command was sent under.
+ * Changes the group's members or its leader at an operator's request (rule R15). A change that has already been made is
+ * reported as done, because operators repeat commands that get no reply. The reply is sent only after the change is
+ * committed, or after a leadership check. `as` is the owner name under which the command was sent.
  */
 export function reconfigure(
   context: LeaderContext,
@@ -59,7 +59,7 @@ export function reconfigure(
       if (error instanceof MembershipError && alreadyApplied.includes(error.why)) answerAfterLeadershipCheck()
       else if (!isUnderWay(error, replica.membership(), change, target)) {
         // If leadership is lost, no reply is sent: the command line retries at the next leader.
-        const why = refusalIn(error)
+        const why = refusalFromError(error)
         if (why !== undefined) answerAfterLeadershipCheck(why)
       }
     },
@@ -72,7 +72,10 @@ async function carryOut(replica: LeaderContext['replica'], change: MemberChange,
   return replica.membership()
 }
 
-/** Whether the same change was ordered before and is not committed yet. Then no reply is sent, and a later attempt gets the result. */
+/**
+ * Whether the same change was already requested and is not committed yet. In that case no reply is sent, and a later
+ * attempt gets the result.
+ */
 function isUnderWay(error: unknown, { voters, learners }: Membership, change: MemberChange, id: ReplicaId): boolean {
   if (error instanceof TransferError) return error.why === 'underWay'
   if (!(error instanceof MembershipError) || error.why !== 'changeUnderWay') return false
@@ -94,8 +97,11 @@ function refusalOf({ manifest, replica }: LeaderContext, change: MemberChange, i
   return undefined
 }
 
-/** Undefined when the change may have been made, or may still be made by another leader. */
-function refusalIn(error: unknown): Refusal | undefined {
+/**
+ * Converts an error into a refusal. Returns undefined if the change may have been made, or may still be made by another
+ * leader.
+ */
+function refusalFromError(error: unknown): Refusal | undefined {
   if (!(error instanceof MembershipError || error instanceof TransferError)) return undefined
   const { why, message } = error
   return { code: why, message: message.slice(0, maxTextLength), retryable: !('retryable' in error) || error.retryable }

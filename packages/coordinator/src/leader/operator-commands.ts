@@ -26,14 +26,15 @@ import type { Deliveries } from './deliveries.ts'
 import { type LeaderContext, unanswered } from './leader-context.ts'
 import type { Unaccounted } from './unaccounted.ts'
 
-/** For a branch that has reported no hazard. */
-const silent: readonly HazardKind[] = ['never-acknowledged']
+/** What an operator resolves for a branch that has reported no hazard. */
+const neverAcknowledged: readonly HazardKind[] = ['never-acknowledged']
 
 type OrderOf<Kind extends Order['kind']> = Extract<Order, { kind: Kind }>
 
 /**
- * Carries out operators' commands for transactions (rule R16). Their decisions are entries of the log like any other, and never replace a record. If
- * a proposal fails no reply is sent: the command line retries, and finds what is recorded then.
+ * Carries out operators' commands for transactions (rule R16). An operator's decision is an ordinary log entry, and
+ * never replaces an existing record. If a proposal fails, no reply is sent, so the command line retries and finds
+ * whatever is recorded by then.
  */
 export class OperatorCommands {
   readonly #context: LeaderContext
@@ -48,7 +49,7 @@ export class OperatorCommands {
     this.#unaccounted = unaccounted
   }
 
-  /** `as` is the owner's name that the command was sent under. */
+  /** Handles a command. `as` is the owner name under which it was sent. */
   take({ id, order }: Operate, as: OwnerName, replyTo: ReplyAddress): void {
     switch (order.kind) {
       case 'abort':
@@ -64,7 +65,10 @@ export class OperatorCommands {
     }
   }
 
-  /** Aborts a transaction, or commits one that a restored group has no record of. For any other one that would be a commit without votes. */
+  /**
+   * Applies an operator's decision. A forced commit is allowed only if a restore has lost the transaction's record,
+   * because otherwise it would bypass the vote.
+   */
   #decide(id: TransactionId, order: OrderOf<'abort' | 'commit'>, as: OwnerName, replyTo: ReplyAddress): void {
     const { clock, space, observe } = this.#context
     const { kind, by, because } = order
@@ -79,7 +83,7 @@ export class OperatorCommands {
     }
     const outcome = kind === 'abort' ? 'aborted' : 'committed'
     if (this.#unaccounted.isRisky(id, outcome, order.confirmed)) {
-      this.#nothing(replyTo, id)
+      this.#replyNothingDone(replyTo, id)
       return
     }
     const actor = { kind: 'operator', by, as } as const
@@ -89,19 +93,20 @@ export class OperatorCommands {
       if (applied.kind === 'recorded') {
         observe({ kind: 'forced', id, outcome: applied.record.outcome, by, as })
         this.#answer(replyTo, 'recorded', id)
-      } else this.#nothing(replyTo, id)
+      } else this.#replyNothingDone(replyTo, id)
     }
     const recovering = this.#unaccounted.decide(id, outcome, actor, reason)
     if (recovering !== undefined) recovering.then(decided, unanswered)
-    else if (kind === 'commit') this.#nothing(replyTo, id)
+    else if (kind === 'commit') this.#replyNothingDone(replyTo, id)
     else if (!this.#commits.force(id, actor, reason, decided)) {
-      // Any other id may be decided by its participant alone. So the group records nothing of it unless its commit was requested here.
+      // No commit is pending, so an abort can be recorded only for an idempotency key. Any other id may be decided by
+      // its participant alone, in a one-phase commit.
       const { epoch, mark } = parseId(id)
       if (mark !== 'kept' || epoch > epochOf(space)) {
-        this.#nothing(replyTo, id)
+        this.#replyNothingDone(replyTo, id)
         return
       }
-      // Without branches the abort covers every list.
+      // An abort without branches applies to every branch list of the id.
       const abort = { id, outcome: 'aborted', digest: digestOf(id, []), branches: [], reason, actor } as const
       this.#commits.decide({ ...abort, decidedAtMs: Math.round(clock.wallMs()) }).then(decided, unanswered)
     }
@@ -118,7 +123,7 @@ export class OperatorCommands {
     const resolution: Resolution = { by, as, because, atMs: Math.round(clock.wallMs()) }
     const order = { id, participant, resolution }
     const onApplied = (applied: Applied): void => this.#resolved(order, applied, replyTo)
-    const kinds = hazards?.length === 0 ? silent : hazards
+    const kinds = hazards?.length === 0 ? neverAcknowledged : hazards
     const isDone =
       record !== undefined &&
       (kinds === undefined ? isResolved(record, participant) : wasResolved(record, participant, kinds))
@@ -127,26 +132,32 @@ export class OperatorCommands {
       record !== undefined &&
       (isForgotten || resolvedHazards(record, participant, resolution, kinds) !== undefined)
     ) {
-      this.#record({ kind: 'resolve', ...order, ...this.#meaning(record, participant, kinds, isGone) }).then(
+      this.#propose({ kind: 'resolve', ...order, ...this.#resolutionScope(record, participant, kinds, isGone) }).then(
         onApplied,
         unanswered,
       )
     } else if (isRollbackForced(space, id, participant)) this.#answer(replyTo, 'released', id)
     else if (stuck.isQuarantined(id, participant))
-      this.#record({ kind: 'release', ...order }).then(onApplied, unanswered)
+      this.#propose({ kind: 'release', ...order }).then(onApplied, unanswered)
     else if (isDone) this.#answer(replyTo, 'recorded', id)
-    else this.#nothing(replyTo, id)
+    else this.#replyNothingDone(replyTo, id)
   }
 
-  /** Proposes an operator's command. Its record is retained as long as records of this epoch. */
-  async #record(command: Command): Promise<Applied> {
+  /**
+   * Proposes an operator's command, and marks the epoch as used, because the command's record is retained like the
+   * other records of this epoch.
+   */
+  async #propose(command: Command): Promise<Applied> {
     const applied = await this.#context.propose(command)
     this.#context.isEpochUsed = true
     return applied
   }
 
-  /** The hazards that a resolution covers, if the group's format can record them. Hazards that are reported before it is applied stay open. */
-  #meaning(
+  /**
+   * Returns the fields that name the hazards which a resolution covers, if the group's format can record them. Hazards
+   * that are reported between the proposal and its application then stay open.
+   */
+  #resolutionScope(
     { hazards }: StoredRecord,
     participant: ParticipantName,
     kinds: readonly HazardKind[] | undefined,
@@ -156,7 +167,7 @@ export class OperatorCommands {
     const open = hazards
       .filter((hazard) => hazard.participant === participant && isOpen(hazard))
       .map(({ kind }) => kind)
-    return { kinds: kinds ?? (open.length === 0 ? silent : open), ...(isGone && { isGone }) }
+    return { kinds: kinds ?? (open.length === 0 ? neverAcknowledged : open), ...(isGone && { isGone }) }
   }
 
   #resolved(
@@ -165,7 +176,7 @@ export class OperatorCommands {
     replyTo: ReplyAddress,
   ): void {
     if (applied.kind !== 'recorded' && applied.kind !== 'released') {
-      this.#nothing(replyTo, id)
+      this.#replyNothingDone(replyTo, id)
       return
     }
     this.#context.observe({ kind: 'resolved', id, participant, by, as })
@@ -186,7 +197,7 @@ export class OperatorCommands {
     afterLeadershipCheck(() => this.#answer(replyTo, 'tried', id))
   }
 
-  #nothing(replyTo: ReplyAddress, id: TransactionId): void {
+  #replyNothingDone(replyTo: ReplyAddress, id: TransactionId): void {
     this.#context.afterLeadershipCheck(() => this.#answer(replyTo, 'nothing', id))
   }
 

@@ -26,7 +26,10 @@ export interface PublisherPorts {
   readonly tooLarge: (subject: string, why: string) => void
 }
 
-/** Publishes the messages of one replica. None expects a reply: participants answer with separate messages. Never throws. */
+/**
+ * Publishes the messages of one replica. No message expects a direct reply, because participants answer with separate
+ * messages. Never throws.
+ */
 export class Publisher {
   readonly #ports: PublisherPorts
 
@@ -34,7 +37,7 @@ export class Publisher {
     this.#ports = ports
   }
 
-  /** Replies with the first of these messages that fits the bus: pass the most complete one first. */
+  /** Replies with the first of these messages that fits the maximum payload, so pass the most complete one first. */
   reply(replyTo: ReplyAddress, ...messages: readonly Answer[]): void {
     const { inbox, request } = replyTo
     const subject = answerSubject(inbox, { kind: 'replica', group: this.#ports.group, replica: this.#ports.replica })
@@ -54,13 +57,16 @@ export class Publisher {
   ): void {
     const { subjects, group, instrumentation } = this.#ports
     const subject = subjectOf(subjects, group, participant, instance)
-    // Not for a reply: the NATS server reports there that the message had no receiver.
+    // No reply is expected. The NATS server uses this subject to report that the message had no receiver.
     const options = onNoResponders && { replyTo: subjects.vote(group, participant), onNoResponders }
     instrumentation.leaving(participant, message)
     this.#publish(subject, 0, message, options)
   }
 
-  /** Sends an announcement to one instance, or to any instance of a participant. Every release accepts it, so it can test whether one is connected. */
+  /**
+   * Sends an announcement to one instance, or to any instance of a participant. Every release accepts announcements, so
+   * this can test whether an instance is connected.
+   */
   probe(
     participant: ParticipantName,
     instance: InstanceId | undefined,

@@ -1,10 +1,13 @@
 import type { ParticipantName, RefusedStore } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
 
-/** Participants that are remembered. More at a time mean one common mistake, which these show as well. */
+/**
+ * The maximum number of participants that are remembered. If more are refused at once, they share one mistake, which
+ * the remembered ones show just as well.
+ */
 const maxRefused = 50
 
-/** How long a refusal is shown. A supervisor starts the instance again within minutes, and it is refused again. */
+/** How long a refusal is shown. A supervisor restarts the instance within minutes, which renews the refusal. */
 const shownMs = 10 * 60_000
 
 interface Refusal extends Pick<RefusedStore, 'known' | 'found' | 'leftMark'> {
@@ -12,7 +15,10 @@ interface Refusal extends Pick<RefusedStore, 'known' | 'found' | 'leftMark'> {
   readonly lastMs: number
 }
 
-/** Instances that the leader has refused lately, because they use another store than the group remembers (rule R9). Operators see them. */
+/**
+ * Lists for operators the participants whose instances were recently refused, because they use a different store than
+ * the group has recorded (rule R9).
+ */
 export class RefusedStores {
   readonly #clock: Clock
   readonly #refused = new Map<ParticipantName, Refusal>()
@@ -31,7 +37,7 @@ export class RefusedStores {
     if (this.#refused.size > maxRefused && oldest !== undefined) this.#refused.delete(oldest)
   }
 
-  /** An instance with this store was accepted. */
+  /** Called when an instance with this store was accepted. */
   accepted(participant: ParticipantName, store: string): void {
     if (this.#refused.get(participant)?.found === store) this.#refused.delete(participant)
   }

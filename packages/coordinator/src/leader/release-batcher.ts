@@ -4,7 +4,10 @@ import { sleep } from '@verdict/runtime/internal'
 import { claimOf, claimsOf } from '../core/machine/coordination/claims.ts'
 import type { LeaderContext } from './leader-context.ts'
 
-/** Claims that one entry ends, unless one session has more: applying it must take milliseconds only. */
+/**
+ * The maximum number of claims that one entry ends, unless a single session has more. Applying an entry must take only
+ * milliseconds.
+ */
 export const maxEndedAtOnce = 1_024
 
 /** How long a release waits for another entry to share a flush with, if no client waits for the key. */
@@ -16,9 +19,12 @@ interface Waiting {
 }
 
 /**
- * Gathers released claims into one entry. Clients do not wait for it, because later requests of theirs follow it in the log. So a lock that is taken
- * and released costs the client one entry, and a release shares a flush with the next claim. If this leader fails before, the client repeats the
- * release at the next one. While the log stalls, clients repeat their releases: those of a thousand locks become a few entries, not one each.
+ * Batches released claims into one log entry.
+ *
+ * Clients do not wait for that entry, because their later requests follow it in the log. So taking and releasing a lock
+ * costs a client the time of one entry, and a release shares its disk flush with the next claim. If this leader fails
+ * first, the client repeats the release at the next leader. Clients also repeat their releases while the log is
+ * stalled, and batching turns those of a thousand locks into a few entries.
  */
 export class ReleaseBatcher {
   readonly #context: LeaderContext
@@ -26,10 +32,10 @@ export class ReleaseBatcher {
   #due: Released[] = []
   #waiting: Waiting[] = []
   #timer: Timer | undefined
-  /** Resolves when no release is on its way into the log. */
+  /** Resolves once all proposed releases have been applied. Undefined if none is in progress. */
   #recorded: Promise<unknown> | undefined
 
-  /** @param end ends claims by an entry of the log */
+  /** @param end proposes the log entry that ends the claims */
   constructor(context: LeaderContext, end: (claims: readonly Released[]) => Promise<unknown>) {
     this.#context = context
     this.#end = end
@@ -73,14 +79,20 @@ export class ReleaseBatcher {
     this.#recorded = all
   }
 
-  /** Calls `work` once the state contains all releases: a client that has released a claim, or knows of the release, must not find the claim again. */
+  /**
+   * Calls `work` once all releases have been applied. A client that has released a claim, or knows of the release, must
+   * not see the claim again.
+   */
   afterRecording(work: () => void): void {
     this.record()
     if (this.#recorded === undefined) work()
     else void this.#recorded.then(work)
   }
 
-  /** Proposes the end of these claims until the log accepts it. Until then no client gets the state of their keys. */
+  /**
+   * Proposes the end of these claims, and retries until the log accepts it. Until then, no client is sent the state of
+   * their keys.
+   */
   async #endInLog(claims: readonly Released[]): Promise<boolean> {
     while (!this.#context.isStopped) {
       try {

@@ -5,8 +5,8 @@ import { type LeaderContext, unanswered } from './leader-context.ts'
 import type { RefusedStores } from './refused-stores.ts'
 
 /**
- * An instance reports its store, and learns whether the group remembers another one (rule R9). If the proposal fails no reply is sent: the
- * instance sends its store again to the next leader.
+ * Handles an instance's report of its store, and replies whether the group has recorded a different one (rule R9). If
+ * the proposal fails, no reply is sent, and the instance reports its store again to the next leader.
  */
 export function recallStore(
   { group, publisher, space, settings, propose, afterLeadershipCheck }: LeaderContext,
@@ -42,7 +42,10 @@ export function recallStore(
   } else if (!onlyIfRefused || other() !== undefined) afterLeadershipCheck(answer)
 }
 
-/** An operator declares that a participant has moved to another store, or takes that back. `as` is the owner's name that the command was sent under. */
+/**
+ * Handles an operator's declaration that a participant has moved to another store, or the reversal of such a
+ * declaration. `as` is the owner name under which the command was sent.
+ */
 export function moveStore(
   { publisher, clock, space, propose, afterLeadershipCheck, observe, announce }: LeaderContext,
   { participant, order, back }: Move,
@@ -68,7 +71,8 @@ export function moveStore(
   const move = { participant, from, resolution: { by, as, because, atMs: Math.round(clock.wallMs()) } }
   propose(target ? { kind: 'return', ...move, to: target.mark } : { kind: 'leave', ...move }).then(() => {
     observe({ kind: 'moved', participant, from: remembered.text, by, as, ...(target && { backTo: target.text }) })
-    // Instances check their store with each report, so they need not wait for their next periodic check.
+    // Request reports, because instances check their store with each report. They then need not wait for their next
+    // periodic check.
     announce({ report: true })
     answer()
   }, unanswered)

@@ -26,21 +26,22 @@ interface StuckEntry {
 }
 
 /**
- * The stuck transactions that a leader knows (rule R16): branches that participants report they cannot end, transactions whose processing throws
- * here, and the oldest unsettled one. An exception affects its own transaction only. Operators see them, and nothing is decided by them.
+ * Tracks stuck transactions for operators (rule R16). There are three kinds: branches that a participant reports it
+ * cannot end, transactions whose processing throws on this leader, and the oldest unsettled transaction. An exception
+ * affects only its own transaction. No outcome depends on these entries.
  */
 export class StuckTransactions {
   readonly #ports: StuckTransactionsPorts
   readonly #entries = new Map<string, StuckEntry>()
-  /** How many each participant has reported. */
-  readonly #shares: FairQuota
-  /** Until when each poisoned transaction is not processed. */
+  /** Limits the number of entries per reporting participant. */
+  readonly #reporterQuota: FairQuota
+  /** For each poisoned transaction, the time until which it is not processed. */
   readonly #pausedUntilMs = new Map<TransactionId, number>()
   #lastAlarm: { readonly id: TransactionId; readonly ageMs: number } | undefined
 
   constructor(ports: StuckTransactionsPorts) {
     this.#ports = ports
-    this.#shares = new FairQuota(ports.settings.maxTroubles)
+    this.#reporterQuota = new FairQuota(ports.settings.maxTroubles)
   }
 
   /** Raises an alarm when the oldest unsettled transaction is too old, and whenever its age has doubled. */
@@ -55,14 +56,14 @@ export class StuckTransactions {
     observe({ kind: 'overdue', id, ageMs })
   }
 
-  /** A participant reports branches that it cannot end. */
+  /** Records a participant's report of branches that it cannot end. */
   reported(participant: ParticipantName, { branches }: TroubleReport): void {
     for (const { ageMs, ...trouble } of branches) {
       this.#note({ ...trouble, participant }, ageMs, this.#ports.settings.troubleMs)
     }
   }
 
-  /** A branch is no longer stuck. */
+  /** Called when a branch is no longer stuck. */
   ended(id: TransactionId, participant: ParticipantName): void {
     if (this.#entries.size === 0) return
     for (const kind of ['quarantined', 'failing', 'overdue'] as const) this.#forget(keyOf({ id, participant, kind }))
@@ -74,7 +75,10 @@ export class StuckTransactions {
     return entry !== undefined && entry.untilMs > this.#ports.clock.nowMs()
   }
 
-  /** The oldest first. Beyond the limit the first ones of each participant are listed, so that one with many does not hide the others. */
+  /**
+   * Lists the entries, oldest first. If there are more than `limit`, takes the oldest entries of each participant in
+   * turn, so that a participant with many does not hide the others.
+   */
   list(limit: number): Trouble[] {
     const nowMs = this.#ports.clock.nowMs()
     for (const [key, { untilMs }] of this.#entries) if (untilMs <= nowMs) this.#forget(key)
@@ -101,8 +105,8 @@ export class StuckTransactions {
   }
 
   /**
-   * Processes one transaction. If that throws, only this transaction is affected: no outcome is sent for it, and it is not processed again until a
-   * pause is over. Returns the end of the pause.
+   * Runs `work` for one transaction. If it throws, only this transaction is affected: no outcome is sent for it, and
+   * its processing is paused for a while. Returns the time at which the pause ends, or undefined if `work` succeeded.
    */
   isolate(id: TransactionId, work: () => void): number | undefined {
     const nowMs = this.#ports.clock.nowMs()
@@ -110,7 +114,7 @@ export class StuckTransactions {
     return untilMs > nowMs ? untilMs : this.isolateResult(id, work)
   }
 
-  /** Processes the result of a proposal as `isolate` does, but also in a pause: it comes only once. */
+  /** Like `isolate`, but runs `work` even during a pause, because the result of a proposal arrives only once. */
   isolateResult(id: TransactionId, work: () => void): number | undefined {
     try {
       work()
@@ -133,7 +137,7 @@ export class StuckTransactions {
     this.#pausedUntilMs.set(id, clock.nowMs() + quarantineMs)
     forgetOldest(this.#pausedUntilMs, maxTroubles)
     const note = cutText(error instanceof Error ? error.message : String(error))
-    // Shown until the next attempt, and a little longer.
+    // Keep the entry visible until after the next attempt.
     this.#note({ id, kind: 'poisoned', note }, 0, 2 * quarantineMs)
     observe({ kind: 'poisoned', id, error })
   }
@@ -150,13 +154,13 @@ export class StuckTransactions {
     }
     this.#forget(key)
     const reporter = reporterOf(trouble)
-    if (this.#shares.isSpent(reporter)) this.#forgetOldestOf(reporter)
+    if (this.#reporterQuota.isSpent(reporter)) this.#forgetOldestOf(reporter)
     this.#entries.set(key, { trouble, sinceMs: nowMs - ageMs, untilMs: nowMs + forMs })
-    this.#shares.take(reporter)
+    this.#reporterQuota.take(reporter)
     observe({ kind: 'trouble', trouble: { ...trouble, ageMs } })
   }
 
-  /** Deletes the oldest entry of a participant that has reported too many. Entries of others stay. */
+  /** Deletes the oldest entry of a participant that has reported too many. Entries of other participants are kept. */
   #forgetOldestOf(reporter: string): void {
     for (const [key, { trouble }] of this.#entries) {
       if (reporterOf(trouble) !== reporter) continue
@@ -169,7 +173,7 @@ export class StuckTransactions {
     const entry = this.#entries.get(key)
     if (entry === undefined) return
     this.#entries.delete(key)
-    this.#shares.giveBack(reporterOf(entry.trouble))
+    this.#reporterQuota.giveBack(reporterOf(entry.trouble))
   }
 }
 
@@ -181,7 +185,7 @@ function byAge(one: StuckEntry, other: StuckEntry): number {
   return one.sinceMs - other.sinceMs
 }
 
-/** The participant that reported an entry. The leader itself finds poisoned transactions. */
+/** Returns the participant that reported an entry, or '' for a poisoned transaction that the leader itself found. */
 function reporterOf({ participant }: Pick<Trouble, 'participant'>): string {
   return participant ?? ''
 }

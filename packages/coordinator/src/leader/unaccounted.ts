@@ -19,18 +19,19 @@ import { logTailOutcomes } from '../core/machine/restore-commands.ts'
 import { horizonOf, mayHaveForgottenOtherRun } from '../core/machine/retention.ts'
 import type { LeaderContext } from './leader-context.ts'
 
-/** Prepared branches with the same list of a transaction. */
+/** The prepared branches of one transaction that have the same branch list. */
 interface Held {
   readonly holders: Map<ParticipantName, Token>
   readonly sinceMs: number
-  /** All participants, if a holder still has the list. */
+  /** All participants of the transaction, if some holder still has the branch list. */
   listed: readonly ParticipantName[] | undefined
   mayBeForgotten: boolean
 }
 
 /**
- * Branches of transactions that a restored group has no record of (rule R13). The row of a participant that has committed proves a commit:
- * participants send their old rows when they want to delete them. An operator decides what no row proves.
+ * Tracks the branches of transactions for which a restored group has no record (rule R13). A committed journal row at
+ * any participant proves that the transaction committed, and participants send their old rows when they want to delete
+ * them. If no row proves a commit, an operator decides.
  */
 export class Unaccounted {
   readonly #context: LeaderContext
@@ -42,7 +43,10 @@ export class Unaccounted {
     this.#context = context
   }
 
-  /** A participant inquires about a branch that it holds. It repeats that until it gets an outcome, also at a new leader. */
+  /**
+   * Records a participant's inquiry about a branch that it holds. The participant repeats the inquiry until it gets an
+   * outcome, so a new leader learns of the branch too.
+   */
   held(participant: ParticipantName, branch: HeldBranch): void {
     const { clock, settings, space } = this.#context
     const { id, digest, token } = branch
@@ -58,8 +62,8 @@ export class Unaccounted {
   }
 
   /**
-   * A participant has committed these. So every participant had voted for them, and all others must commit, however late they return. Rejects when
-   * not all of it could be recorded.
+   * Records the commits that a participant's rows prove. Every participant must have voted for these transactions, so
+   * all the others must commit too, however late they return. Rejects if not all commits could be recorded.
    */
   async swept(participant: ParticipantName, rows: readonly SweptRow[]): Promise<void> {
     this.#lastUnknownCommitMs.set(participant, this.#context.clock.nowMs())
@@ -72,7 +76,10 @@ export class Unaccounted {
     )
   }
 
-  /** Whether a branch has been held for long enough. Before that, a participant that has committed the transaction may not have reported it yet. */
+  /**
+   * Whether an operator may decide this outcome. A branch must have been held for `evidenceMs`, because before that a
+   * participant that committed the transaction may not have reported it yet.
+   */
   mayDecide(id: TransactionId, outcome: Outcome): boolean {
     const [held, ...others] = this.#held.get(id)?.values() ?? []
     if (held === undefined || this.#quietMs(held) < this.#context.settings.evidenceMs) return false
@@ -80,7 +87,7 @@ export class Unaccounted {
     return others.length === 0 || outcome === 'aborted'
   }
 
-  /** An operator decides. Undefined when it may not be decided, or not yet. */
+  /** Records an operator's decision. Returns undefined if the transaction may not be decided, or not yet. */
   decide(id: TransactionId, outcome: Outcome, actor: Actor, reason: Reason): Promise<Applied> | undefined {
     const [found] = this.#held.get(id) ?? []
     if (found === undefined || !this.mayDecide(id, outcome)) return undefined
@@ -88,7 +95,10 @@ export class Unaccounted {
     return this.#recover(id, digest, held.holders, outcome, actor, reason)
   }
 
-  /** Whether all participants are known, and hold their branches. Otherwise a commit may leave one without its part. */
+  /**
+   * Whether all participants are known and all hold their branches. Otherwise a commit may lack the changes of one of
+   * them.
+   */
   isWhole(id: TransactionId): boolean {
     const [held] = this.#held.get(id)?.values() ?? []
     return held?.listed?.every((participant) => held.holders.has(participant)) === true
@@ -100,7 +110,7 @@ export class Unaccounted {
     return lists.some((held) => unconfirmedRisks(this.#report(id, held), outcome, confirmed).length > 0)
   }
 
-  /** The oldest first. */
+  /** Lists the transactions, oldest first. */
   list(limit: number): readonly Report[] {
     const all = [...this.#held].slice(0, limit)
     return all.flatMap(([id, lists]) => [...lists.values()].map((held) => this.#report(id, held))).slice(0, limit)
@@ -123,8 +133,9 @@ export class Unaccounted {
   }
 
   /**
-   * How long it has been known without reports of unknown commits from participants that may have committed it. While these go on, it may be in the
-   * next report. A participant that holds a prepared branch has not committed it.
+   * Returns how long the transaction has been known without a report of an unknown commit from any participant that may
+   * have committed it. As long as such reports keep arriving, the next one may contain this transaction. Holders of a
+   * prepared branch are ignored, because they have not committed it.
    */
   #quietMs({ sinceMs, holders }: Held): number {
     const reportTimes = [...this.#lastUnknownCommitMs].flatMap(([participant, atMs]) =>

@@ -2,7 +2,7 @@ import type { ReplyAddress } from '@verdict/protocol'
 import { firstFormat, formatOf } from '../core/machine/format.ts'
 import { type LeaderContext, unanswered } from './leader-context.ts'
 
-/** Raises the format of a new group, so that no operator has to do it. Nothing else is recorded before. */
+/** Raises the format of a new group, so that no operator has to. This is the first command that the group records. */
 export function upgradeNewGroup(context: LeaderContext): void {
   const { clock, space, manifest, settings, propose, observe } = context
   const { format = firstFormat } = manifest
@@ -16,8 +16,9 @@ export function upgradeNewGroup(context: LeaderContext): void {
 }
 
 /**
- * Raises the group's format for an operator that has checked that every replica reads it. Replies with the format after that. Without a reply it may
- * have been raised, and the command can be repeated.
+ * Raises the group's format at the request of an operator, who has checked that every replica can read it. Replies with
+ * the resulting format. If no reply arrives, the format may or may not have been raised, and the command can be
+ * repeated.
  */
 export function upgrade(
   { machineVersion, space, publisher, propose, observe }: LeaderContext,

@@ -14,18 +14,19 @@ import { type Setting, settingAt, settingKeys } from '../core/machine/coordinati
 import type { ReadableSpace } from '../core/machine/stored-value.ts'
 import type { LeaderContext } from './leader-context.ts'
 
-/** Watchers of all keys. A request beyond this gets no reply: the client repeats it, and gets one then. */
+/** The maximum number of watchers over all keys. A request beyond the limit is dropped, and the client repeats it. */
 const maxWatchers = 20_000
 
 /**
- * Watchers that get a reply in one turn of the event loop. A key may have as many as a service has instances, and each reply carries all entries of the key.
+ * The maximum number of replies in one turn of the event loop. A key may have as many watchers as a service has
+ * instances, and each reply carries all entries of the key.
  */
 const maxRepliesAtOnce = 128
 
-/** Pause between two such turns, for the leader's other work. */
+/** The pause between two batches of replies, which leaves time for the leader's other work. */
 const pauseMs = 20
 
-/** A watcher repeats its request more often. After this time without one it is removed. */
+/** A watcher is removed if it does not repeat its request for this long. Live watchers repeat it more often. */
 const timeoutMs = 20_000
 
 interface Watcher {
@@ -63,7 +64,7 @@ export class Watchers {
     this.#watchers.set(key, watchers.set(watcherId, { replyTo, knownVersion, sinceMs: clock.nowMs() }))
   }
 
-  /** A key has changed: its watchers get a reply. */
+  /** Called when a key has changed. Replies to its watchers. */
   keyChanged(key: Key): void {
     const watchers = this.#watchers.get(key)
     if (watchers === undefined || this.#context.isStopped) return
@@ -92,7 +93,7 @@ export class Watchers {
     })
   }
 
-  /** Removes watchers that have stopped to repeat their requests. */
+  /** Removes watchers that have stopped repeating their requests. */
   prune(): void {
     const goneMs = this.#context.clock.nowMs() - timeoutMs
     for (const [key, watchers] of this.#watchers) {
