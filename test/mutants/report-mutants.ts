@@ -42,4 +42,20 @@ export const reportMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [test('participant/instance-reporter', 'does not report a planned stop')],
   },
+  {
+    fault: 'the status uses reports from before it started',
+    package: 'cli',
+    code: '...(leader && (await requestDetails(client, leader, true)))',
+    replacement: '...(leader && (await requestDetails(client, leader)))',
+    caughtBy: [
+      test('cli/status', 'waits for reports from after its start, and so shows a service that has just paused'),
+    ],
+  },
+  {
+    fault: 'a backup that fails is not reported',
+    package: 'protocol',
+    code: 'failure !== undefined || isOverdue === true',
+    replacement: 'isOverdue === true',
+    caughtBy: [test('cli/protection', 'verdict status shows the age for each server')],
+  },
 ]

@@ -494,3 +494,26 @@ tests:
       - eval_time: 5m
         alertname: VerdictCallRetried
         exp_alerts: []
+  - name: backups that fail across a restart on a, for three minutes on b, and never on c
+    interval: 1m
+    input_series:
+      - series: 'verdict_server_backup_failing{job="main", verdict_server="a"}'
+        values: "1x8 stale 0 1x10 0x10"
+      - series: 'verdict_server_backup_failing{job="main", verdict_server="b"}'
+        values: "0x10 1x2 0x17"
+      - series: 'verdict_server_backup_failing{job="main", verdict_server="c"}'
+        values: "0x30"
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: VerdictBackupFailing
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: VerdictBackupFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, job: main, verdict_server: a }
+            exp_annotations:
+              summary: "The scheduled backups of the server a of main fail or are overdue."
+              runbook_url: docs/operate/runbooks/backup-failing.md
+      - eval_time: 28m
+        alertname: VerdictBackupFailing
+        exp_alerts: []

@@ -42,6 +42,15 @@ groups:
           summary: "The server {{ $labels.verdict_server }} of {{ $labels.job }} does not hear {{ $labels.verdict_peer }}, although both are running. The group may not survive another failure."
           runbook_url: docs/operate/runbooks/broken-link.md
 
+      # The server tries again every minute, so this rule ignores a short outage of the folder. With max_over_time, a restart does not reset the alert.
+      - alert: VerdictBackupFailing
+        expr: max by (job, verdict_server) (max_over_time(verdict_server_backup_failing[5m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The scheduled backups of the server {{ $labels.verdict_server }} of {{ $labels.job }} fail or are overdue."
+          runbook_url: docs/operate/runbooks/backup-failing.md
+
       # Every running instance reports this metric, even if it is 0. The rule covers every service that reported within the last day.
       - alert: VerdictServiceDown
         expr: >-

@@ -110,6 +110,24 @@ test.each([
   expect(busyShop().abort(50, code).findings).toEqual([`${level}: no commits begun by checkout`])
 })
 
+test.each([
+  ['a shop that commits', busyShop(), [0, 0]],
+  ['25 orders that fail with 401', busyShop().abort(25, 'http-401'), [1, 1]],
+  ['25 orders that fail with 401, and then a commit', busyShop().abort(25, 'http-401').commit(), [0, 0]],
+  ['a sold-out shop', busyShop().abort(25, 'sold-out'), [0, 1]],
+  ['an idle system', new Shop(), [0, 1]],
+])('for %s, the doctor fails with --fail-on aborts or notices as documented', async (_, shop, codes) => {
+  const results = [await shop.run('doctor', '--fail-on', 'aborts'), await shop.run('doctor', '--fail-on', 'notices')]
+  expect(results.map(({ code }) => code)).toEqual(codes)
+})
+
+test('the doctor names the aborts on which it fails, and refuses an unknown --fail-on', async () => {
+  const shop = busyShop().abort(25, 'http-401')
+  const { err } = await shop.run('doctor', '--strict', '--fail-on', 'aborts')
+  expect(err).toContain('None of the last 25 transactions begun by checkout committed (25 http-401).')
+  expect((await shop.run('doctor', '--fail-on', 'abort')).code).toBe(2)
+})
+
 test('failures in a row fail the doctor', async () => {
   const shop = busyShop().abort(50, 'operation-failed', { participant: 'payments' })
   expect((await shop.run('doctor')).code).toBe(1)

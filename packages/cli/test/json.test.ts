@@ -31,7 +31,7 @@ test.each([['status'], ['txn', 'show', recorded.id], ['txn', 'list', '--in-doubt
 test('verdict status --json has the fields of the reference', async () => {
   const { out } = await group().run('status', '--json')
   const status = JSON.parse(out) as { replicas: readonly object[] }
-  expect(Object.keys(status)).toEqual(['group', 'leader', 'replicas', 'findings', 'services'])
+  expect(Object.keys(status)).toEqual(['group', 'leader', 'replicas', 'findings', 'tolerance', 'services'])
   expect(status.replicas[1]).toEqual({ replica: 'n2', standing: 'voter', answered: false })
   const fields = Object.keys({ ...status.replicas[0], why: '' })
   expect(fields.toSorted()).toEqual(documentedFields('ReplicaStatus').toSorted())

@@ -7,6 +7,7 @@ import { diagnose } from '../src/findings/diagnose.ts'
 import { headlineOf } from '../src/findings/finding.ts'
 import { leaderReport, type Observation } from '../src/findings/observation.ts'
 import { servicesOf } from '../src/findings/services.ts'
+import { toleranceOf } from '../src/findings/tolerance.ts'
 import { runningServices, situations } from './situations.ts'
 
 interface Day {
@@ -255,4 +256,15 @@ test('the doctor recommends a newer nats-server than 2.9 as advice, which is no 
     advice: [expect.stringMatching(/^a, b and c: Upgrade nats-server from 2\.9\.10 to 2\.10\.27 or later/)],
   })
   expect(examine(running('2.10.27')).advice).toBeUndefined()
+})
+
+test.each<[Day, number, number]>([
+  [{ faults: ['a-b'] }, 0, 1],
+  [{ faults: ['a-c'] }, 0, 1],
+  [{ faults: ['orders-a'] }, 1, 1],
+  [{ servers: 'abcde', faults: ['a-b'] }, 2, 2],
+  [{ servers: 'abcde', faults: ['a-b', 'a-d'] }, 1, 2],
+  [{ servers: 'abcde', dead: 'a', old: ['b'] }, 1, 2],
+])('on the day %j, the group survives %i of %i planned failures', (day, failures, planned) => {
+  expect(toleranceOf(observe(day))).toEqual({ failures, planned })
 })

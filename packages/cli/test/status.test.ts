@@ -2,9 +2,9 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { GroupId } from '@verdict/protocol'
+import { type GroupId, participantName } from '@verdict/protocol'
 import { afterAll, describe, expect, test } from 'vitest'
-import { FakeGroup, manifest } from './fake-group.ts'
+import { FakeGroup, manifest, noServices } from './fake-group.ts'
 
 describe('verdict status', () => {
   test('shows all replicas in one table, and marks those that do not answer', async () => {
@@ -16,6 +16,30 @@ describe('verdict status', () => {
     expect(rows[1]).toMatch(/^n2 +leader /)
     expect(rows[2]).toMatch(/^n3 +no answer( +-){13}$/)
     expect({ code, err }).toEqual({ code: 0, err: '' })
+  })
+
+  test('waits for reports from after its start, and so shows a service that has just paused', async () => {
+    const paused = {
+      participant: participantName('orders'),
+      reporting: 0,
+      silent: 1,
+      isConnected: true,
+      isRetired: false,
+    }
+    const earlier = { ...noServices, survey: { ...noServices.survey, ageMs: 4_000 } }
+    const fresh = { ...noServices, survey: { ...noServices.survey, known: 1, services: [paused] } }
+    const { out } = await new FakeGroup({ leader: 'n1', services: (round) => (round < 5 ? earlier : fresh) }).run(
+      'status',
+    )
+    expect(out).toMatch(/^The orders service is connected to NATS but does not answer\./)
+  })
+
+  test.each([
+    [1, 1, '1 process holds or waits for 1 lock, leadership or registration'],
+    [2, 3, '2 processes hold or wait for 3 locks, leaderships and registrations'],
+  ])('counts %i sessions and %i claims in correct English', async (sessions, claims, line) => {
+    const { out } = await new FakeGroup({ leader: 'n1', reports: { n1: { sessions, claims } } }).run('status')
+    expect(out).toContain(`\n${line}\n`)
   })
 
   test('names a replica whose reply cannot be read, with the reason, and shows the other replicas', async () => {

@@ -33,6 +33,20 @@ test('reports of instances are requested while an operator looks, every 5 s at m
   expect(reportRequests()).toHaveLength(1)
 })
 
+test('a command that waits gets new reports after a second, but not before the last request is answered', async () => {
+  const harness = LeaderHarness.leading()
+  const { instanceReports } = harness.leader
+  const ageAfter = async (ms: number, isAwaited: boolean): Promise<number> => {
+    await harness.clock.pass(ms)
+    return instanceReports.look(isAwaited).survey.ageMs
+  }
+  instanceReports.look()
+  harness.sendAs(p, report)
+  expect([await ageAfter(500, true), await ageAfter(500, false), await ageAfter(0, true)]).toEqual([500, 1_000, 0])
+  // The instance hangs from here on.
+  expect([await ageAfter(2_400, true), await ageAfter(100, true), await ageAfter(300, true)]).toEqual([2_400, 2_500, 0])
+})
+
 test('a report is shown until the instance has been silent for long, and only its last one', async () => {
   const harness = LeaderHarness.leading()
   const { instanceReports } = harness.leader

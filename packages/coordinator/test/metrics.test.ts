@@ -132,7 +132,12 @@ test('pending and in-doubt transactions are read at each collection, until the g
     troubles: (kind) => (kind === 'failing' ? 3 : 0),
     sessions: () => 4,
     claims: () => 5,
-    links: () => ({ name: 'a', runningMs: 60_000, peers: [{ name: 'b', silentMs: 12_500 }] }),
+    server: () => ({
+      name: 'a',
+      runningMs: 60_000,
+      peers: [{ name: 'b', silentMs: 12_500 }],
+      backups: { everyMs: 60_000, ageMs: 90_500, failure: 'EROFS' },
+    }),
   })
   expect(await recorded.points('verdict.coordinator.underway')).toMatchObject([{ attributes: here, value: 1 }])
   expect(await counted('verdict.coordinator.in_doubt')).toEqual([[{}, 7]])
@@ -143,10 +148,13 @@ test('pending and in-doubt transactions are read at each collection, until the g
   expect(await recorded.points('verdict.server.peer.silence')).toMatchObject([
     { attributes: { 'verdict.server': 'a', 'verdict.peer': 'b' }, value: 12.5 },
   ])
-  expect(reads).toBe(7)
+  const ofServer = { attributes: { 'verdict.server': 'a' } }
+  expect(await recorded.points('verdict.server.backup.age')).toMatchObject([{ ...ofServer, value: 90.5 }])
+  expect(await recorded.points('verdict.server.backup.failing')).toMatchObject([{ ...ofServer, value: 1 }])
+  expect(reads).toBe(9)
   end()
   await recorded.metrics()
-  expect(reads).toBe(7)
+  expect(reads).toBe(9)
 })
 
 test('ids are in no metric, however many went through', async () => {

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@verdict/client'
 import { defineParticipant, operation } from '@verdict/participant'
@@ -149,6 +149,21 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
     expect(code).toBe(4)
     expect(err).toMatch(/the token of orders .* `verdict token NAME --role operator`, or with `--role tool`/)
     expect(err).not.toMatch(/group permissions|`verdict token NAME`/)
+  })
+
+  test('reports a backup that fails, keeps accepting changes, and recovers without a restart', async () => {
+    const blocked = join(fleet.folder, 'blocked')
+    writeFileSync(blocked, '')
+    await server.stop()
+    server.start({ args: ['--backups', blocked, '--backup-every', '0.05'] })
+    await server.says(/could not be saved/)
+    await server.ready()
+    const doctor = await verdictUnder(logins.token, 'doctor')
+    expect(doctor).toMatchObject({ code: 1, out: expect.stringMatching(/The backups of the server a fail.*EEXIST/) })
+    expect(await verdictUnder(logins.token, 'setting', 'set', 'limit', '7')).toMatchObject({ code: 0 })
+    rmSync(blocked)
+    await server.says(/saved the group/)
+    expect((await verdictUnder(logins.token, 'status')).out).toMatch(/^Backups of a: last good backup \d+ \w+ ago$/m)
   })
 
   test('saves its group on a schedule, keeps its last backups and all foreign folders, and runs on a restored one', async () => {

@@ -181,7 +181,9 @@ export class Shop implements AsyncDisposable {
       store: this.#store,
       world: this.#world,
       version: 'test',
-      describeProcess: () => ({ server: { name: 'a', runningMs: 0, peers: [{ name: 'b', silentMs: 0 }] } }),
+      describeProcess: () => ({
+        server: { name: 'a', runningMs: 0, peers: [{ name: 'b', silentMs: 0 }], backups: { everyMs: 1, ageMs: 0 } },
+      }),
       raft: { ...raft, ...this.#settings.raft },
       // Nothing is sent again on a busy machine, unless that is what happens.
       settings: { resendMs: longMs, maxResendMs: longMs, ...this.#settings.coordinator },

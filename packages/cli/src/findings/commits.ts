@@ -6,7 +6,7 @@ import type { Observation } from './observation.ts'
 import { findingsOfService, servicesOf } from './services.ts'
 
 // Health needs recent commits. The codes of the aborts choose only the level of these findings, never whether there is one. No code proves that an abort was
-// unintended, so none of them changes an exit code. Failures have their own findings in services.ts.
+// unintended, so only `--fail-on` lets them change an exit code. Failures have their own findings in services.ts.
 
 /** So many aborts in a row are no chance: if every second order is sold out, they happen once in a million. */
 const minInRow = 20

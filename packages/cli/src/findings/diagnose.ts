@@ -1,4 +1,5 @@
 import type { StatusReport } from '@verdict/protocol'
+import { backupFindings } from './backups.ts'
 import { checks } from './checks.ts'
 import { commitFindings, requireCommits } from './commits.ts'
 import { count, type Finding, gracePeriodMs, type Level, lateMs, manualFinishWarning } from './finding.ts'
@@ -9,6 +10,7 @@ import { downReplicas, leaderless, silentReplicas } from './replicas.ts'
 import { failingTransactions, lockTimeouts, serviceFindings, servicesOf } from './services.ts'
 import { waitingCheck } from './store-checks.ts'
 import { refusedStores } from './stores.ts'
+import { missingVotes } from './tolerance.ts'
 import { failedCalls, hazards, lateOutcomes, lateVotes, stuck, unaccounted, unknownCalls } from './transactions.ts'
 
 const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, notice: 2, well: 3 }
@@ -38,8 +40,10 @@ function findingsOf(observed: Observation): readonly Finding[] {
     ...lateOutcomes(leader, observed.atMs),
     ...lateVotes(leader),
     ...silentReplicas(observed, leader),
+    ...missingVotes(observed),
     ...failingTransactions(observed),
     ...commitFindings(observed),
+    ...backupFindings(observed),
   ]
   const explained = blameLinks(found)
   return [

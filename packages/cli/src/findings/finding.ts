@@ -1,6 +1,6 @@
 /**
  * `act`: an operator is needed. `wait`: it may end by itself, and has not blocked work for long. `notice`: transactions do not commit, which may be intended, so
- * it changes no exit code. `well`: there is nothing to do.
+ * it changes no exit code by default. `well`: there is nothing to do.
  */
 export type Level = 'act' | 'wait' | 'notice' | 'well'
 

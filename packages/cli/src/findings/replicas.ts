@@ -3,6 +3,7 @@ import { nameOf } from '../replica/replica-id.ts'
 import { type Finding, gracePeriodMs, list, manualFinishWarning, type SuggestedCommand } from './finding.ts'
 import { cutFrom, networkOf } from './network.ts'
 import type { Observation, ObservedReplica } from './observation.ts'
+import { isLeftOver } from './tolerance.ts'
 
 const blockedWithoutLeader =
   'These transactions are blocked, and their rows stay locked. Transactions within a single service continue.'
@@ -120,7 +121,10 @@ export function silentReplicas(observed: Observation, leader: StatusReport): rea
   const apart = replicasBehindCuts(observed)
   const isUnexplained = ({ replica }: { readonly replica: string }): boolean => !apart.includes(replica)
   return [
-    ...down.filter(isUnexplained).map((each) => silentReplica(each, blocked, deploymentOf(replicas))),
+    ...down.filter(isUnexplained).map((each) => {
+      const finding = silentReplica(each, blocked, deploymentOf(replicas))
+      return !each.isLearner && isLeftOver(observed, each.replica) ? asLeftOver(finding, each.replica) : finding
+    }),
     ...cutOff.filter(isUnexplained).map(({ replica, silentMs }) => ({
       key: `cut off ${replica}`,
       level: 'act' as const,
@@ -141,6 +145,20 @@ export function silentReplicas(observed: Observation, leader: StatusReport): rea
       ...readinessAdvice(each),
     })),
   ]
+}
+
+/** A server that was replaced under a new name keeps its vote. Starting it would be the wrong advice. */
+function asLeftOver(silent: Finding, replica: string): Finding {
+  return {
+    ...silent,
+    summary: `${replica} does not answer. It is no longer in --peers, but still counts as a voter.`,
+    recovery: 'None, because servers never remove each other.',
+    action: `If ${replica} was replaced under a new name, or is no longer needed, remove it:`,
+    command: {
+      text: `verdict group remove ${replica}`,
+      effect: 'Removes this replica from the group at once and permanently. Transactions continue.',
+    },
+  }
 }
 
 /** The replicas whose servers run, but are cut from the leader. */

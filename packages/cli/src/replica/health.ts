@@ -1,7 +1,9 @@
 import { createServer, type Server } from 'node:http'
 import type { Coordinator } from '@verdict/coordinator'
 import type { StatusReport } from '@verdict/protocol'
+import { isBackupFailing, type ServerReport } from '@verdict/protocol/internal'
 import type { NatsBus } from '@verdict/runtime'
+import { describeBackups } from '../findings/backups.ts'
 import { heardMs } from '../findings/network.ts'
 
 /** Entries that a ready leader may have committed but not applied yet. */
@@ -23,6 +25,8 @@ interface Check {
   readonly name: string
   readonly ok: boolean
   readonly found: string
+  /** It has found a problem that does not keep the replica from taking part. */
+  readonly warns?: boolean
 }
 
 interface Answer {
@@ -47,6 +51,7 @@ export function serveHealth(observe: () => ProcessState): Server {
  * permissions. Rolling updates and node drains wait for it before they stop the next replica: one without a vote or without the log cannot replace
  * another.
  * `?verbose` lists all checks, and the servers that this one does not hear. They do not fail it, because the other servers would then be unready too.
+ * It also shows the age of the last good backup. A failed backup changes neither the code nor the short body `ok`, for which scripts wait.
  * `/status` returns the replica's status as JSON.
  */
 export function answer(method: string | undefined, url: string, state: ProcessState): Answer {
@@ -68,8 +73,13 @@ export function answer(method: string | undefined, url: string, state: ProcessSt
 /** A failed check is always listed. */
 function answerFor(checks: readonly Check[], verbose: boolean): Answer {
   const ok = checks.every((check) => check.ok)
-  const lines = checks.map((check) => `${check.ok ? 'ok' : 'failed'} ${check.name}: ${check.found}\n`)
+  const lines = checks.map((check) => `${markOf(check)} ${check.name}: ${check.found}\n`)
   return { code: ok ? 200 : 503, type: 'text/plain', body: verbose || !ok ? lines.join('') : 'ok\n' }
+}
+
+function markOf({ ok, warns }: Check): string {
+  if (!ok) return 'failed'
+  return warns ? 'warning' : 'ok'
 }
 
 function readiness(state: ProcessState): Check[] {
@@ -94,8 +104,15 @@ function readiness(state: ProcessState): Check[] {
       found: `${appliedIndex} of ${Math.max(commitIndex, catchingUpTo ?? 0)}`,
     },
     { name: 'permissions', ok: lacking === undefined, found: lacking ?? 'complete' },
+    ...(report.server ? [backupCheck(report.server)] : []),
     ...(report.server ? [{ name: 'peers', ok: true, found: describeSilentPeers(report) ?? 'all are heard' }] : []),
   ]
+}
+
+function backupCheck({ backups }: ServerReport): Check {
+  const cause = backups?.failure === undefined ? '' : `: ${backups.failure.replaceAll(/\s+/g, ' ')}`
+  const warns = backups !== undefined && isBackupFailing(backups)
+  return { name: 'backups', ok: true, warns, found: `${describeBackups(backups)}${cause}` }
 }
 
 /** Undefined if the replica's server hears all its peers, or if the replica runs without a server. */

@@ -84,7 +84,7 @@ export async function requestStatus(
   client: GroupClient,
   group: GroupId,
   replica: string,
-  more: Pick<Status, 'instances'> = {},
+  more: Pick<Status, 'instances' | 'fresh'> = {},
 ): Promise<StatusReport | undefined> {
   const response = await client.request({
     subject: client.subjects.status(group, replica, client.owner),

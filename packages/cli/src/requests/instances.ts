@@ -12,7 +12,7 @@ const pauseMs = 100
 /** A leader of release 0.3 does not report whether all instances have answered. They do so within this time. */
 const replyMs = 1_200
 
-/** The leader polls all instances every 5 s at most, so a request may have to wait for the next round. */
+/** A leader before release 0.6 polls all instances every 5 s at most, so a request may have to wait for the next round. */
 const longestMs = 9_000
 
 /** The maximum number of locks that are checked. */
@@ -66,8 +66,10 @@ export async function requestServices(
 ): Promise<Services> {
   const { clock } = client.world
   const sinceMs = clock.nowMs()
+  let needsNewSurvey = isFresh
   for (;;) {
-    const { instances, survey, activity } = (await requestStatus(client, group, leader, { instances: true })) ?? {}
+    const wanted = needsNewSurvey ? ({ instances: true, fresh: true } as const) : ({ instances: true } as const)
+    const { instances, survey, activity } = (await requestStatus(client, group, leader, wanted)) ?? {}
     if (instances === undefined) return {}
     const waitedMs = clock.nowMs() - sinceMs
     if (survey === undefined) {
@@ -76,8 +78,9 @@ export async function requestServices(
       if (waitedMs >= longestMs || (waitedMs >= replyMs && fresh.length === instances.length))
         return { instances: fresh }
     } else {
+      needsNewSurvey = isFresh && survey.ageMs > waitedMs + 1
       // An instance that the leader does not know yet needs a moment to answer.
-      const isDone = survey.isAnswered && survey.ageMs >= pauseMs / 2 && (!isFresh || survey.ageMs <= waitedMs + 1)
+      const isDone = survey.isAnswered && survey.ageMs >= pauseMs / 2 && !needsNewSurvey
       if (isDone || waitedMs >= longestMs) return { instances, survey, ...(activity && { activity }) }
     }
     await sleep(clock, pauseMs)

@@ -2,15 +2,20 @@ import { execFile } from 'node:child_process'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { messageOf } from '@verdict/protocol/internal'
+import { cutText } from '@verdict/protocol'
+import { type BackupReport, messageOf } from '@verdict/protocol/internal'
 import type { Log } from '@verdict/telemetry'
 import type { StoreLocation } from '../commands/store-location.ts'
+import { answer, type ProcessState } from '../replica/health.ts'
 
 /** How often the schedule is checked. After a failure the server tries again this much later. */
 const checkMs = 60_000
 
-/** A copy of the largest store ends within this time. */
+/** A copy of the largest store ends within this time. A backup that has been due for longer is overdue. */
 const saveMs = 30 * 60_000
+
+/** A server that has started has this long to make up for a backup that it has missed, or to make its first. */
+const startMs = 5 * 60_000
 
 export interface BackupSchedule {
   readonly folder: string
@@ -21,61 +26,112 @@ export interface BackupSchedule {
 
 export interface BackupSource extends StoreLocation {
   readonly name: string
-  /** The id of the group, but only while the replica is ready, so that it does not lag behind. */
-  readonly readyGroup: () => string | undefined
+  readonly state: () => ProcessState
 }
 
-/** Saves the group on a schedule. The names of the folders are the only state, so a restart neither skips nor repeats a backup. */
-export function scheduleBackups(schedule: BackupSchedule, source: BackupSource, log: Log, signal: AbortSignal): void {
-  const check = async (): Promise<void> => {
-    const group = source.readyGroup()
-    try {
-      if (group !== undefined) await saveIfDue(schedule, source, group, log, signal)
-    } catch (error) {
-      if (!signal.aborted) log.error({ folder: schedule.folder }, `The group could not be saved. ${messageOf(error)}`)
+/** Saves the group on a schedule. The names of the folders are the only stored state, so a restart neither skips nor repeats a backup, nor resets its age. */
+export class ScheduledBackups {
+  readonly #schedule: BackupSchedule
+  readonly #source: BackupSource
+  readonly #log: Log
+  readonly #signal: AbortSignal
+  /** When this server made the backups that were in the folder at the last check. */
+  #savedAtMs: readonly number[] = []
+  /** When this process first had a replica to save. */
+  #servingSinceMs: number | undefined
+  #failure: string | undefined
+
+  constructor(schedule: BackupSchedule, source: BackupSource, log: Log, signal: AbortSignal) {
+    this.#schedule = schedule
+    this.#source = source
+    this.#log = log
+    this.#signal = signal
+  }
+
+  /** Runs the schedule until the signal aborts. */
+  start(): void {
+    void this.#check()
+  }
+
+  /** The state for operators. It never reads the folder, which may hang. */
+  get report(): BackupReport {
+    const { everyMs } = this.#schedule
+    const ageMs = this.#ageMs
+    const isStarting = this.#servingSinceMs === undefined || performance.now() - this.#servingSinceMs < startMs
+    return {
+      everyMs: Math.min(Math.ceil(everyMs), Number.MAX_SAFE_INTEGER),
+      ...(Number.isFinite(ageMs) && { ageMs }),
+      ...(this.#failure !== undefined && { failure: this.#failure }),
+      ...(ageMs > everyMs + saveMs && !isStarting && { isOverdue: true }),
     }
-    const pauseMs = Math.min(group === undefined ? 1_000 : checkMs, schedule.everyMs / 4)
-    if (!signal.aborted) setTimeout(() => void check(), pauseMs).unref()
   }
-  void check()
+
+  /** Infinite without a backup. The distance counts, so that a backup that a wrong clock has dated in the future does not stop the schedule. */
+  get #ageMs(): number {
+    return this.#savedAtMs.reduce((least, atMs) => Math.min(least, Math.abs(Date.now() - atMs)), Infinity)
+  }
+
+  async #check(): Promise<void> {
+    const { folder, everyMs } = this.#schedule
+    const state = this.#source.state()
+    const isReady = answer('GET', '/readyz', state).code === 200
+    try {
+      if (state.phase === 'serving') await this.#saveIfDue(state.coordinator.status().group, isReady)
+    } catch (error) {
+      if (this.#signal.aborted) return
+      const failure = describeFailure(error)
+      this.#failure = cutText(failure)
+      // A server that is not ready checks every second.
+      if (isReady) this.#log.error({ folder }, `The group could not be saved. ${failure}`)
+    }
+    const pauseMs = Math.min(isReady ? checkMs : 1_000, everyMs / 4)
+    if (!this.#signal.aborted) setTimeout(() => void this.#check(), pauseMs).unref()
+  }
+
+  /** A replica that is not ready may lag behind, so its server only reads the age of its backups. */
+  async #saveIfDue(group: string, isReady: boolean): Promise<void> {
+    const { folder, everyMs, kept } = this.#schedule
+    this.#servingSinceMs ??= performance.now()
+    await mkdir(folder, { recursive: true })
+    // Several servers may share the folder. The backups of an earlier group are never deleted.
+    const prefix = `${group}-${this.#source.name}-`
+    const own = (await readdir(folder)).filter((name) => name.startsWith(prefix)).toSorted()
+    const timeIn = (name: string): number => timeOf(name.slice(prefix.length))
+    const saved = own.filter((name) => !Number.isNaN(timeIn(name)))
+    this.#savedAtMs = saved.map(timeIn)
+    if (this.#ageMs < everyMs) this.#failure = undefined
+    if (this.#ageMs < everyMs || !isReady) return
+    // What a crash has left goes first, because it may have filled the disk.
+    await this.#remove(own.filter((each) => /^\d{8}T\d{6}Z\.draft-/.test(each.slice(prefix.length))))
+    const name = `${prefix}${new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '')}`
+    await this.#save(join(folder, name))
+    this.#savedAtMs = [timeIn(name)]
+    this.#failure = undefined
+    this.#log.info({ folder: join(folder, name) }, 'saved the group')
+    await this.#remove(saved.slice(0, Math.max(0, saved.length + 1 - kept)))
+  }
+
+  /** Another process copies the store, so that commits do not wait for it. */
+  async #save(to: string): Promise<void> {
+    const { dataFolder, manifest } = this.#source
+    const command = ['group', 'save', '--to', to, '--data-folder', dataFolder, '--group-file', manifest]
+    await promisify(execFile)(process.execPath, [...process.execArgv, process.argv[1] ?? '', ...command], {
+      signal: this.#signal,
+      timeout: saveMs,
+    })
+  }
+
+  async #remove(names: readonly string[]): Promise<void> {
+    for (const name of names) await rm(join(this.#schedule.folder, name), { recursive: true, force: true })
+  }
 }
 
-async function saveIfDue(
-  { folder, everyMs, kept }: BackupSchedule,
-  source: BackupSource,
-  group: string,
-  log: Log,
-  signal: AbortSignal,
-): Promise<void> {
-  await mkdir(folder, { recursive: true })
-  // Several servers may share the folder. The backups of an earlier group are never deleted.
-  const prefix = `${group}-${source.name}-`
-  const own = (await readdir(folder)).filter((name) => name.startsWith(prefix)).toSorted()
-  const saved = own.filter((name) => !Number.isNaN(timeOf(name.slice(prefix.length))))
-  if (saved.some((name) => Math.abs(Date.now() - timeOf(name.slice(prefix.length))) < everyMs)) return
-  const remove = async (names: readonly string[]): Promise<void> => {
-    for (const each of names) await rm(join(folder, each), { recursive: true, force: true })
-  }
-  // What a crash has left goes first, because it may have filled the disk.
-  await remove(own.filter((each) => /^\d{8}T\d{6}Z\.draft-/.test(each.slice(prefix.length))))
-  const name = `${prefix}${new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '')}`
-  // Another process copies the store, so that commits do not wait for it.
-  const command = [
-    'group',
-    'save',
-    '--to',
-    join(folder, name),
-    '--data-folder',
-    source.dataFolder,
-    '--group-file',
-    source.manifest,
-  ]
-  await promisify(execFile)(process.execPath, [...process.execArgv, process.argv[1] ?? '', ...command], {
-    signal,
-    timeout: saveMs,
-  })
-  log.info({ folder: join(folder, name) }, 'saved the group')
-  await remove(saved.slice(0, Math.max(0, saved.length + 1 - kept)))
+/** The error of a child process begins with its whole command line, which would leave no room for the cause in a report. */
+function describeFailure(error: unknown): string {
+  const { killed, signal, stderr }: Partial<Record<'killed' | 'signal' | 'stderr', unknown>> = Object(error)
+  if (killed === true) return `Copying the store took longer than ${saveMs / 60_000} minutes.`
+  if (typeof signal === 'string') return `The process that copies the store was ended by ${signal}.`
+  return (typeof stderr === 'string' && stderr.trim()) || messageOf(error)
 }
 
 /** Reads a time such as 20260131T120000Z. NaN for any other text. */

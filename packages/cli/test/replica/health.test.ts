@@ -47,6 +47,19 @@ describe('/readyz', () => {
     })
   })
 
+  test.each([
+    [{ ageMs: 720_000 }, 'ok backups: last good backup 12 min ago'],
+    [{ ageMs: 10_800_000, isOverdue: true }, 'warning backups: overdue, last good backup 3 h ago'],
+    [{ failure: 'EROFS:\nread-only' }, 'warning backups: failed, no good backup yet: EROFS: read-only'],
+  ] as const)('lists the backups %j of a server, and stays ready', (backups, line) => {
+    const state = serving({ leader: 'c', server: { ...server, backups: { everyMs: 3_600_000, ...backups } } })
+    expect(answer('GET', '/readyz?verbose', state)).toMatchObject({
+      code: 200,
+      body: expect.stringContaining(`\n${line}\n`),
+    })
+    expect(answer('GET', '/readyz', state)).toMatchObject({ code: 200, body: 'ok\n' })
+  })
+
   test('does not advise a permanent stop to a server that is cut from its leader', () => {
     const { code, body } = answer('GET', '/readyz', serving({ replica: 'n1', voters, server }))
     expect(code).toBe(503)

@@ -12,11 +12,14 @@ import { isMarkedStopped, participantsWithStores, storeOf } from '../core/machin
 import { type LeaderContext, unanswered } from '../leader/leader-context.ts'
 import { setBounded } from './set-bounded.ts'
 
-/** Shortest pause between two requests to all instances, however many tools look. Each instance examines its store for a report. */
+/** The usual pause between two requests to all instances, however many tools look. Each instance examines its store for a report. */
 const pauseMs = 5_000
 
-/** The pause if an instance has started since the last request. Its service would otherwise seem not to answer. */
-const newcomerPauseMs = 1_000
+/** The pause if a command waits for new reports, or if an instance has started since the last request. Its service would otherwise seem not to answer. */
+const shortPauseMs = 1_000
+
+/** An answered request stands at least this long, so that every tool that waits for it sees the result. Tools ask every 100 ms. */
+const answeredMs = 300
 
 /** An instance counts as silent if it has not reported within this time. It waits for its store for at most a second. */
 const replyMs = 2_500
@@ -64,6 +67,8 @@ export class InstanceReports {
   readonly #context: Context
   readonly #services = new Map<ParticipantName, Service>()
   #requestedMs = -Infinity
+  /** When a tool first saw that the last request was answered. */
+  #answeredAtMs = Infinity
 
   constructor(context: Context) {
     this.#context = context
@@ -116,10 +121,14 @@ export class InstanceReports {
     this.#context.propose({ kind: 'stand', participant, store: { mark, text }, hasStopped }).catch(unanswered)
   }
 
-  /** Returns what is known now, and requests new reports if the last request is old. */
-  look(): { readonly instances: readonly RunningInstance[]; readonly survey: ServiceSurvey } {
+  /**
+   * Returns what is known now, and requests new reports if the last request is old.
+   * @param isAwaited whether a command waits for new reports. An unanswered request is not cut short for it, because other commands wait for its result.
+   */
+  look(isAwaited = false): { readonly instances: readonly RunningInstance[]; readonly survey: ServiceSurvey } {
     const nowMs = this.#context.clock.nowMs()
-    if (nowMs - this.#requestedMs >= (this.#hasNewcomer() ? newcomerPauseMs : pauseMs)) this.#request(nowMs)
+    const isUrgent = this.#hasNewcomer() || (isAwaited && nowMs - this.#answeredAtMs >= answeredMs)
+    if (nowMs - this.#requestedMs >= (isUrgent ? shortPauseMs : pauseMs)) this.#request(nowMs)
     const ageMs = Math.round(nowMs - this.#requestedMs)
     const all = [...this.#services].toSorted(([one], [other]) => one.localeCompare(other))
     const reports = all.map(([participant, service]) => reportsOf(participant, service, nowMs))
@@ -132,6 +141,7 @@ export class InstanceReports {
       .toSorted((one, other) => one.rank - other.rank)
       .map(({ instance }) => instance)
     const isAnswered = ageMs >= replyMs || all.every(([, service]) => this.#hasAnswered(service))
+    if (isAnswered) this.#answeredAtMs = Math.min(this.#answeredAtMs, nowMs)
     return {
       instances: limitSchedules(instances.slice(0, maxIdsPerMessage)),
       survey: { ageMs, isAnswered, known: services.length, services: services.slice(0, maxIdsPerMessage) },
@@ -142,6 +152,7 @@ export class InstanceReports {
     const { clock, announce, announcement, space, publisher } = this.#context
     const isResumed = nowMs - this.#requestedMs >= shownMs
     this.#requestedMs = nowMs
+    this.#answeredAtMs = Infinity
     announce({ report: true })
     for (const participant of participantsWithStores(space, maxServices)) this.#serviceOf(participant)
     for (const [participant, service] of this.#services) {

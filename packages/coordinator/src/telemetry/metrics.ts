@@ -7,7 +7,7 @@ import {
   type ObservableResult,
 } from '@opentelemetry/api'
 import type { DecisionRecord, HazardKind, Outcome, ParticipantName, TroubleKind, Vote } from '@verdict/protocol'
-import type { ServerLinks } from '@verdict/protocol/internal'
+import { type BackupReport, isBackupFailing, type ServerReport } from '@verdict/protocol/internal'
 import {
   BoundedLabel,
   codeLabel,
@@ -35,8 +35,8 @@ export interface CoordinatorGauges {
   /** Sessions of clients, and all their claims. */
   readonly sessions: () => number
   readonly claims: () => number
-  /** How well the replica's server hears the others, if it runs in one. */
-  readonly links?: () => ServerLinks | undefined
+  /** The links and backups of the replica's server, if it runs in one. */
+  readonly server?: () => ServerReport | undefined
 }
 
 /** The labels of a decided transaction. */
@@ -123,7 +123,7 @@ export class CoordinatorMetrics {
     troubles,
     sessions,
     claims,
-    links,
+    server,
   }: CoordinatorGauges): () => void {
     const counter = ({ name, options }: MetricDefinition) => this.#meter.createObservableUpDownCounter(name, options)
     const gauges = [
@@ -153,12 +153,26 @@ export class CoordinatorMetrics {
     const silences = {
       gauge: this.#meter.createObservableGauge(metrics.peerSilence.name, metrics.peerSilence.options),
       report: (result: ObservableResult) => {
-        const { name: server, peers = [] } = links?.() ?? {}
+        const { name: own, peers = [] } = server?.() ?? {}
         for (const { name, silentMs } of peers)
-          result.observe(silentMs / msPerSecond, { [labels.server]: server, [labels.peer]: name })
+          result.observe(silentMs / msPerSecond, { [labels.server]: own, [labels.peer]: name })
       },
     }
-    const all = [...gauges, troubled, silences]
+    const ofBackups = ({ name, options }: MetricDefinition, read: (backups: BackupReport) => number | undefined) => ({
+      gauge: this.#meter.createObservableGauge(name, options),
+      report: (result: ObservableResult) => {
+        const { name: own, backups } = server?.() ?? {}
+        const value = backups && read(backups)
+        if (value !== undefined) result.observe(value, { [labels.server]: own })
+      },
+    })
+    const all = [
+      ...gauges,
+      troubled,
+      silences,
+      ofBackups(metrics.backupAge, ({ ageMs }) => (ageMs === undefined ? undefined : ageMs / msPerSecond)),
+      ofBackups(metrics.backupFailing, (backups) => Number(isBackupFailing(backups))),
+    ]
     for (const { gauge, report } of all) gauge.addCallback(report)
     return () => {
       for (const { gauge, report } of all) gauge.removeCallback(report)

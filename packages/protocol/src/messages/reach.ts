@@ -33,11 +33,11 @@ export interface ClientReach extends ReachReport {
   readonly owner: OwnerName
 }
 
-export const serverLinks: z.ZodType<ServerLinks> = objectOf<ServerLinks>()({
+export const serverLinkFields: { readonly [Name in keyof ServerLinks]: z.ZodType<ServerLinks[Name]> } = {
   name: label(),
   runningMs: index,
   peers: listOf(z.object({ name: label(), silentMs: index }), 0, maxMembers),
-})
+}
 
 const reachFields = {
   server: z.exactOptional(label()),

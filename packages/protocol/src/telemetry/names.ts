@@ -241,6 +241,8 @@ export type MetricKey =
   | 'coordinatorSessions'
   | 'coordinatorClaims'
   | 'peerSilence'
+  | 'backupAge'
+  | 'backupFailing'
   | 'participantCall'
   | 'participantVotes'
   | 'participantPrepare'
@@ -327,6 +329,16 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'verdict.server.peer.silence',
     's',
     'Time since this `verdict server` last heard another one, which sends it a message twice a second.',
+  ),
+  backupAge: amount(
+    'verdict.server.backup.age',
+    's',
+    'Age of the newest scheduled backup of this `verdict server`. Absent if it has none.',
+  ),
+  backupFailing: amount(
+    'verdict.server.backup.failing',
+    '1',
+    '1 if the last scheduled backup of this `verdict server` has failed or the next is overdue, otherwise 0. Absent without `--backups`.',
   ),
 
   participantCall: duration('rpc.server.call.duration', 'Duration of operations, including the wait for admission.'),
