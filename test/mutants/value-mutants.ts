@@ -119,14 +119,14 @@ export const valueMutants: readonly Mutant[] = [
   {
     fault: 'a log has the memory of a command that its caller uses again',
     package: 'raft',
-    code: 'command: this.#keep(command)',
+    code: 'command: this.#copyUnlessShared(command)',
     replacement: 'command',
     caughtBy: [careless],
   },
   {
     fault: 'a state machine changes the log from which others are sent',
     package: 'raft',
-    code: 'entry.index, this.#keep(entry.command)',
+    code: 'entry.index, this.#copyUnlessShared(entry.command)',
     replacement: 'entry.index, entry.command',
     caughtBy: [careless],
   },

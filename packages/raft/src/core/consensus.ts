@@ -4,15 +4,15 @@ import type { Message } from './leader/message.ts'
 import type { RaftState } from './leader/state.ts'
 import type { ConsensusName } from './log/entry.ts'
 
-/** An algorithm by which replicas agree on a log. All that a replica does follows from its steps. */
+/** An algorithm by which replicas agree on a log. Everything that a replica does results from calls to `step`. */
 export interface Consensus {
   readonly name: ConsensusName
-  /** Messages of other algorithms. Their kind counts as unknown. */
+  /** The message kinds that belong to other algorithms. They are rejected as unknown. */
   readonly foreignKinds: ReadonlySet<Message['kind']>
   /**
-   * Advances one replica in place by the events of one turn, in their order. Deterministic: the same state and events always give the same
-   * next state and effects.
-   * @throws InvariantError when the state is inconsistent. It must not be used any more.
+   * Updates a replica's state in place with the events of one turn, in order. It is deterministic: the same state and
+   * events always give the same next state and effects.
+   * @throws InvariantError if the state is inconsistent. The state must not be used afterwards.
    */
   readonly step: (state: RaftState, events: readonly Event[]) => readonly Effect[]
 }

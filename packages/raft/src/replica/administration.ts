@@ -19,7 +19,7 @@ export interface AdministrationPorts {
   readonly enqueue: (event: Event) => void
 }
 
-/** Requests of operators to a replica: changes of the membership, and transfers of the leadership. */
+/** Handles operators' requests to a replica: membership changes and leadership transfers. */
 export class Administration {
   readonly #ports: AdministrationPorts
   readonly #changes = new Proposals<Membership>()
@@ -32,9 +32,9 @@ export class Administration {
   }
 
   /**
-   * Adds a learner, waits until it has caught up, and makes it a voter. If the replica is a learner already, only the rest is done. If it
-   * is removed meanwhile, it is not added again, since its id must not be reused. A learner that does not reply has as long as any follower
-   * before it counts as silent.
+   * Adds a learner, waits until it has caught up, and promotes it to voter. If the replica is already a learner, the
+   * first step is skipped. If it is removed in the meantime, it is not added again, because its id must not be reused.
+   * A learner that does not reply is given `silentFollowerMs`, like any follower.
    */
   async add(replica: ReplicaId): Promise<Membership> {
     const { clock, state } = this.#ports
@@ -46,7 +46,7 @@ export class Administration {
       } catch (error) {
         const timeoutMs = error instanceof MembershipError ? this.#timeoutMs(error) : 0
         if (clock.nowMs() - beganMs >= timeoutMs) throw error
-        await this.#pass(state.settings.heartbeatMs)
+        await this.#sleep(state.settings.heartbeatMs)
       }
     }
   }
@@ -114,7 +114,7 @@ export class Administration {
     this.#transfers.clear()
   }
 
-  #pass(durationMs: number): Promise<void> {
+  #sleep(durationMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#ports.clock.after(durationMs, resolve)
     return promise

@@ -10,7 +10,10 @@ import { type LogStore, maxCompactedPerWrite, type StoreBatch } from '../store/s
 import { OverlaySpace } from './overlay-space.ts'
 import { StateImageSender } from './state-image-sender.ts'
 
-/** Writes of more entries are never synchronous: under such load the thread has more to do than to wait for the disk. */
+/**
+ * A write with more entries than this is never synchronous, because under such load the thread has other work to do
+ * while the disk is busy.
+ */
 const maxSynchronousEntries = 4
 
 const noChanges: StoreBatch['changes'] = new Map()
@@ -20,22 +23,25 @@ export type DiskEffect = Extract<
   { readonly kind: 'persist' | 'install' | 'load' | 'readStateImage' | 'releaseStateImage' }
 >
 
-/** Receives the results of the disk. */
+/** Receives the results of disk operations. */
 export interface DiskListener {
   enqueue(event: Event): void
   emit(event: RaftEvent): void
   /** Ends the measurement of a flush, and returns its duration in milliseconds. */
   flushed(): number
-  /** Checks the state that a state image brought. If it throws, the replica stops. */
+  /** Checks the state after a state image was installed. If it throws, the replica stops. */
   installed(): void
-  /** Whether other replicas wait for messages of this turn, which leave only after it. */
+  /** Whether other replicas are waiting for messages of this turn, which are sent only once the turn has ended. */
   isAwaited(): boolean
-  /** Store ages that the next write has to include; undefined without news. */
+  /** Returns the store ages that the next write must include, or undefined if none has changed. */
   peerStarts(): StoreBatch['peerStarts']
   fail(error: unknown): void
 }
 
-/** Performs the core's effects on the store: one write at a time, with everything that is applied when it starts. */
+/**
+ * Performs the core's effects on the store. One write runs at a time, and it can include everything that was applied
+ * before it started.
+ */
 export class ReplicaDisk {
   readonly space: OverlaySpace
   appliedIndex: LogIndex
@@ -146,28 +152,32 @@ export class ReplicaDisk {
   }
 }
 
-/** The log is compacted by so many entries at a time, or by a quarter of what is retained, since each time costs a record. */
+/**
+ * Each compaction costs the write of a record. So the log is compacted in steps of at least this many entries, or a
+ * quarter of `retainedEntries` if that is less.
+ */
 const compactionStep = 256
 
 /** The part of the log that followers need while they receive a state image or catch up. */
-interface Needs {
-  /** They need the log after this index. */
+interface FollowerNeeds {
+  /** Followers need the log after this index. */
   readonly index?: LogIndex | undefined
   /**
-   * They get at most so many bytes, the size of a new state image. If more is written meanwhile, their link is slower than the load, and they
-   * need another state image anyway.
+   * At most this many bytes are retained for them, which is about the size of a new state image. If more is written in
+   * the meantime, their link is slower than the load, and they need another state image anyway.
    */
   readonly bytes?: number
 }
 
 /**
- * Returns the index up to which the next write compacts the log, if it does (Raft paper, section 7). Only followers need entries that are
- * applied on disk, and only while they are cheaper than a state image.
+ * Returns the index up to which the next write compacts the log, or undefined if it does not (Raft paper, section 7).
+ * Once entries are applied on disk, only followers need them, and only as long as sending them is cheaper than sending
+ * a state image.
  */
 export function nextCompaction(
   { base, state, sizes }: Pick<LogStore, 'base' | 'state' | 'sizes'>,
   { retainedEntries, retainedBytes }: Pick<RaftSettings, 'retainedEntries' | 'retainedBytes'>,
-  needs: Needs,
+  needs: FollowerNeeds,
 ): LogIndex | undefined {
   const { appliedIndex } = state
   const needed: number = needs.index ?? Infinity
@@ -175,7 +185,7 @@ export function nextCompaction(
   const byEntries = appliedIndex - retainedEntries
   const wanted = Math.max(byEntries - base.index >= step ? byEntries : 0, sizes.indexBehind(retainedBytes))
   const permitted = Math.max(needed, sizes.indexBehind(needs.bytes ?? Infinity))
-  // What followers need may move by one entry with each acknowledgement.
+  // The index that followers need may advance by one entry with each acknowledgement, so wait for a whole step.
   const isLimitedByFollowers = permitted === needed && permitted < wanted
   if (isLimitedByFollowers && permitted - base.index < step) return undefined
   const target = Math.min(wanted, permitted, appliedIndex, plus(base.index, maxCompactedPerWrite))

@@ -2,26 +2,32 @@ import type { HeartbeatReply, Message } from '../core/leader/message.ts'
 import type { LogIndex, ReplicaId, Term } from '../core/log/entry.ts'
 import { StoreError } from '../core/log/errors.ts'
 
-/** Interval of the probes after the first time, in case a copy could not be reached then. */
+/**
+ * The interval between probes after the startup period. They continue in case a duplicate was unreachable at startup.
+ */
 const repeatMs = 5_000
 
 /**
- * Finds another process that runs on a copy of the same store. Both have the same id and store age, and vote and acknowledge independently,
- * so that a majority could decide twice. Therefore a replica sends probes to its own subject, and replies to those of other runs. If two
- * runs receive each other's messages, the later one stops before an election can end in which both vote.
+ * Detects another process that runs on a copy of the same store. Both processes have the same id and store age, but
+ * vote and acknowledge independently, so a majority could decide twice. A replica therefore sends probes to its own
+ * subject, and replies to the probes of other runs. If two runs receive each other's messages, the later run stops
+ * before an election in which both vote can finish.
  */
 export class DuplicateDetector {
   readonly #id: ReplicaId
   readonly #run: number
-  readonly #watchfulMs: number
-  #runsMs = 0
+  readonly #startupMs: number
+  #uptimeMs = 0
   #sinceProbeMs = 0
 
-  /** @param run identifies this run; an earlier run has a lower number @param watchfulMs how long it sends a probe at each tick at first */
-  constructor(id: ReplicaId, run: number, watchfulMs: number) {
+  /**
+   * @param run identifies this run; an earlier run has a lower number
+   * @param startupMs for how long after the start a probe is sent at every tick
+   */
+  constructor(id: ReplicaId, run: number, startupMs: number) {
     this.#id = id
     this.#run = run
-    this.#watchfulMs = watchfulMs
+    this.#startupMs = startupMs
   }
 
   /** The message that a replica sends to itself. */
@@ -29,7 +35,10 @@ export class DuplicateDetector {
     return this.#answerTo(0)
   }
 
-  /** Uses term 0, like a greeting, so that receivers ignore it as a message of Raft. It has the number of this run, and of the run that it replies to. */
+  /**
+   * Builds a probe or a reply, which carries the number of this run and of the run that it answers. Like a greeting, it
+   * has term 0, so that the consensus algorithm ignores it.
+   */
   #answerTo(run: number): HeartbeatReply {
     const none = 0 as LogIndex
     return {
@@ -44,17 +53,18 @@ export class DuplicateDetector {
 
   /** Advances the timer, and returns whether to send a probe now. */
   isDue(elapsedMs: number): boolean {
-    this.#runsMs += elapsedMs
+    this.#uptimeMs += elapsedMs
     this.#sinceProbeMs += elapsedMs
-    if (this.#runsMs > this.#watchfulMs && this.#sinceProbeMs < repeatMs) return false
+    if (this.#uptimeMs > this.#startupMs && this.#sinceProbeMs < repeatMs) return false
     this.#sinceProbeMs = 0
     return true
   }
 
   /**
-   * Processes a message with this replica's own id, and returns the reply if another run sent it. Only a run that replies is known to live:
-   * messages of an earlier process may arrive late, for example through a link that was broken.
-   * @throws StoreError `in-use` when the other run lives, and began earlier
+   * Handles a message with this replica's own id, and returns a reply if another run sent it. Another run is known to
+   * be alive only once it replies, because messages from an earlier process may arrive late, for example over a link
+   * that was broken.
+   * @throws StoreError `in-use` if the other run is alive and started earlier
    */
   receive(message: Message): HeartbeatReply | undefined {
     if (message.kind !== 'heartbeatReply' || message.round === this.#run) return undefined

@@ -5,7 +5,9 @@ import type { ReplicaId } from '../core/log/entry.ts'
 export class NotLeaderError extends Error {
   override readonly name = 'NotLeaderError'
   readonly code = 'not-leader'
-  /** The leader, if this replica knows another one; undefined also while it hands its own leadership over. */
+  /**
+   * The leader, if this replica knows one. It is also undefined while this replica is handing over its own leadership.
+   */
   readonly leader: ReplicaId | undefined
   constructor(leader: ReplicaId | undefined) {
     super(

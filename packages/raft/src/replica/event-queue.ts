@@ -6,8 +6,9 @@ import type { ReplicaId } from '../core/log/entry.ts'
 type QueueSettings = Pick<RaftSettings, 'maxMessagesPerTurn' | 'maxMessageBytesPerTurn'>
 
 /**
- * Collects the events of the core's next turn. The number and bytes of other replicas' messages are limited, so that neither memory nor the
- * length of a turn depends on what they send. More are dropped, as on a lossy network.
+ * Collects the events for the core's next turn. The number and size of messages from other replicas are limited, so
+ * that neither memory use nor the length of a turn depends on what they send. Further messages are dropped, as on a
+ * lossy network.
  */
 export class EventQueue {
   /** Messages dropped since the start, because the queue was full. */

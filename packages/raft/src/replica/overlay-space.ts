@@ -4,20 +4,23 @@ import type { LogStore } from '../store/store.ts'
 
 type Changes = Map<string, Uint8Array | undefined>
 
-/** Most values of the store that are cached. */
+/** The maximum number of cached values from the store. */
 const maxCached = 1024
-/** Most bytes of a cached value. */
+/** The maximum size of a cached value. */
 const maxCachedBytes = 256
 
 /**
- * The state space as it will be on disk: the store, with the changes that are being written, and those for the next batch. Reads of the
- * state machine include all of them.
+ * The state space as it will be on disk. It has three layers: the store, the changes that are being written, and the
+ * changes collected for the next batch. The state machine's reads see all three.
  */
 export class OverlaySpace implements StateSpace {
   readonly #store: Pick<LogStore, 'get' | 'list'>
-  #underWay: Changes = new Map()
-  #gathered: Changes = new Map()
-  /** What was read from the store since its space last changed. A state machine reads the same few keys for each command. */
+  #writing: Changes = new Map()
+  #pending: Changes = new Map()
+  /**
+   * Values that were read from the store since its space last changed. The cache helps because a state machine reads
+   * the same few keys for each command.
+   */
   readonly #cached: Changes = new Map()
 
   constructor(store: Pick<LogStore, 'get' | 'list'>) {
@@ -25,8 +28,8 @@ export class OverlaySpace implements StateSpace {
   }
 
   get(key: string): Uint8Array | undefined {
-    if (this.#gathered.has(key)) return this.#gathered.get(key)
-    if (this.#underWay.has(key)) return this.#underWay.get(key)
+    if (this.#pending.has(key)) return this.#pending.get(key)
+    if (this.#writing.has(key)) return this.#writing.get(key)
     if (this.#cached.has(key)) return this.#cached.get(key)
     const value = this.#store.get(key)
     if (this.#cached.size < maxCached && (value?.length ?? 0) <= maxCachedBytes) this.#cached.set(key, value)
@@ -36,17 +39,17 @@ export class OverlaySpace implements StateSpace {
   put(key: string, value: Uint8Array): void {
     checkKey(key)
     checkValue(value)
-    this.#gathered.set(key, value)
+    this.#pending.set(key, value)
   }
 
   delete(key: string): void {
     checkKey(key)
-    this.#gathered.set(key, undefined)
+    this.#pending.set(key, undefined)
   }
 
   list(prefix: string, limit: number, after = ''): readonly (readonly [key: string, value: Uint8Array])[] {
     const changed: Changes = new Map()
-    for (const changes of [this.#underWay, this.#gathered]) {
+    for (const changes of [this.#writing, this.#pending]) {
       changes.forEach((value, key) => {
         if (key.startsWith(prefix) && key > after) changed.set(key, value)
       })
@@ -61,23 +64,23 @@ export class OverlaySpace implements StateSpace {
 
   /** Returns the collected changes for a batch that is written now. One batch is written at a time. */
   take(): ReadonlyMap<string, Uint8Array | undefined> {
-    invariant(this.#underWay.size === 0, 'one batch is under way at a time')
-    this.#underWay = this.#gathered
-    this.#gathered = new Map()
-    return this.#underWay
+    invariant(this.#writing.size === 0, 'one batch is under way at a time')
+    this.#writing = this.#pending
+    this.#pending = new Map()
+    return this.#writing
   }
 
-  /** Drops the changes that were taken, because the store has them. */
+  /** Called when the batch is on disk. Drops its changes from memory, because the store now has them. */
   landed(): void {
-    if (this.#underWay.size === 0) return
-    this.#underWay = new Map()
+    if (this.#writing.size === 0) return
+    this.#writing = new Map()
     this.#cached.clear()
   }
 
-  /** Drops all changes, because a state image has replaced the space that they belong to. */
+  /** Called when a state image has replaced the space. Clears the cache. There must be no unwritten changes. */
   replaced(): void {
     invariant(
-      this.#underWay.size === 0 && this.#gathered.size === 0,
+      this.#writing.size === 0 && this.#pending.size === 0,
       'nothing is applied while a state image is installed',
     )
     this.#cached.clear()

@@ -5,7 +5,10 @@ interface Waiter<Result> {
   readonly reject: (error: Error) => void
 }
 
-/** Callers that wait for their proposals: at first by the proposal's number, and by its index once it is in the log. */
+/**
+ * The callers that wait for their proposals. They are kept by proposal number at first, and by log index once the
+ * proposal is in the log ("taken").
+ */
 export class Proposals<Result> {
   readonly #untaken = new Map<number, Waiter<Result>>()
   readonly #taken = new Map<LogIndex, Waiter<Result>>()

@@ -99,8 +99,8 @@ export interface RaftStatus {
   readonly appliedIndex: LogIndex
   readonly lastIndex: LogIndex
   /**
-   * The leader's commit index, as long as this follower lacks entries that were committed more than 1 s ago: they are not on its disk, or
-   * not applied. Undefined once it has caught up.
+   * The leader's commit index, as long as this follower has not yet flushed or applied entries that were committed more
+   * than 1 s ago. Undefined once it has caught up.
    */
   readonly catchingUpTo?: LogIndex
   /** All other members; only a leader knows them. */
@@ -161,8 +161,8 @@ export interface Replica<Result> {
 
 /**
  * Starts a replica from the contents of its store. If the start fails, the store is closed and can be opened again.
- * @throws ConfigurationError when its settings cannot be meant so, StoreError when the store is damaged or another replica's, whatever the machine's
- * `check` throws.
+ * @throws ConfigurationError if the settings are invalid, StoreError if the store is damaged or belongs to another
+ * replica, and any error of the machine's `check`.
  */
 export async function startReplica<Result>(options: ReplicaOptions<Result>): Promise<Replica<Result>> {
   try {
@@ -182,26 +182,38 @@ async function abandon(store: Pick<LogStore, 'close'>): Promise<void> {
   }
 }
 
-/** Upper limit of the time that a tick counts, in heartbeat intervals: a later timer means that this process was suspended, not that others were silent. */
+/**
+ * The maximum time that one tick counts, in heartbeat intervals. If the timer fires later than that, this process was
+ * suspended, which does not mean that the other replicas were silent.
+ */
 const maxTickHeartbeats = 2
 
 /** Ticks per heartbeat interval. Timing need not be finer, and an idle replica wakes up this often. */
 const ticksPerHeartbeat = 2
 
-/** Most committed entries that a follower applies later. Applying them all at once takes little time. */
+/**
+ * The maximum number of committed entries whose application a follower defers. Applying this many at once takes little
+ * time.
+ */
 const maxDeferredEntries = 64
 
-/** Most cached subjects of senders, and routes to them. Any process that may publish can invent ids. */
+/**
+ * The maximum number of cached sender subjects, and of routes. A limit is needed because any process that may publish
+ * can invent ids.
+ */
 const maxKnownSenders = 64
 
 /** How messages are published to another replica. */
 interface Route {
   readonly subject: string
-  /** The options while that replica leads: the bus then reports if its process is gone. */
+  /** The options to use while that replica is the leader. They make the bus report if its process is gone. */
   readonly toLeader: PublishOptions
 }
 
-/** The shell of the core: passes it events of the bus, clock and disk, and performs its effects. */
+/**
+ * The shell around the core. It passes events from the bus, the clock and the disk to the core, and performs the core's
+ * effects.
+ */
 export class RunningReplica<Result> implements Replica<Result> {
   readonly state: RaftState
   readonly #options: ReplicaOptions<Result>
@@ -221,7 +233,7 @@ export class RunningReplica<Result> implements Replica<Result> {
   /** The space on disk, as the state machine and callers see it. */
   readonly space: StateSpace
   #turnDue = false
-  /** Committed entries that wait until there are more. */
+  /** Committed entries whose application is deferred, so that several can be applied together. */
   readonly #deferred: (Effect & { readonly kind: 'apply' })[] = []
   /** Whether this turn has sent a message. */
   #hasSent = false
@@ -303,7 +315,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     if (this.#proposals.size >= this.state.settings.maxUncommittedEntries) return this.#refuse('maxUncommittedEntries')
     const { proposal, result } = this.#proposals.add()
     this.#telemetry.proposed(proposal)
-    this.#enqueue({ kind: 'proposed', proposal, command: this.#keep(command) })
+    this.#enqueue({ kind: 'proposed', proposal, command: this.#copyUnlessShared(command) })
     return result
   }
 
@@ -385,7 +397,8 @@ export class RunningReplica<Result> implements Replica<Result> {
   #turnSoon(): void {
     if (this.#turnDue) return
     this.#turnDue = true
-    // A turn serves many callers, and belongs to no trace. A promise costs less than `queueMicrotask`, which creates an AsyncResource.
+    // A turn serves many callers, so it belongs to no trace. A promise is cheaper than `queueMicrotask`, which creates
+    // an AsyncResource.
     this.#telemetry.untraced(() => void Promise.resolve().then(() => this.#turn()))
   }
 
@@ -412,15 +425,16 @@ export class RunningReplica<Result> implements Replica<Result> {
   }
 
   /**
-   * Defers committed entries, at most until the next heartbeat or write of the applied state. No reply depends on what a follower applies, and many
-   * entries at once cost less than one by one.
+   * Defers applying committed entries, at most until the next heartbeat or the next write of the applied state. No
+   * reply depends on what a follower applies, and applying many entries together is cheaper than applying them one by
+   * one.
    */
   #defer(effect: Effect & { readonly kind: 'apply' }): void {
     this.#deferred.push(effect)
     if (this.#deferred.reduce((sum, { entries }) => sum + entries.length, 0) > maxDeferredEntries) this.#applyDeferred()
   }
 
-  /** Applies deferred entries. If one throws, none after it may be applied, or written as applied. */
+  /** Applies the deferred entries. If one throws, no later entry may be applied or recorded as applied. */
   #applyDeferred(): void {
     for (const effect of this.#deferred.splice(0)) this.#perform(effect)
   }
@@ -503,7 +517,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     const disk = this.#disk
     for (const entry of entries) {
       if (entry.kind === 'command') {
-        const result = this.#options.machine.apply(this.space, entry.index, this.#keep(entry.command))
+        const result = this.#options.machine.apply(this.space, entry.index, this.#copyUnlessShared(entry.command))
         disk.appliedIndex = entry.index
         this.#proposals.applied(entry.index, result)
       } else disk.appliedIndex = entry.index
@@ -513,7 +527,7 @@ export class RunningReplica<Result> implements Replica<Result> {
   }
 
   /** Copies a command for the log or the state machine, unless memory is shared. */
-  #keep(command: Uint8Array): Uint8Array {
+  #copyUnlessShared(command: Uint8Array): Uint8Array {
     return this.#options.sharesMemory === true ? command : copyBytes(command)
   }
 
@@ -549,7 +563,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     else if (this.state.peers.includes(from)) this.#stoppedPeers.set(from, reason)
   }
 
-  /** Notifies the other members why this replica stops. They only display the reason, and nothing depends on it. */
+  /** Sends the other members the reason why this replica stops. They only display it, and nothing depends on it. */
   #sendFarewell(error: Error): void {
     try {
       for (const peer of this.state.peers) this.#send(peer, farewell(error))
@@ -559,8 +573,8 @@ export class RunningReplica<Result> implements Replica<Result> {
   }
 
   /**
-   * Returns the sender's id. Any id is accepted: a replica that is behind does not know the newest members, and one that joins knows none.
-   * Terms, logs and memberships alone decide what a message can do.
+   * Returns the sender's id. Any id is accepted, because a replica that is behind does not know the newest members, and
+   * a replica that is joining knows none. Only terms, logs and memberships determine what a message can do.
    */
   #senderOf(subject: string): ReplicaId {
     const known = this.#senders.get(subject)
@@ -595,7 +609,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     if (this.#duplicates?.isDue(elapsedMs) === true) this.#sendToSelf(this.#duplicates.probe)
   }
 
-  /** Advances the time before an event is processed, because no tick did while the replica was idle. */
+  /** Advances the core's time before an event is processed, because there were no ticks while the replica was idle. */
   #wake(): void {
     if (this.#restMs > 0 && !this.#turnDue) this.#tick()
   }
@@ -609,8 +623,9 @@ export class RunningReplica<Result> implements Replica<Result> {
   }
 
   /**
-   * Sends store ages to the other replicas, and writes received ones to disk, both within an election time-out. Without changes this is
-   * repeated now and then, for replicas that have lost them, and to show that they were received.
+   * Sends this store's age to the other replicas, and writes received ages to disk, both within one election timeout.
+   * Even if nothing has changed, the ages are sent again periodically, for replicas that have lost them and to confirm
+   * their receipt.
    */
   #greetWhenDue(elapsedMs: number): void {
     const { peers, role, settings } = this.state
@@ -673,21 +688,24 @@ export class RunningReplica<Result> implements Replica<Result> {
   }
 }
 
-/** Whether committed entries may be applied later. No other replica waits for what a follower applies, unless this turn also writes it. */
+/**
+ * Whether applying committed entries may be deferred. No other replica waits for what a follower applies, so it may,
+ * unless this turn's write includes the applied state.
+ */
 function mayApplyLater(effects: readonly Effect[], { role }: RaftState): boolean {
   const written = effects.find((effect) => effect.kind === 'persist')
   return role.kind === 'follower' && written !== undefined && written.membership === undefined
 }
 
 /**
- * Whether deferred entries are applied before this effect. Every effect but a message may depend on them. A heartbeat limits their wait
- * when no more entries come.
+ * Whether deferred entries must be applied before this effect. Any effect other than a message may depend on them. A
+ * heartbeat reply also ends the deferral, which limits the delay when no more entries arrive.
  */
 function endsDeferral(effect: Effect): boolean {
   return effect.kind !== 'send' || effect.message.kind === 'heartbeatReply'
 }
 
-/** @throws StoreError `foreign` when the store is another replica's, whose promises this one would break. */
+/** @throws StoreError `foreign` if the store belongs to another replica, whose promises this replica would break. */
 function idOf({ id, store }: Pick<ReplicaOptions<unknown>, 'id' | 'store'>): ReplicaId {
   const found = store.replica ?? id
   if (found === undefined) throw new ConfigurationError('The store does not contain a replica id. Pass the option id.')
@@ -732,8 +750,9 @@ function copyBytes(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * A space that shares no memory with the state machine, which may change values that it has read, or reuse the memory of values that it has
- * written. Without copies replicas could differ, since some have a value on disk by then and others still in memory.
+ * A space that shares no memory with the state machine. The state machine may modify values that it has read, or reuse
+ * the memory of values that it has written. Without copies, replicas could then diverge, because some would already
+ * have the value on disk, and others still in memory.
  */
 class CopyingSpace implements StateSpace {
   readonly #space: StateSpace
@@ -760,7 +779,10 @@ class CopyingSpace implements StateSpace {
   }
 }
 
-/** Why a replica has stopped by itself: the code of the error of its store, or `other`, as after a fault of the state machine. */
+/**
+ * Why a replica has stopped itself: the code of its store's error, or `other`, for example after an error in the state
+ * machine.
+ */
 type StopReason = StoreErrorCode | 'other'
 
 /** The number of a reason on the wire is its position in this list, counted from 1. New reasons are appended. */
@@ -777,7 +799,10 @@ const stopReasons = [
   'initialised',
 ] as const satisfies readonly StopReason[]
 
-/** Makes the last message of a replica that fails. It is a greeting with the reason in `round`, so that earlier versions treat it as an ordinary greeting. */
+/**
+ * Builds the last message of a failing replica. It is a greeting with the reason in `round`, so that earlier versions
+ * treat it as an ordinary greeting.
+ */
 export function farewell(error: Error): HeartbeatReply {
   const reason = error instanceof StoreError ? error.code : 'other'
   return { ...greeting, round: stopReasons.indexOf(reason) + 1 }

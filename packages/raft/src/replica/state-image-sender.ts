@@ -6,12 +6,15 @@ import type { LogIndex, ReplicaId } from '../core/log/entry.ts'
 import type { LogStore, StateImageReader } from '../store/store.ts'
 
 /**
- * Most state images on disk at a time. Followers share one, as long as the log continues from it. The second is for followers that need one
- * later, while the first is still sent over a slow link.
+ * The maximum number of state images on disk. Followers share one state image as long as the log still continues from
+ * it. The second is for followers that need one later, while the first is still being sent over a slow link.
  */
 const maxStateImages = 2
 
-/** Delay before a state image is retried that could not be written. The disk may be full, and each attempt reads the whole store. */
+/**
+ * How long to wait after a state image could not be written. The disk may be full, and each attempt reads the whole
+ * store.
+ */
 const pauseAfterFailureMs = 10_000
 
 type ReadStateImage = Effect & { readonly kind: 'readStateImage' }
@@ -27,7 +30,10 @@ export interface StateImageListener {
   fail(error: unknown): void
 }
 
-/** Manages the state images that a leader sends. Each is written once, read by every follower at its own pace, and removed when none needs it. */
+/**
+ * Manages the state images that a leader sends. Each is written once, read by every follower at its own pace, and
+ * removed when no follower needs it.
+ */
 export class StateImageSender {
   /** Size of the last state image; infinite before the first. */
   lastBytes: number = Number.POSITIVE_INFINITY
@@ -47,7 +53,7 @@ export class StateImageSender {
     this.#listener = listener
   }
 
-  /** Followers that have received their state image need the log after this index. */
+  /** The index of the oldest state image. Its followers will need the log after this index. */
   get oldestIndex(): LogIndex | undefined {
     const indexes = this.#stateImages.map(({ reader }) => reader.header.index)
     if (this.#writing !== undefined) indexes.push(this.#writing.index)

@@ -5,8 +5,8 @@ import { StoreError } from '../core/log/errors.ts'
 import type { LogStore } from '../store/store.ts'
 
 /**
- * A message that only carries store ages. Followers send each other nothing else, but have to know each other's age when the leader dies.
- * Term 0 makes every version read the ages and ignore the rest.
+ * A message that carries only store ages. Followers send each other nothing else, but must know each other's age when
+ * the leader dies. Because its term is 0, every version reads the ages and ignores the rest.
  */
 export const greeting: HeartbeatReply = {
   kind: 'heartbeatReply',
@@ -17,19 +17,25 @@ export const greeting: HeartbeatReply = {
   matchIndex: 0 as LogIndex,
 }
 
-/** One of so many greetings is sent to all replicas. The others are sent only to replicas that have not confirmed this store's age yet. */
+/**
+ * The number of greetings in a round. The last one goes to all replicas, and the others only to replicas that have not
+ * yet confirmed this store's age.
+ */
 export const greetingsPerRound = 10
 
 /**
- * Most replicas whose age is stored: far more than a group has. Any process that may publish can invent ids, so former members and unknown
- * ids are replaced by members.
+ * The maximum number of replicas whose age is stored, which is far more than a group has. Any process that may publish
+ * can invent ids, so at the limit a current member evicts a former member or an unknown id.
  */
 const maxRemembered = 64
 
 /**
- * Detects stores that are older copies, or were emptied: they have lost votes and entries that other replicas rely on. A store's age grows
- * with each promise, and is on disk before it is sent. Other replicas store the highest age that they have received. If a store reports a
- * lower one, it has lost data. A copy that lacks nothing known to a living replica is not detected.
+ * Detects stores that are older copies or were emptied, and have therefore lost votes and entries that other replicas
+ * rely on.
+ *
+ * A store's age is a counter that grows with each promise, and is written to disk before it is sent. Other replicas
+ * store the highest age that they have received, so a store that reports a lower one has lost data. A copy is not
+ * detected if it lacks nothing that a running replica knows about.
  */
 export class StoreAges {
   readonly #store: Pick<LogStore, 'starts'>
@@ -38,11 +44,14 @@ export class StoreAges {
   readonly #peerAges: Map<ReplicaId, number>
   /** The age of this store that each other replica last confirmed. */
   readonly #knownTo = new Map<ReplicaId, number>()
-  /** Replicas that were refused and not accepted since, with the number of rounds. */
+  /**
+   * Replicas whose last message was rejected as outdated, with the number of rounds that have ended since the
+   * rejections began.
+   */
   readonly #refused = new Map<ReplicaId, number>()
   #hasUnwrittenAges = false
 
-  /** @param members returns the present other members */
+  /** @param members returns the other current members */
   constructor(store: Pick<LogStore, 'starts' | 'peerStarts'>, id: ReplicaId, members: () => readonly ReplicaId[]) {
     this.#store = store
     this.#id = id
@@ -50,14 +59,15 @@ export class StoreAges {
     this.#peerAges = new Map(store.peerStarts)
   }
 
-  /** Returns the ages for a message to this replica. */
+  /** Returns the ages to include in a message to the replica `to`. */
   forPeer(to: ReplicaId): Ages {
     return { own: this.#store.starts, seen: this.#peerAges.get(to) ?? 0 }
   }
 
   /**
-   * Whether to accept a message: not if it is older than its sender's last promise, or comes from an outdated store.
-   * @throws StoreError `outdated` when the sender knows this store at a higher age.
+   * Whether to accept a message. It is rejected if it predates its sender's last known promise, or comes from an
+   * outdated store.
+   * @throws StoreError `outdated` if the sender has seen this store at a higher age.
    */
   admits(from: ReplicaId, { own, seen }: Ages): boolean {
     const { starts } = this.#store
@@ -83,21 +93,22 @@ export class StoreAges {
     return stranger ? this.#peerAges.delete(stranger) : false
   }
 
-  /** Whether this replica has confirmed the present age of this store. */
+  /** Whether `peer` has confirmed the current age of this store. */
   isKnownTo(peer: ReplicaId): boolean {
     return this.#knownTo.get(peer) === this.#store.starts
   }
 
   /**
-   * Ends a round of greetings. Returns each replica once that was refused, and not accepted during a whole round. A healthy replica with
-   * one late message would have been accepted.
+   * Ends a round of greetings, and returns the replicas whose messages were all rejected as outdated for a whole round.
+   * Each is returned only once. A healthy replica with one late message is not returned, because its next message is
+   * accepted.
    */
   outdatedAfterRound(): readonly ReplicaId[] {
     for (const [peer, rounds] of this.#refused) this.#refused.set(peer, rounds + 1)
     return [...this.#refused].filter(([, rounds]) => rounds === 2).map(([peer]) => peer)
   }
 
-  /** Whether received ages are not written yet. */
+  /** Whether some received ages have not been written yet. */
   get isBehind(): boolean {
     return this.#hasUnwrittenAges
   }

@@ -44,15 +44,16 @@ import {
 } from './store.ts'
 
 /**
- * The age that each promise adds to a store. An opened store that has not written yet is older by one than its disk records. So a copy that
- * lacks a single write is younger than the age that other replicas know.
+ * How much each promise adds to a store's age. A store that was opened but has not written yet reports one more than
+ * its disk records. With a step of 2, a copy that lacks even a single write still reports a lower age than the other
+ * replicas have seen.
  */
 const agePerWrite = 2
 
-/** Most obsolete keys that one write deletes. */
+/** The maximum number of obsolete keys that one write deletes. */
 const maxObsoletePerWrite = 256
 
-/** Writes the records of a new store. @throws ConfigurationError when the group is impossible. */
+/** Writes the records of a new store. @throws ConfigurationError if the group's configuration is invalid. */
 export function putFirstRecords(writer: EngineWriter, identity: StoreIdentity): void {
   const state = foundingState(identity)
   writer.putRecord('identity', encodeIdentity(identity))
@@ -117,8 +118,9 @@ export class EngineLogStore implements LogStore {
   }
 
   /**
-   * Whether a write replaces only the entries that it brings, and a state image only those that it contains. With Raft a replaced entry makes
-   * all later ones invalid. With Paxos they may be committed, and their terms may be lower.
+   * Whether entries after those of a write, or after an installed state image, are kept. With Raft they are not,
+   * because replacing an entry invalidates all later ones. With Paxos they are, because they may be committed, even if
+   * their terms are lower.
    */
   get #keepsLaterEntries(): boolean {
     return this.consensus === 'paxos'
@@ -164,7 +166,8 @@ export class EngineLogStore implements LogStore {
     const state = { hardState, appliedIndex, membership }
     const nextBase = compactTo === undefined ? base : this.#baseAt(compactTo)
     const staged = this.#stagedAfter(chunk, appliedIndex)
-    // The engine may show the change before the promise resolves: entries that are being deleted must not be read from now on.
+    // Move the base first. The engine may show the change before the promise resolves, so the entries that are being
+    // deleted must not be read from now on.
     this.base = nextBase
     const isSame = isSameState(state, this.state)
     const replaces = entries[0] !== undefined && entries[0].index <= lastIndex
@@ -233,7 +236,9 @@ export class EngineLogStore implements LogStore {
     return this.#stateImages.copy()
   }
 
-  /** Closes the store. It then has the format of the version before, which can open it again. */
+  /**
+   * Closes the store. This restores the format without a redo log, so that earlier versions can open the store again.
+   */
   async close(): Promise<void> {
     const isWhole = this.#failure === undefined
     const closing = this.#engine.close(
@@ -242,7 +247,10 @@ export class EngineLogStore implements LogStore {
     await Promise.all([closing, this.#stateImages.close()])
   }
 
-  /** Commits changes. The first write also records this version and run. After a failed write no other is accepted. */
+  /**
+   * Commits changes. The first write after opening also records the store's version and increases its age. After a
+   * failed write, no further write is accepted.
+   */
   async #commit(write: (writer: EngineWriter) => void, { ages, peerStarts, isSynchronous }: Commit): Promise<void> {
     if (this.#stateImages.overdue !== undefined) await this.#stateImages.overdue
     if (this.#failure !== undefined) throw this.#failure
@@ -300,7 +308,7 @@ export class EngineLogStore implements LogStore {
 
   #putBase(writer: EngineWriter, next: StoredBase, before: StoredBase): void {
     writer.putRecord('base', encodeBase(next))
-    // A block that ends after the new base stays. Its first entries are no part of the log any more.
+    // A block that ends after the new base is kept, although its first entries are no longer part of the log.
     this.#removeBlocks(writer, plus(before.index, 1), next.index)
   }
 
@@ -329,7 +337,10 @@ export class EngineLogStore implements LogStore {
     return { header, position, checksum, generation: staged.generation }
   }
 
-  /** Reads each entry once, because a leader with a damaged log would spread the damage. */
+  /**
+   * Reads every entry once to verify it, because a leader with a damaged log would spread the damage. Returns the last
+   * index.
+   */
   #checkLog(): LogIndex {
     const { path } = this.#engine
     let { index, term } = this.base

@@ -5,21 +5,25 @@ import { MalformedMessageError } from '../core/log/errors.ts'
 import { damaged } from './record.ts'
 import type { EngineView } from './storage-engine.ts'
 
-// Entries that are written together share a block, because a key and a value for each would cost more than their contents. A block's key is
-// the index of its last entry, so the first key at or after an index is that of its block.
+// Entries that are written together share a block, because a separate key and value for each entry would cost more than
+// the entry itself. A block's key is the index of its last entry, so the first key at or after an index belongs to the
+// block that contains that index.
 
-/** First byte of a block. Entries that are stored alone, as in stores of version 1 and 2, begin with 1. */
+/** The first byte of a block. Entries that are stored individually, as in stores of versions 1 and 2, begin with 1. */
 const blockVersion = 2
 
-/** A block of Paxos in which entries were proposed again. */
+/** The first byte of a Paxos block that contains entries which were proposed again. */
 const proposedVersion = 3
 
 const singleVersion = 1
 
-/** Most entries in a block: to read one entry, its whole block is read. */
+/** The maximum number of entries in a block. It is small because reading one entry reads its whole block. */
 export const maxBlockEntries = 64
 
-/** Most bytes in a block, unless a single entry is larger. If the log is cut within a block, the rest of the block is written again. */
+/**
+ * The maximum size of a block, unless a single entry is larger. It is small because truncating the log inside a block
+ * rewrites the rest of the block.
+ */
 export const maxBlockBytes: number = 16 * 1024
 
 /** Divides consecutive entries into blocks. */
@@ -51,8 +55,8 @@ export function encodeBlock(entries: readonly Entry[]): Uint8Array {
 const blockHeaderBytes = 8
 
 /**
- * Returns the entries of a block whose last one has the index `last`.
- * @throws MalformedMessageError when the bytes are no block, or one of another version.
+ * Returns the entries of the block that ends at index `last`.
+ * @throws MalformedMessageError if the bytes are not a block, or are of another version.
  */
 export function decodeBlock(bytes: Uint8Array, last: LogIndex): readonly Entry[] {
   if (bytes[0] === singleVersion) return [decodeEntry(bytes, last)]
@@ -72,7 +76,10 @@ export function decodeBlock(bytes: Uint8Array, last: LogIndex): readonly Entry[]
   return entries
 }
 
-/** Reads the entries in `[from, to]` that are on disk, in order. @throws StoreError `damaged` when one is not as written. */
+/**
+ * Reads the entries in `[from, to]` that are on disk, in order.
+ * @throws StoreError `damaged` if an entry is corrupt.
+ */
 export function* entriesIn(view: EngineView, from: LogIndex, to: LogIndex): Iterable<Entry> {
   for (const [last, bytes] of view.blocks(from, plus(to, maxBlockEntries - 1))) {
     for (const entry of readBlock(view, last, bytes)) {

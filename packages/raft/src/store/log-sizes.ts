@@ -1,13 +1,13 @@
 import type { LogIndex } from '../core/log/entry.ts'
 
-/** A mark is set after so many entries or bytes of the log. Compaction by bytes uses them. */
+/** A mark is set after this many entries or this many bytes of log. Compaction by size uses the marks. */
 const entriesBetweenMarks = 1024
 
 const bytesBetweenMarks = 1024 * 1024
 
 /** Counts how many bytes of the log follow an index, to the nearest mark. */
 export class LogSizes {
-  /** `bytes` counts everything up to `index`. */
+  /** Each mark has the total size of all entries up to its index. */
   #marks: { readonly index: LogIndex; readonly bytes: number }[] = []
   #bytes = 0
   #forgottenBytes = 0
@@ -45,7 +45,7 @@ export class LogSizes {
     return this.#bytes - this.#forgottenBytes
   }
 
-  /** Returns the last mark with at least so many bytes after it; 0 when there is none. */
+  /** Returns the index of the last mark that is followed by at least `bytes` bytes, or 0 if there is none. */
   indexBehind(bytes: number): LogIndex {
     return this.#marks.findLast((mark) => this.#bytes - mark.bytes >= bytes)?.index ?? (0 as LogIndex)
   }

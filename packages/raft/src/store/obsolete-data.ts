@@ -7,7 +7,7 @@ export class ObsoleteData {
   readonly #engine: StorageEngine
   /** Generations of the space that are not used any more. */
   #generations: number[]
-  /** Entries up to here are no part of the log any more. */
+  /** Entries up to this index are no longer part of the log. */
   #entriesUpTo: LogIndex
   #lastGeneration: number
 

@@ -5,10 +5,14 @@ import type { StagedStateImage } from '../core/log/state-image.ts'
 import type { LogBase, StoredState, StoreIdentity } from './store.ts'
 
 /**
- * Version of all data in a store. Stores of a later version are refused, unchanged. Version 1 had no base, no generations of the space, no
- * age and no memberships; each has a default that means the same. Versions 1 and 2 store each entry under a separate key. Versions 4 and
- * 5 are version 3 with a redo log: the store is open, or was not closed. In version 5 the redo log distinguishes data torn by a power cut from data
- * that was damaged later. Version 6 is the store of a group on Paxos, open or closed.
+ * The version of all data in a store. A store of a later version is refused and left unchanged.
+ *
+ * - Version 1 has no base, no generations of the space, no age and no memberships. Each of these has an equivalent
+ *   default.
+ * - Versions 1 and 2 store each entry under a separate key.
+ * - Versions 4 and 5 are version 3 with a redo log, which means that the store is open or was not closed. In version 5,
+ *   the redo log distinguishes data torn by a power cut from data that was damaged later.
+ * - Version 6 is the store of a Paxos group, whether open or closed.
  */
 const version = 5
 
@@ -20,7 +24,7 @@ const oldestVersion = 1
 
 /** The base of the log, and where the space's values are. */
 export interface StoredBase extends LogBase {
-  /** The present generation of the space. */
+  /** The current generation of the space. */
   readonly generation: number
 }
 
@@ -90,7 +94,7 @@ export function uninitialised({ group, replica }: StoreIdentity, path: string): 
   )
 }
 
-/** @throws StoreError when there is a store already, which a new one must not replace. */
+/** @throws StoreError if a store already exists, because a new store must not replace it. */
 export function refuseInitialised(found: Uint8Array | undefined, path: string): void {
   if (found === undefined) return
   throw new StoreError(
@@ -99,7 +103,7 @@ export function refuseInitialised(found: Uint8Array | undefined, path: string): 
   )
 }
 
-/** Returns the state of a new store. @throws ConfigurationError when the group is impossible. */
+/** Returns the state of a new store. @throws ConfigurationError if the group's configuration is invalid. */
 export function foundingState({ members, replica, consensus }: StoreIdentity): StoredState {
   if (consensus !== undefined && consensus !== 'raft' && consensus !== 'paxos')
     throw new ConfigurationError(`The consensus of a group is raft or paxos, not ${JSON.stringify(consensus)}.`)
@@ -119,7 +123,7 @@ export function encodeStoredState({ hardState, appliedIndex, membership }: Store
   return encode({ ...hardState, appliedIndex, membership })
 }
 
-/** @param members the first members of the group, which are all that version 1 knows */
+/** @param members the initial members of the group, which serve as the membership of a version 1 store */
 export function decodeStoredState(bytes: Uint8Array, path: string, members: readonly ReplicaId[]): StoredState {
   const { term, votedFor, appliedIndex, membership } = parse(bytes, path)
   const isRight = isCount(term) && isCount(appliedIndex) && (votedFor === undefined || typeof votedFor === 'string')
@@ -165,7 +169,7 @@ export function decodeRuns(bytes: Uint8Array | undefined, path: string): StoredR
   return { starts, peerStarts: new Map(peerStarts as [ReplicaId, number][]) }
 }
 
-/** The error for data that are not as written. */
+/** Returns the error for data that differs from what was written. */
 export function damaged(path: string, what: string, cause?: unknown): StoreError {
   return new StoreError(
     'damaged',

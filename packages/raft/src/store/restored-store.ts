@@ -6,19 +6,26 @@ import { decodeIdentity, encodeIdentity, uninitialised } from './record.ts'
 import type { StorageEngine } from './storage-engine.ts'
 import type { StoreIdentity } from './store.ts'
 
-/** Terms to skip after the last one in the copy: more than there can have been elections since. */
+/**
+ * The number of terms to skip after the copy's last term. It exceeds any possible number of elections since the copy
+ * was made.
+ */
 const skippedTerms = 1_000_000
 
 /** The result of `succeedLmdbStore`, including the entries of the old log that may or may not have been committed. */
 export interface SuccessorStore extends StoreIdentity {
-  /** Entries that followed in the old store's log and are not in this one. They may have been committed and acknowledged, or replaced by others. */
+  /**
+   * The entries at the end of the old store's log that the new store omits. They may have been committed and
+   * acknowledged, or replaced by other entries.
+   */
   readonly laterEntries: readonly Entry[]
 }
 
 /**
- * Turns a copy of a store into that of another replica, the only one of its group. It keeps everything that is known to be committed: the
- * applied entries, and if the old group had one voter, all entries on its disk.
- * @throws StoreError when the copy is no store, or cannot be read.
+ * Turns a copy of a store into the store of a new replica, which is the only member of its group. It keeps everything
+ * that is known to be committed: the applied entries and, if the old group had one voter, all entries on that voter's
+ * disk.
+ * @throws StoreError if the copy is not a store, or cannot be read.
  */
 export async function makeRestoredStore(engine: StorageEngine, replica: ReplicaId): Promise<SuccessorStore> {
   const found = engine.record('identity')
@@ -32,7 +39,7 @@ export async function makeRestoredStore(engine: StorageEngine, replica: ReplicaI
   const term = (hardState.term + skippedTerms) as Term
   const command = encodeMembership({ voters: [replica], learners: [] })
   const following = store.read(plus(appliedIndex, 1), Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)
-  const committed = membership.voters.join() === old.replica ? beforeChange(following) : 0
+  const committed = membership.voters.join() === old.replica ? countBeforeChange(following) : 0
   const alone: Entry = { term, index: plus(appliedIndex, committed + 1), kind: 'members', command }
   await store.write({
     hardState: { term, votedFor: undefined },
@@ -44,7 +51,10 @@ export async function makeRestoredStore(engine: StorageEngine, replica: ReplicaI
   return { ...identity, laterEntries: following.slice(committed) }
 }
 
-/** Gives all entries of a store on Paxos the replica's term, because Raft takes a log whose terms fall for damaged. */
+/**
+ * Gives all entries of a Paxos store the replica's current term, because Raft treats a log with decreasing terms as
+ * damaged.
+ */
 async function unifyTerms(engine: StorageEngine, old: StoreIdentity): Promise<void> {
   const { state, base, lastIndex } = new EngineLogStore(engine, old)
   const { term } = state.hardState
@@ -57,8 +67,11 @@ async function unifyTerms(engine: StorageEngine, old: StoreIdentity): Promise<vo
   })
 }
 
-/** Returns how many entries precede the first change of the membership. From there on, other voters may have been needed. */
-function beforeChange(entries: readonly Entry[]): number {
+/**
+ * Returns how many entries precede the first membership change. From that change on, a commit may have needed other
+ * voters.
+ */
+function countBeforeChange(entries: readonly Entry[]): number {
   const change = entries.findIndex(({ kind }) => kind === 'members')
   return change < 0 ? entries.length : change
 }

@@ -8,18 +8,24 @@ import type { StateImageOptions } from './state-images.ts'
 import type { EngineCopy, EngineView, EngineWriter, PinnedView, RecordName, StorageEngine } from './storage-engine.ts'
 import type { LogStore, StoreIdentity } from './store.ts'
 
-/** Bytes that the disk copies before other work gets a turn. */
+/** The number of bytes that a copy writes before it yields to other work. */
 const bytesPerFlush = 1024
 
 export interface SimulatedStoreOptions extends StoreIdentity {
   /** The disk of a simulated process: `world.disk`. */
   readonly disk: Disk
-  /** Identifies this run, as a real store does by itself. Without it the replica does not look for others on copies of its store. */
+  /**
+   * Identifies this run. A real store generates this number itself. Without it, the replica does not look for
+   * duplicates that run on copies of its store.
+   */
   readonly run?: number
   readonly reading?: StateImageOptions
 }
 
-/** Makes the store of a new replica on a disk, before its process starts. @throws StoreError when there is one. */
+/**
+ * Creates the store of a new replica on a disk, before its process starts.
+ * @throws StoreError if the disk already has a store.
+ */
 export function initSimulatedStore(
   options: StoreIdentity & { readonly disk: Pick<SimulatedDisk, 'name' | 'snapshot' | 'restore'> },
 ): void {
@@ -33,12 +39,15 @@ export function initSimulatedStore(
   disk.restore(contents)
 }
 
-/** Opens the store of a replica on a simulated disk. @throws StoreError when there is none, or it is another replica's. */
+/**
+ * Opens the store of a replica on a simulated disk.
+ * @throws StoreError if there is no store, or it belongs to another replica.
+ */
 export function openSimulatedStore({ disk, run, reading, ...identity }: SimulatedStoreOptions): LogStore {
   return new EngineLogStore(new SimulatedEngine(disk, run), identity, reading)
 }
 
-/** Turns the copy of a replica's store on a disk into that of another replica, the only one of its group. */
+/** Turns a copy of a replica's store into the store of a new replica, which is the only member of its group. */
 export function succeedSimulatedStore(disk: Disk, replica: ReplicaId): Promise<SuccessorStore> {
   return makeRestoredStore(new SimulatedEngine(disk), replica)
 }

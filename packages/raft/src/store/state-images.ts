@@ -8,20 +8,24 @@ import type { EngineCopy, EngineView, StorageEngine } from './storage-engine.ts'
 import type { StateImageReader } from './store.ts'
 
 /**
- * Longest time that a store is read while it is written to: it reuses no page that a reader can see, and grows. Above the time that a slow
- * disk (10 MB/s) needs to copy 16 GiB, because a store that waits for its copy can block a group that lacks another replica.
+ * How long a store may be read while it is also being written. A limit is needed because the store cannot reuse pages
+ * that a reader can see, and so it grows. The limit is above the time that a slow disk (10 MB/s) needs to copy 16 GiB,
+ * because a store that waits for its copy can block a group in which another replica is down.
  */
 const maxReaderMs: number = 30 * 60_000
 
 export interface StateImageOptions {
-  /** Without it, readers are never ended. */
+  /** Without a clock, readers have no time limit. */
   readonly clock?: Pick<Clock, 'after'> | undefined
   readonly maxReaderMs?: number | undefined
 }
 
-/** Reads consistent states of a store while it is written to. Long reads, of followers or backups, use copies. */
+/** Reads consistent states of a store while it is being written. Long reads, for followers or backups, use copies. */
 export class StateImages {
-  /** Set while a copy takes longer than a reader may, and resolved when it ends. The store writes nothing before. */
+  /**
+   * Set once a copy has exceeded the time limit for readers, and resolved when the copy ends. The store does not write
+   * until then.
+   */
   overdue: Promise<void> | undefined
   readonly #engine: StorageEngine
   /** The first members of the group. */
@@ -29,7 +33,7 @@ export class StateImages {
   readonly #clock: Pick<Clock, 'after'> | undefined
   readonly #maxReaderMs: number
   readonly #copies = new Set<EngineCopy>()
-  /** The last copy. */
+  /** The most recent copy operation. */
   #copying: Promise<unknown> = Promise.resolve()
 
   constructor(engine: StorageEngine, members: readonly ReplicaId[], options: StateImageOptions = {}) {
@@ -50,7 +54,10 @@ export class StateImages {
     return { ...openReader(view, this.#members), release }
   }
 
-  /** Reads a copy, which is removed when the reader is released. @param logBytes how much of the copy is log */
+  /**
+   * Makes a copy and returns a reader for it. The copy is removed when the reader is released.
+   * @param logBytes how much of the copy is taken by the log
+   */
   async write(logBytes: number): Promise<StateImageReader> {
     const copy = await this.copy()
     // If a copy cannot be removed, that is done when the store is opened again.
@@ -99,8 +106,9 @@ export class StateImages {
 }
 
 /**
- * Reads the space, and the index and term that it belongs to, from one view, so that they match whatever is written meanwhile.
- * @param members the first members of the group
+ * Reads the space, and the index and term that it belongs to, from a single view, so that they are consistent despite
+ * concurrent writes.
+ * @param members the initial members of the group
  */
 function openReader(view: EngineView, members: readonly ReplicaId[]): Omit<StateImageReader, 'release'> {
   const { path } = view

@@ -7,11 +7,11 @@ export type RecordName = 'identity' | 'state' | 'base' | 'runs' | 'staged'
 export interface EngineView {
   /** The path of the store, for messages. */
   readonly path: string
-  /** @throws StoreError `damaged` when the record is not as written. */
+  /** @throws StoreError `damaged` if the record is corrupt. */
   record(name: RecordName): Uint8Array | undefined
   /**
    * Reads the blocks of the log whose last index is in `[from, to]`, in order, each with that index.
-   * @throws StoreError `damaged` when one is not as written.
+   * @throws StoreError `damaged` if a block is corrupt.
    */
   blocks(from: LogIndex, to: LogIndex): Iterable<readonly [last: LogIndex, bytes: Uint8Array]>
   value(generation: number, key: string): Uint8Array | undefined
@@ -41,7 +41,10 @@ export interface StorageEngine extends EngineView {
   readonly run?: number
   /** Whether small commits are in a redo log while the store is open, which versions before 4 would not read. */
   readonly hasRedoLog?: boolean
-  /** Returns the last indexes of blocks that are in `[from, to]`: the lowest ones, or with `highest` the highest. */
+  /**
+   * Returns the last index of each block that ends in `[from, to]`. It returns up to `limit` of them, starting with the
+   * lowest, or with the highest if `highest` is set.
+   */
   blockIndexes(from: LogIndex, to: LogIndex, limit: number, highest?: boolean): readonly LogIndex[]
   /** Returns the generations of the space that have values. */
   generations(): readonly number[]
@@ -51,7 +54,7 @@ export interface StorageEngine extends EngineView {
    * @throws StoreError `full` or `failed`, by rejection.
    */
   commit(write: (writer: EngineWriter) => void, isSynchronous?: boolean): Promise<void>
-  /** Returns a view that ignores later commits, until it is released. Reading from it throws afterwards. */
+  /** Returns a view that does not see later commits. Once the view is released, reading from it throws. */
   pin(): PinnedView
   /**
    * Copies everything at one moment to a separate folder on the same device. Commits continue meanwhile. The copy cannot be cancelled.

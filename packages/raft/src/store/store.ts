@@ -35,7 +35,7 @@ export interface LogBase {
 
 /** One atomic write. */
 export interface StoreBatch extends StoredState {
-  /** They replace all entries of the log from the first of them on. */
+  /** These entries replace the log from the index of the first entry on. */
   readonly entries: readonly Entry[]
   /** Changes of the state space; undefined removes a key. */
   readonly changes: ReadonlyMap<string, Uint8Array | undefined>
@@ -46,7 +46,7 @@ export interface StoreBatch extends StoredState {
   readonly peerStarts?: ReadonlyMap<ReplicaId, number> | undefined
 }
 
-/** Most entries that one write compacts, so that each write stays short. */
+/** The maximum number of entries that one write compacts, so that each write stays short. */
 export const maxCompactedPerWrite = 1024
 
 /**
@@ -58,9 +58,12 @@ export interface LogStore {
   readonly replica?: ReplicaId
   /** The first members of the group; empty if this replica joined later. */
   readonly members?: readonly ReplicaId[]
-  /** The algorithm of the group; `raft` without it. */
+  /** The consensus algorithm of the group. The default is `raft`. */
   readonly consensus?: ConsensusName | undefined
-  /** Identifies this run, also against runs on copies of the store. An earlier run has a lower number. Undefined if the store cannot be copied. */
+  /**
+   * Identifies this run, and distinguishes it from runs on copies of the store. An earlier run has a lower number.
+   * Undefined if the store cannot be copied.
+   */
   readonly run?: number | undefined
   /** The records on disk. */
   readonly state: StoredState
@@ -70,41 +73,52 @@ export interface LogStore {
   readonly sizes: LogSizes
   readonly staged: StagedStateImage | undefined
   /**
-   * The age of the store. It grows with each start that writes, and with each write of term, vote, applied entries, or entries that replace
-   * others. It exposes older copies: a store has every promise on disk that was sent with its age.
+   * The age of the store. It grows with each start that writes, and with each write of the term, the vote, applied
+   * entries, or entries that replace others. It reveals older copies, because a store always has on disk every promise
+   * that was sent with its age.
    */
   readonly starts: number
   /** The highest `starts` received from each other replica. */
   readonly peerStarts: ReadonlyMap<ReplicaId, number>
   /**
-   * Returns entries on disk from `from` on, as many as the limits allow, but at least one if there is one. `from` must be after the base.
-   * @throws StoreError `damaged` when an entry is not as written.
+   * Returns entries on disk, starting at `from`, which must be after the base. It returns as many as the limits allow,
+   * but at least one if there is one.
+   * @throws StoreError `damaged` if an entry is corrupt.
    */
   read(from: LogIndex, maxEntries: number, maxBytes: number): readonly Entry[]
-  /** Returns the term in which an entry on disk, or that of the base, was first proposed; undefined for any other position. */
+  /**
+   * Returns the term in which the entry at `index` was first proposed. Returns undefined unless the entry is on disk or
+   * is the base.
+   */
   termAt(index: LogIndex): Term | undefined
   /** Returns the value of a key of the state space on disk. */
   get(key: string): Uint8Array | undefined
-  /** As `StateSpace.list`, but of the space on disk. */
+  /** Like `StateSpace.list`, but for the space on disk. */
   list(prefix: string, limit: number, after?: string): readonly (readonly [key: string, value: Uint8Array])[]
   /**
-   * Writes a batch, all or none of it. One write or installation at a time. The promise resolves when the batch is on the device, and
-   * survives a power cut. If it rejects, the batch may have been written or not, and the store accepts no further write. With
-   * `isSynchronous` the store may block the thread meanwhile, if its disk is fast, which saves two thread switches.
-   * @throws StoreError `full` or `failed`, by rejection, when the disk is full or broken.
+   * Writes a batch atomically. Only one write or installation may run at a time. The promise resolves once the batch is
+   * on the device and would survive a power cut. If it rejects, the batch may or may not have been written, and the
+   * store accepts no further write. With `isSynchronous`, a store with a fast disk may block the thread during the
+   * write, which saves two thread switches.
+   * @throws StoreError `full` or `failed`, by rejection, if the disk is full or broken.
    */
   write(batch: StoreBatch, isSynchronous?: boolean): Promise<void>
   /**
-   * Replaces the space by the staged state image, and the log by an empty one after it, in one atomic write. The state image must be complete.
-   * Otherwise as `write`. Replaced data are deleted later in small parts, along with other writes.
+   * Atomically replaces the space with the staged state image, which must be complete, and starts an empty log after
+   * it. In other respects it behaves like `write`. The replaced data is deleted later in small parts, along with other
+   * writes.
    */
   install(hardState: HardState, header: StateImageHeader): Promise<void>
-  /** Reads the present space on disk. The store may end a reader after a long time, because it cannot reuse pages that the reader sees. */
+  /**
+   * Returns a reader of the current space on disk. The store may end the reader after a long time, because it cannot
+   * reuse pages that the reader sees.
+   */
   openSnapshot(): StateImageReader
   /**
-   * Writes the space to a file, which can be read for as long as followers need, and is removed when the reader is released. Without this
-   * method, followers get what `openSnapshot` reads.
-   * @throws StoreError by rejection, when the file cannot be written, or would take space that the store needs. The store continues.
+   * Writes the space to a file, which can be read for as long as followers need it, and is removed when the reader is
+   * released. If a store lacks this method, `openSnapshot` is used instead.
+   * @throws StoreError by rejection, if the file cannot be written, or would take space that the store needs. The store
+   * remains usable.
    */
   writeSnapshot?(): Promise<StateImageReader>
   /** Waits for writes in progress, then closes the files. Open state images end, too. Idempotent. */

@@ -1,4 +1,7 @@
-/** Names of a replica's spans and metrics. The package has its own, because it does not depend on those that are built on it. */
+/**
+ * The names of a replica's spans and metrics. This package defines its own, because it must not depend on the packages
+ * that are built on it.
+ */
 export const spanNames = {
   /**
    * A root span for one batch of log entries, shared by many transactions. It lasts from sending the batch until a majority and this replica's own disk

@@ -3,7 +3,7 @@ import type { Entry, LogIndex, ReplicaId, Term } from '../core/log/entry.ts'
 import { labels, proposerEvents, spanAttributes, spanNames } from './names.ts'
 import { version } from './version.ts'
 
-/** Most links of a span: by default the SDK keeps no more. */
+/** The maximum number of links of a span. By default, the SDK keeps no more than this. */
 const maxLinks = 128
 
 /** The span that was active when a command was proposed, and the command's index. */
@@ -24,7 +24,10 @@ interface Append {
   replicated: boolean
 }
 
-/** The spans of a leader's log. Proposals without a recording span are ignored, and batches without such proposals get no span. So followers create none. */
+/**
+ * Creates the spans of a leader's log. Proposals without a recording span are ignored, and a batch gets a span only if
+ * it contains a proposal that has one. Followers therefore create no spans.
+ */
 export class LogTracing {
   readonly #replica: ReplicaId
   readonly #tracer: Tracer
@@ -86,7 +89,7 @@ export class LogTracing {
     for (const append of this.#flushing) {
       append.flushed = true
       append.flush?.end()
-      for (const { span } of append.proposers) announce(span, proposerEvents.flushed)
+      for (const { span } of append.proposers) addEventIfRecording(span, proposerEvents.flushed)
       endWhenDone(append)
     }
     this.#flushing = []
@@ -97,7 +100,7 @@ export class LogTracing {
     if (this.#replicating.length === 0) return
     for (const append of this.#replicating) {
       for (const { span, index } of append.proposers) {
-        if (index > after && index <= upTo) announce(span, proposerEvents.replicated)
+        if (index > after && index <= upTo) addEventIfRecording(span, proposerEvents.replicated)
       }
       if (append.lastIndex > upTo) continue
       append.replicated = true
@@ -128,7 +131,10 @@ export class LogTracing {
     this.abandoned(why)
   }
 
-  /** Returns the batch that an entry joins. Earlier batches that are committed already get no more entries, and wait for this disk only. */
+  /**
+   * Returns the batch that a new entry joins. A batch that is already committed, and only waits for this disk, takes no
+   * more entries.
+   */
   #gatheringAppend(lastIndex: LogIndex): Append {
     const open = this.#gathering.at(-1)
     if (open !== undefined && !open.replicated) return open
@@ -149,8 +155,8 @@ function link({ span, proposers }: Append, proposer: Span): void {
   if (typeof proposer.addLink === 'function') proposer.addLink({ context: span.spanContext() })
 }
 
-/** The caller may have ended the span meanwhile. */
-function announce(span: Span, event: string): void {
+/** Adds an event to a span, unless the caller has ended the span in the meantime. */
+function addEventIfRecording(span: Span, event: string): void {
   if (span.isRecording()) span.addEvent(event)
 }
 

@@ -39,7 +39,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     fault: 'a removal that leaves too few alive',
     package: 'raft',
-    code: `changesVoters(change, state) && !isAlive(state, role, next) ? 'tooFewAlive' : next`,
+    code: `changesVoters(change, state) && !hasLiveMajority(state, role, next) ? 'tooFewAlive' : next`,
     replacement: 'next',
     caughtBy: [test('raft/transcripts', 'membership-refused.txt')],
   },

@@ -36,7 +36,7 @@ export const quiescenceMutants: readonly Mutant[] = [
   {
     fault: 'a leader pauses on though there is a request',
     package: 'raft',
-    code: ': leaderWanted.has(event.kind)',
+    code: ': eventsThatNeedLeader.has(event.kind)',
     replacement: ': false',
     caughtBy: [test('raft/quiescence', 'is woken by a request for a read, and sends heartbeats as usual')],
   },

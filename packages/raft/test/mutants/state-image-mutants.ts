@@ -25,14 +25,14 @@ export const stateImageMutants: readonly Mutant[] = [
   {
     fault: 'the log is retained for a follower that stays as far behind as it is',
     package: 'raft',
-    code: 'behind < catchUp.behind * (1 - leastGain)',
+    code: 'behind < catchUp.behind * (1 - minGain)',
     replacement: 'behind <= catchUp.behind',
     caughtBy: [test('raft/catch-up', 'no log is retained for a follower that has caught up')],
   },
   {
     fault: 'an entry in all that time counts as coming nearer',
     package: 'raft',
-    code: 'behind < catchUp.behind * (1 - leastGain)',
+    code: 'behind < catchUp.behind * (1 - minGain)',
     replacement: 'behind < catchUp.behind',
     caughtBy: [
       test('raft/catch-up', 'the leader gives up on a follower that closes only a sixteenth of its gap in that time'),

@@ -15,8 +15,8 @@ export const storeMutants: readonly Mutant[] = [
   {
     fault: 'a cached value is read after a write has changed it',
     package: 'raft',
-    code: 'this.#underWay = new Map()\n    this.#cached.clear()',
-    replacement: 'this.#underWay = new Map()',
+    code: 'this.#writing = new Map()\n    this.#cached.clear()',
+    replacement: 'this.#writing = new Map()',
     caughtBy: [test('raft/space', 'reads return every earlier write: collected, being written, or on disk')],
   },
   {
@@ -99,7 +99,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     fault: 'a redo log takes the last room of a small disk',
     package: 'raft',
-    code: `if (freeBytes(folder) < enoughBytes) throw new Error('the disk has little room')`,
+    code: `if (freeBytes(folder) < minFreeBytes) throw new Error('the disk has little room')`,
     replacement: '',
     caughtBy: [
       test('raft/redo-log-room', "a store on a small disk has no redo log, which would need the database's space"),
@@ -250,7 +250,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     fault: 'the successor of a replica without others lacks what that had committed last',
     package: 'raft',
-    code: 'membership.voters.join() === old.replica ? beforeChange(following) : 0',
+    code: 'membership.voters.join() === old.replica ? countBeforeChange(following) : 0',
     replacement: '0',
     caughtBy: [
       test(
@@ -567,8 +567,8 @@ export const storeMutants: readonly Mutant[] = [
   {
     fault: 'a successor takes entries for committed that may never have been',
     package: 'raft',
-    code: 'membership.voters.join() === old.replica ? beforeChange(following) : 0',
-    replacement: 'beforeChange(following)',
+    code: 'membership.voters.join() === old.replica ? countBeforeChange(following) : 0',
+    replacement: 'countBeforeChange(following)',
     caughtBy: [
       test(
         'raft/restored-store',

@@ -5,8 +5,8 @@ import type { RaftState } from './state.ts'
 import { isInstalling } from './state-image-receive.ts'
 
 /**
- * Emits committed entries for the state machine, once and in order (Raft paper, section 5.3). A leader is ready once they include all that
- * earlier leaders may have committed.
+ * Emits committed entries for the state machine, each once and in order (Raft paper, section 5.3). A leader becomes
+ * ready once it has applied everything that earlier leaders may have committed.
  */
 export function applyCommitted(state: RaftState, effects: Effect[]): void {
   const { log, role, commitIndex, appliedIndex, settings } = state

@@ -19,7 +19,10 @@ export function nextTerm({ hardState }: RaftState): Term {
   return (hardState.term + 1) as Term
 }
 
-/** Records a voter's reply, and returns the result so far. A vote is never withdrawn, so a refusal after it is an old message. */
+/**
+ * Records a voter's reply, and returns the result so far. A vote is never withdrawn, so a refusal that arrives after a
+ * granted vote is a stale message.
+ */
 export function castBallot(
   ballots: Map<ReplicaId, Ballot>,
   from: ReplicaId,

@@ -26,13 +26,13 @@ import type {
   StateImageReply,
 } from './message.ts'
 
-/** Upper limit of a message's size beside its entries. */
+/** The maximum size of a message, excluding its entries. */
 export const maxHeaderBytes = 64
 
-/** Ages in a message of a sender that has no counter, and received none. */
+/** The default ages, for a sender that has no store age and has received none. */
 const unknownAges: Ages = { own: 0, seen: 0 }
 
-/** The kind's byte on the wire is its index here. New kinds are appended. */
+/** On the wire, a kind is encoded as its index in this list. Add new kinds at the end. */
 const kinds = [
   'requestPreVote',
   'preVoteReply',
@@ -52,7 +52,7 @@ const kinds = [
   'missingEntries',
 ] as const satisfies readonly Message['kind'][]
 
-/** @param ages are appended to the message, so that versions without them can read the rest */
+/** The store ages are appended to the message, so that versions which do not know them can read the rest. */
 export function encodeMessage(message: Message, { own, seen }: Ages = unknownAges): Uint8Array {
   const writer = new ByteWriter(sizeHint(message)).byte(version).byte(kinds.indexOf(message.kind)).number(message.term)
   writeBody(writer, message)
@@ -129,14 +129,14 @@ function writeEntries(writer: ByteWriter, entries: readonly Entry[], write: type
 }
 
 /**
- * Reads a message from an untrusted sender. The result keeps no reference to `payload`.
- * @throws MalformedMessageError when it is no message, or one of another version.
+ * Decodes a message from an untrusted sender. The result keeps no reference to `payload`.
+ * @throws MalformedMessageError if the payload is not a message, or is of another version.
  */
 export function decodeMessage(payload: Uint8Array): Message {
   return decodeEnvelope(payload).message
 }
 
-/** As `decodeMessage`, with the store ages that were sent with it. */
+/** Like `decodeMessage`, but also returns the store ages that were sent with the message. */
 export function decodeEnvelope(payload: Uint8Array): { readonly message: Message; readonly starts: Ages } {
   const reader = new ByteReader(new Uint8Array(payload)) // copies; `slice` of a Buffer would return a view
   checkVersion(reader)
@@ -162,7 +162,7 @@ function readBody(reader: ByteReader, kind: Message['kind'], term: Term): Messag
     case 'append':
       return readAppend(reader, term)
     case 'appendReply':
-      return { kind, term, ...readHolding(reader) }
+      return { kind, term, ...readFollowerIndexes(reader) }
     case 'appendRefusal':
       return readRefusal(reader, term)
     case 'heartbeat':
@@ -203,7 +203,7 @@ function readMissingEntries(reader: ByteReader, term: Term): MissingEntries {
   return { kind: 'missingEntries', term, prevIndex, prevTerm, entries }
 }
 
-/** Checks that entries can follow a position in the log of a replica in this term. */
+/** Checks that the terms of the entries are possible after the given position, in the log of a replica in `term`. */
 function checkTerms(term: Term, prevIndex: LogIndex, prevTerm: Term, entries: readonly Entry[]): void {
   let lastTerm = prevTerm
   for (const entry of entries) {
@@ -257,11 +257,11 @@ function readHeartbeat(reader: ByteReader): Omit<Heartbeat, 'kind' | 'term'> {
 function readHeartbeatReply(reader: ByteReader, term: Term): HeartbeatReply {
   const round = reader.number()
   const sentIndex = readIndex(reader)
-  return { kind: 'heartbeatReply', term, round, sentIndex, ...readHolding(reader) }
+  return { kind: 'heartbeatReply', term, round, sentIndex, ...readFollowerIndexes(reader) }
 }
 
-/** Up to where a follower has the leader's log. */
-function readHolding(reader: ByteReader): Pick<AppendReply, 'receivedIndex' | 'matchIndex'> {
+/** Reads how much of the leader's log a follower has received, and how much it has flushed. */
+function readFollowerIndexes(reader: ByteReader): Pick<AppendReply, 'receivedIndex' | 'matchIndex'> {
   const receivedIndex = readIndex(reader)
   const matchIndex = readIndex(reader)
   if (matchIndex > receivedIndex) throw new MalformedMessageError('more is flushed than was received')
@@ -278,7 +278,7 @@ function readFlag(reader: ByteReader): boolean {
   return value === 1
 }
 
-/** Upper limit of a chunk's size beside its values: sixteen ids of replicas, and a key. */
+/** The maximum size of a chunk, excluding its values. It has room for sixteen replica ids and a key. */
 export const maxChunkHeaderBytes = 2048
 
 function chunkBytes({ values }: StateImageChunk): number {
@@ -344,12 +344,12 @@ export interface Ages {
   readonly seen: number
 }
 
-/** A chunk of a state image has at least one whole value. */
+/** The smallest usable payload limit. A chunk of a state image must hold at least one whole value. */
 const minPayloadBytes = maxChunkHeaderBytes + maxKeyLength + valueOverheadBytes + maxValueBytes
 
 /**
- * @throws ConfigurationError when the bus cannot carry the largest value of a space: each leader would fail at the first one that does not
- * fit.
+ * @throws ConfigurationError if the bus cannot carry the largest value of a space. Otherwise every leader would fail at
+ * the first value that does not fit.
  */
 export function checkPayload(maxPayloadBytes: number): void {
   if (maxPayloadBytes >= minPayloadBytes) return

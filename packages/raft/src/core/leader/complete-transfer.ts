@@ -5,9 +5,11 @@ import { type RaftState, send } from './state.ts'
 import { nextTarget } from './transfer.ts'
 
 /**
- * Sends the target of a transfer the request to start an election, once that has the whole log. Everything is committed by then, and all
- * proposals have got their replies, so that none becomes uncertain. The commit index is sent first: if this replica stops next, the target may
- * find no majority, and must have applied the last answered write before it stops, too.
+ * Asks the target of a transfer to start an election, once the target has the whole log. By then everything is
+ * committed and every proposal has been answered, so no proposal becomes uncertain.
+ *
+ * The commit index is sent first. If this replica stops next, the target may not find a majority, and it must have
+ * applied the last acknowledged write before it stops too.
  */
 export function completeTransfer(state: RaftState, effects: Effect[]): void {
   const { role, transfer, log } = state

@@ -18,16 +18,22 @@ import { type RaftState, send } from './state.ts'
 import { sendChunk, startStateImage } from './state-image-send.ts'
 import { requestTransfer } from './transfer.ts'
 
-/** Requests to a leader, results of its store, and what the shell has learned. */
+/**
+ * The events that Raft and Paxos share: requests to a leader, results from the store, and information from the shell.
+ */
 export type CommonEvent = Exclude<Event, { readonly kind: 'tick' | 'received' | 'persisted' | 'changeProposed' }>
 
-/** Ends the leader's pause if an event needs the leader. Every message except a reply to a heartbeat shows that its sender has work, or knows no leader. */
+/**
+ * Ends the leader's heartbeat pause if an event needs the leader. Every message except a heartbeat reply shows that its
+ * sender has work to do, or knows no leader.
+ */
 export function wakeFor({ role }: RaftState, event: Event): void {
-  const isWanted = event.kind === 'received' ? event.message.kind !== 'heartbeatReply' : leaderWanted.has(event.kind)
+  const isWanted =
+    event.kind === 'received' ? event.message.kind !== 'heartbeatReply' : eventsThatNeedLeader.has(event.kind)
   if (role.kind === 'leader' && isWanted) wake(role)
 }
 
-const leaderWanted: ReadonlySet<Event['kind']> = new Set([
+const eventsThatNeedLeader: ReadonlySet<Event['kind']> = new Set([
   'proposed',
   'readRequested',
   'changeProposed',
@@ -71,7 +77,7 @@ export function dispatchEvent(state: RaftState, event: CommonEvent, effects: Eff
   }
 }
 
-/** Processes a message of the present term that does not depend on how leaders are elected. */
+/** Processes a message of the current term that does not depend on how leaders are elected. */
 export function dispatchMessage(state: RaftState, from: ReplicaId, message: Message, effects: Effect[]): void {
   switch (message.kind) {
     case 'heartbeatReply':
@@ -89,7 +95,7 @@ export function dispatchMessage(state: RaftState, from: ReplicaId, message: Mess
   }
 }
 
-/** Replies to a request of an older term with the present one. Replies of an older term are dropped. */
+/** Answers a request from an older term with the current term. Replies from an older term are dropped. */
 export function answerOlderTerm(state: RaftState, from: ReplicaId, { kind }: Message, effects: Effect[]): void {
   const { term } = state.hardState
   if (kind === 'requestPreVote') send(state, from, { kind: 'preVoteReply', term, granted: false }, effects)

@@ -6,8 +6,8 @@ import type { RaftEvent } from './observer-event.ts'
 import type { RaftSettings } from './settings.ts'
 
 /**
- * Reports a message that contradicts what this replica knows for certain, and that no correct replica sends. The message is dropped. The
- * replica continues, because any process that may publish on the subject could stop it otherwise.
+ * Reports and drops a message that contradicts what this replica knows for certain. No correct replica sends such a
+ * message. The replica keeps running, because otherwise any process that may publish on the subject could stop it.
  */
 export function dropContradiction(from: ReplicaId, why: string, effects: Effect[]): void {
   effects.push({ kind: 'notice', event: { kind: 'disbelieved', replica: from, why } })
@@ -33,18 +33,21 @@ export type ChangeRefusal =
   | 'fixedMembers'
   | Unchangeable
 
-/** Result of a transfer. `done`: another leader has sent a message. Otherwise this replica still leads, if it did. */
+/**
+ * The result of a transfer. `done` means that another leader has sent a message. After any other result, this replica
+ * keeps the role that it had.
+ */
 export type TransferOutcome = 'done' | 'notLeader' | 'underWay' | 'noVoter' | 'unreachable' | 'timedOut'
 
 /**
- * What the shell has to do, in this order. Effects can be performed at once: a message that requires a flush appears only after the event
- * `persisted`.
+ * An action for the shell. The shell performs effects in order, and need not wait between them: a message that requires
+ * a flush is emitted only after the event `persisted`.
  */
 export type Effect =
   | { readonly kind: 'send'; readonly to: ReplicaId; readonly message: Message }
   /**
-   * Writes all this in one batch, and reports `persisted` when it is on disk. The entries replace everything in the log from the first of
-   * them on. At most one write is in progress.
+   * Writes these fields in one batch, and reports `persisted` when it is on disk. The entries replace the log from the
+   * index of the first entry on. At most one write is in progress.
    */
   | {
       readonly kind: 'persist'
@@ -52,8 +55,8 @@ export type Effect =
       readonly hardState: HardState
       readonly entries: readonly Entry[]
       /**
-       * The membership as of the last entry that was emitted for `apply`. With it, the state machine's changes and newly received store
-       * ages are written. Undefined when a later write takes those.
+       * The membership as of the last entry that was emitted for `apply`. If it is set, the write also includes the
+       * state machine's changes and newly received store ages. Undefined if those are left for a later write.
        */
       readonly membership: PlacedMembership | undefined
       /** Values of a state image, to be staged in the same batch. */
@@ -61,7 +64,10 @@ export type Effect =
       /** Followers that catch up need the log after this index, so compaction must keep it. */
       readonly neededIndex: LogIndex | undefined
     }
-  /** Replaces log and space by the staged state image in one atomic write, and reports `persisted` when it is on disk. */
+  /**
+   * Replaces the log and the space with the staged state image in one atomic write, and reports `persisted` when it is
+   * on disk.
+   */
   | {
       readonly kind: 'install'
       readonly write: number
@@ -73,8 +79,9 @@ export type Effect =
   /** Reads the entries after `prevIndex` from the store, and reports `loaded`, or `compacted` if they were deleted. */
   | { readonly kind: 'load'; readonly to: ReplicaId; readonly prevIndex: LogIndex }
   /**
-   * Reads values of a follower's state image after a position, and reports `stateImageRead`. Without a header, the shell chooses or writes a
-   * state image, and reads its first values. Requested again if that takes long.
+   * Reads the values of a follower's state image after a position, and reports `stateImageRead`. Without a header, the
+   * shell chooses or writes a state image, and reads its first values. The core repeats this effect if the result takes
+   * too long.
    */
   | {
       readonly kind: 'readStateImage'

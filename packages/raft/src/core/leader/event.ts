@@ -3,12 +3,12 @@ import type { MembershipChange } from '../log/membership.ts'
 import type { SpaceValues, StateImageHeader } from '../log/state-image.ts'
 import type { Message } from './message.ts'
 
-/** Input of the core. */
+/** An input to the core. */
 export type Event =
-  /** Time has passed. `chance`, drawn evenly from [0, 1), spreads the election time-outs. */
+  /** Time has passed. `chance` is drawn uniformly from [0, 1), and randomizes the election timeouts. */
   | { readonly kind: 'tick'; readonly elapsedMs: number; readonly chance: number }
   | { readonly kind: 'received'; readonly from: ReplicaId; readonly message: Message }
-  /** All of this write is on disk. */
+  /** The write with this number is completely on disk. */
   | { readonly kind: 'persisted'; readonly write: number }
   /** A command to append to the log. `proposal` identifies it in the effects that reply to it. */
   | { readonly kind: 'proposed'; readonly proposal: number; readonly command: Uint8Array }
@@ -26,7 +26,7 @@ export type Event =
       readonly prevTerm: Term
       readonly entries: readonly Entry[]
     }
-  /** Other result of `load`: the entries after that position were compacted. */
+  /** The alternative result of `load`: the entries after that position were compacted. */
   | { readonly kind: 'compacted'; readonly to: ReplicaId; readonly prevIndex: LogIndex }
   /** Result of `readStateImage`: values that directly follow a position. `done` when they are the last ones. */
   | {
@@ -37,11 +37,14 @@ export type Event =
       readonly values: SpaceValues
       readonly done: boolean
     }
-  /** The bus reports no subscriber on the leader's subject. This is a hint, no proof. `chance` as in `tick`. */
+  /** The bus reports no subscriber on the leader's subject. This is a hint, not proof. `chance` is as in `tick`. */
   | { readonly kind: 'leaderUnreachable'; readonly leader: ReplicaId; readonly chance: number }
-  /** Store ages of others have changed: the next write includes them, and starts at once. */
+  /** The store ages of other replicas have changed, so a write that includes them is due now. */
   | { readonly kind: 'storeAgesChanged' }
   /** All members run a version that understands quiescence. */
   | { readonly kind: 'restPermitted' }
-  /** The replica is to stop. If it has led until now, it has applied everything that it acknowledged. */
+  /**
+   * The replica should stop. If it was the leader until now (`hasLed`), it has already applied everything that it
+   * acknowledged.
+   */
   | { readonly kind: 'shutdownRequested'; readonly hasLed: boolean }

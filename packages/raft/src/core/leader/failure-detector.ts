@@ -37,7 +37,7 @@ export function advanceElectionTimer(state: RaftState, elapsedMs: number): boole
   return state.electionElapsedMs >= dueMs
 }
 
-/** Begins a new election time-out of another length. */
+/** Restarts the election timer with a new random timeout. */
 export function restartElectionTimer(state: RaftState, chance: number): void {
   state.electionElapsedMs = 0
   state.suspicion = undefined
@@ -67,7 +67,7 @@ export function heartbeatReply(state: RaftState, role: Follower, round: number, 
   return { kind: 'heartbeatReply', term, round, sentIndex, receivedIndex, matchIndex: matchIndexOf(state, role) }
 }
 
-/** Up to here the follower's disk has the leader's log. */
+/** Returns the index up to which the follower has the leader's log on disk. */
 export function matchIndexOf(state: RaftState, role: Follower): LogIndex {
   return Math.min(role.receivedIndex, state.log.durableIndex) as LogIndex
 }
@@ -109,7 +109,10 @@ export function recordFollowerContact(
   progress.restMs = 0
 }
 
-/** Whether a follower has been silent for `silentFollowerMs`. Replicas that leave the group may be silent. */
+/**
+ * Whether a follower has been silent for `silentFollowerMs`. A replica that is leaving the group never counts as
+ * silent.
+ */
 export function isSilent({ settings }: Pick<RaftState, 'settings'>, { silentMs, leavingMs }: Progress): boolean {
   return leavingMs === undefined && silentMs >= settings.silentFollowerMs
 }

@@ -10,9 +10,10 @@ import { type Follower, leaderOf, type RaftState, send } from './state.ts'
 import { transferred } from './transfer.ts'
 
 /**
- * Commits only entries that were received from this leader (Raft paper, figure 2): others may not be in its log.
+ * Handles a heartbeat. Commits only entries that were received from this leader (Raft paper, figure 2), because other
+ * entries may not be in the leader's log.
  *
- * @param heldIndex up to here this disk can have held the leader's log
+ * @param heldIndex the highest index up to which this disk can have held the leader's log
  */
 export function receiveHeartbeat(
   state: RaftState,
@@ -31,7 +32,10 @@ export function receiveHeartbeat(
   send(state, from, heartbeatReply(state, role, heartbeat.round, heartbeat.sentIndex), effects)
 }
 
-/** Sends the leader the index up to which this disk has its log. No other message acknowledges entries, so none is acknowledged before its flush. */
+/**
+ * Sends the leader the index up to which this disk has the leader's log. No other message acknowledges entries, so no
+ * entry is acknowledged before it is flushed.
+ */
 export function acknowledge(state: RaftState, effects: Effect[]): void {
   const { role } = state
   if (role.kind !== 'follower' || role.leader === undefined || !role.owesReply) return
@@ -44,8 +48,8 @@ export function acknowledge(state: RaftState, effects: Effect[]): void {
 }
 
 /**
- * Follows the sender as the leader of this term, unless another replica leads in it: each term has at most one leader (Raft paper, section
- * 5.2).
+ * Accepts the sender as the leader of this term. Returns undefined if another replica already leads in the term,
+ * because each term has at most one leader (Raft paper, section 5.2).
  */
 export function follow(
   state: RaftState,
@@ -68,7 +72,10 @@ export function follow(
   return state.role
 }
 
-/** This disk has lost entries that the replica acknowledged in this very term, and on which a majority may rest (Raft paper, section 5.1). */
+/**
+ * Returns the error for a disk that has lost entries which the replica acknowledged in the current term. A majority may
+ * depend on those entries (Raft paper, section 5.1).
+ */
 export function outdated(id: ReplicaId, what: string, leader: ReplicaId, matchIndex: LogIndex): StoreError {
   return new StoreError(
     'outdated',

@@ -8,7 +8,7 @@ import { invariant } from '../log/invariant.ts'
 export interface LogTail {
   /** Index directly before the first entry in memory. */
   baseIndex: LogIndex
-  /** The term in which the entry there was first proposed. */
+  /** The term in which the entry at `baseIndex` was first proposed. */
   baseTerm: Term
   entries: Entry[]
   bytes: number
@@ -34,7 +34,10 @@ export function lastTermOf(log: LogTail): Term {
   return log.entries.at(-1)?.term ?? log.baseTerm
 }
 
-/** Returns the term at an index; undefined beyond the end, and for older entries, whose term only the disk has. */
+/**
+ * Returns the term at an index. Returns undefined beyond the end of the log, and before `baseIndex`, where only the
+ * disk has the term.
+ */
 export function termAt(log: LogTail, index: LogIndex): Term | undefined {
   if (index === log.baseIndex) return log.baseTerm
   return index < log.baseIndex ? undefined : log.entries[index - log.baseIndex - 1]?.term
@@ -90,8 +93,8 @@ export function unwritten(log: LogTail, upTo: LogIndex): readonly Entry[] {
 }
 
 /**
- * Returns the last index up to `index` whose term is at most `term`, or is known to the disk only. After a refusal the leader skips all later
- * ones at once (Raft paper, section 5.3).
+ * Returns the last index, at most `index`, whose term is at most `term` or is known only to the disk. After a refusal,
+ * this lets the leader skip all later entries at once (Raft paper, section 5.3).
  */
 export function lastPossibleMatch(log: LogTail, index: LogIndex, term: Term): LogIndex {
   let candidate = Math.min(index, lastIndexOf(log)) as LogIndex
@@ -100,8 +103,8 @@ export function lastPossibleMatch(log: LogTail, index: LogIndex, term: Term): Lo
 }
 
 /**
- * Drops old entries from memory, beyond those to keep and up to `upTo`. It waits until there are twice as many as to keep, so that each
- * entry is moved about once.
+ * Drops the oldest entries from memory until the limits are met, but none after `upTo`. It does nothing until the log
+ * exceeds twice a limit, so that each entry is moved only about once.
  */
 export function trim(log: LogTail, upTo: LogIndex, keepEntries: number, keepBytes: number): void {
   if (log.entries.length <= 2 * keepEntries && log.bytes <= 2 * keepBytes) return

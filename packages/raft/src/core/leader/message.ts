@@ -29,7 +29,10 @@ export interface RequestVote {
   readonly isTransfer: boolean
 }
 
-/** Also follows the refusal of a pre-vote, if the sender has a better log and knows no leader. Earlier versions ignore that. */
+/**
+ * Also sent along with the refusal of a pre-vote, if the sender has a more complete log and knows no leader. Earlier
+ * versions ignore it then.
+ */
 export interface VoteReply {
   readonly kind: 'voteReply'
   readonly term: Term
@@ -49,15 +52,18 @@ export interface Append {
 export interface AppendReply {
   readonly kind: 'appendReply'
   readonly term: Term
-  /** Up to here the sender has received the leader's log, flushed or not. These entries need not be sent again. */
+  /**
+   * The sender has received the leader's log up to this index, flushed or not. These entries need not be sent again.
+   */
   readonly receivedIndex: LogIndex
-  /** Up to here the sender's disk has the leader's log. This counts for majorities. */
+  /** The sender has the leader's log on disk up to this index. Only this index counts towards a majority. */
   readonly matchIndex: LogIndex
 }
 
 /**
- * The sender's log has another entry at `prevIndex`, or none. Replies to an append or to `missingEntries`. A replica also requests
- * `missingEntries` with it, because earlier versions that do not lead ignore it.
+ * Reports that the sender's log has a different entry at `prevIndex`, or none. It is the reply to an append or to
+ * `missingEntries`. A replica also uses it to request `missingEntries`, because earlier versions ignore it unless they
+ * lead.
  */
 export interface AppendRefusal {
   readonly kind: 'appendRefusal'
@@ -69,7 +75,10 @@ export interface AppendRefusal {
   readonly hintTerm: Term
 }
 
-/** Entries for a replica that was refused a pre-vote for its log. They directly follow the position `prevIndex`, `prevTerm`. */
+/**
+ * Entries for a replica that was refused a pre-vote because its log is behind. They directly follow the position
+ * `prevIndex`, `prevTerm`.
+ */
 export interface MissingEntries {
   readonly kind: 'missingEntries'
   readonly term: Term
@@ -86,26 +95,32 @@ export interface Heartbeat {
   readonly round: number
   /** Index of the last entry that the leader has sent to this follower. */
   readonly sentIndex: LogIndex
-  /** Up to here this follower has acknowledged to this leader that its disk has the log. */
+  /** The index up to which this follower has acknowledged to this leader that it has the log on disk. */
   readonly matchIndex: LogIndex
 }
 
-/** A heartbeat that announces quiescence: the next one may come `restMs` later, and a follower that replies to it extends its election time-out by as much. */
+/**
+ * A heartbeat that announces a pause: the next one may come `restMs` later. A follower that replies to it extends its
+ * election timeout by that time.
+ */
 export interface Rest extends Omit<Heartbeat, 'kind'> {
   readonly kind: 'rest'
   readonly restMs: number
 }
 
-/** Reply to a heartbeat. With round 0 a follower sends it unasked, to find out whether the leader's process is there. */
+/**
+ * The reply to a heartbeat. A follower also sends it unprompted, with round 0, to find out whether the leader's process
+ * is still running.
+ */
 export interface HeartbeatReply {
   readonly kind: 'heartbeatReply'
   readonly term: Term
   readonly round: number
   /** As in the heartbeat. */
   readonly sentIndex: LogIndex
-  /** Up to here the sender has received the leader's log, flushed or not. */
+  /** The sender has received the leader's log up to this index, flushed or not. */
   readonly receivedIndex: LogIndex
-  /** Up to here the sender's disk has the leader's log. */
+  /** The sender has the leader's log on disk up to this index. */
   readonly matchIndex: LogIndex
 }
 
@@ -120,12 +135,12 @@ export interface StateImageChunk {
   readonly kind: 'snapshotChunk'
   readonly term: Term
   readonly header: StateImageHeader
-  /** The last key of the chunk before; empty for the first chunk. */
+  /** The last key of the previous chunk, or empty for the first chunk. */
   readonly after: string
   readonly values: SpaceValues
   /** Checksum over all values of the state image up to the last of these. */
   readonly checksum: number
-  /** No values follow these. */
+  /** Whether this is the last chunk. */
   readonly done: boolean
 }
 
@@ -137,26 +152,34 @@ export interface StateImageReply {
   readonly snapshotTerm: Term
   /** The last key on disk; empty when the state image has to start again. */
   readonly position: string
-  /** Checksum over all values up to there. */
+  /** The checksum over all values up to `position`. */
   readonly checksum: number
 }
 
-/** Paxos: requests the promise of a number, and a page of what the receiver has accepted (Paxos Made Simple, section 2.2, phase 1a). */
+/**
+ * Paxos: asks the receiver to promise a proposal number, and to send a page of the entries that it has accepted (Paxos
+ * Made Simple, section 2.2, phase 1a).
+ */
 export interface Prepare {
   readonly kind: 'prepare'
   readonly term: Term
-  /** The first entry of the page. At first, the first one that the sender does not know to be committed. An index above `pingBase` makes the request a ping. */
+  /**
+   * The index of the page's first entry. The first request starts at the first entry that the sender does not know to
+   * be committed. An index above `pingBase` makes the request a ping.
+   */
   readonly from: LogIndex
   /** As in `RequestVote`. */
   readonly isTransfer: boolean
 }
 
-/** Paxos: promises the number, and sends accepted entries that directly follow `prevIndex` (phase 1b). */
+/**
+ * Paxos: promises the proposal number, and carries the accepted entries that directly follow `prevIndex` (phase 1b).
+ */
 export interface PromisePage {
   readonly kind: 'promise'
   readonly term: Term
   readonly prevIndex: LogIndex
-  /** Each with the number under which the sender has accepted it. */
+  /** The term of each entry is the proposal number under which the sender accepted it. */
   readonly entries: readonly Entry[]
   /** Entries up to here are known to be committed. */
   readonly commitIndex: LogIndex

@@ -14,7 +14,10 @@ export type RaftEvent =
   | { readonly kind: 'followerSilent'; readonly replica: ReplicaId; readonly silentMs: number }
   /** A silent follower has sent a message again, and this leader still leads. */
   | { readonly kind: 'followerHeard'; readonly replica: ReplicaId; readonly silentMs: number }
-  /** @deprecated No replica emits it since 0.3.0, nor `restEnded`: an idle leader sends heartbeats twice a second. */
+  /**
+   * @deprecated Since 0.3.0, no replica emits this event or `restEnded`, because an idle leader sends heartbeats twice
+   * a second.
+   */
   | { readonly kind: 'restBegan' }
   /** @deprecated See `restBegan`. */
   | { readonly kind: 'restEnded'; readonly leader: ReplicaId | undefined }
@@ -27,29 +30,31 @@ export type RaftEvent =
       readonly voters: readonly ReplicaId[]
       readonly learners: readonly ReplicaId[]
     }
-  /** This replica was removed from the group. It takes part in nothing any more, and can be stopped for good. */
+  /** This replica was removed from the group. It no longer takes part in anything, and can be stopped permanently. */
   | { readonly kind: 'removed'; readonly index: LogIndex }
-  /** A follower that needed entries which are compacted has received a state image of everything up to `index`. */
+  /** A follower whose missing entries had been compacted has received a state image of everything up to `index`. */
   | { readonly kind: 'snapshotSent'; readonly to: ReplicaId; readonly index: LogIndex }
   /** No state image could be written for followers that need one, for example because the disk is full. The leader retries. */
   | { readonly kind: 'snapshotFailed'; readonly error: Error }
-  /** Log and space were replaced by a state image of everything up to `index`. */
+  /** The log and the space were replaced by a state image of everything up to `index`. */
   | { readonly kind: 'snapshotInstalled'; readonly index: LogIndex; readonly term: Term }
   /** `entries` entries of the log, up to `index`, were deleted with this write. */
   | { readonly kind: 'compacted'; readonly index: LogIndex; readonly entries: number }
-  /** One flush of so many entries, and its duration. */
+  /** A flush has finished. The event has the number of entries and the duration. */
   | { readonly kind: 'appended'; readonly entries: number; readonly flushMs: number }
   | { readonly kind: 'applied'; readonly index: number; readonly entries: number }
-  /** Messages of this replica are ignored: its store is older than its promises. Reported once. */
+  /** Messages from `replica` are ignored, because its store is older than what it has acknowledged. Reported once. */
   | { readonly kind: 'outdatedPeer'; readonly replica: ReplicaId }
   /**
-   * A message contradicts what this replica knows for certain, and was dropped. It is forged, or its sender has lost data that it had
-   * acknowledged, as with a disk that does not flush.
+   * A message contradicts what this replica knows for certain, and was dropped. Either it is forged, or its sender has
+   * lost data that it had acknowledged, for example on a disk that does not flush.
    */
   | { readonly kind: 'disbelieved'; readonly replica: ReplicaId; readonly why: string }
-  /** An invalid message was dropped; `count` of them since the start. */
+  /** An invalid message was dropped. `count` is the total since the start. */
   | { readonly kind: 'malformed'; readonly subject: string; readonly why: string; readonly count: number }
-  /** More messages arrived than one turn processes, and were dropped. `count` of them since the start. */
+  /**
+   * More messages arrived than one turn can process, and the excess was dropped. `count` is the total since the start.
+   */
   | { readonly kind: 'flooded'; readonly count: number }
-  /** The replica has stopped after an error. It acknowledges nothing any more, and must be started again. */
+  /** The replica has stopped after an error. It no longer acknowledges anything, and must be restarted. */
   | { readonly kind: 'failed'; readonly error: Error }

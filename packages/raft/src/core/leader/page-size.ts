@@ -8,16 +8,16 @@ import type { RaftSettings } from './settings.ts'
 
 const firstPageBytes = 16 * 1024
 
-/** Smaller pages cost more in round trips than they save the messages behind them. */
+/** Smaller pages would cost more in round trips than they save in delay for the messages queued behind them. */
 const minPageBytes = 4 * 1024
 
-/** The most that a page grows in one step. The time of a small page reveals little about the link. */
+/** The maximum factor by which a page grows in one step. The time of a small page reveals little about the link. */
 const maxGrowth = 4
 
 /** The share of the shortest election timeout that a page should take, without the latency. */
 const targetShare = 0.4
 
-/** Two pages show the latency only if one is at least this many times as large as the other. */
+/** The latency can be estimated from two pages only if their sizes differ by more than this factor. */
 const minSizeRatio = 1.5
 
 /** How long a page took to arrive. */
@@ -28,7 +28,7 @@ interface Sample {
 
 /** The size of the pages for one replica. */
 export interface PageSize {
-  /** The most bytes of a page. A page always has at least one entry. */
+  /** The maximum size of a page. A page always has at least one entry, even if that entry is larger. */
   maxBytes: number
   /** The time since the last page was sent. */
   elapsedMs: number

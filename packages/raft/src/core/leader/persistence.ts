@@ -6,16 +6,19 @@ import { bytesOf, unwritten } from './log.ts'
 import { appliedMembershipOf, isHardStateDurable, type RaftState } from './state.ts'
 import { stateImagePersisted, takeChunk, takeComplete } from './state-image-receive.ts'
 
-/** From so many entries on, adding the applied changes hardly makes a write dearer. */
+/** A write with at least this many entries can include the applied changes at almost no extra cost. */
 const manyEntries = 256
 
 /**
- * Starts a write of everything that waits, unless one is in progress; then it waits for the next one. Applied changes may be left for a
- * later write: they can be redone from the log, no reply depends on them, and they touch pages all over the store.
+ * Starts a write of everything that is pending. If a write is already in progress, the pending data waits for the next
+ * one.
+ *
+ * Applied changes may be left for a later write, because they can be redone from the log, no reply depends on them, and
+ * they touch pages all over the store.
  * @param upTo the last entry to write
  */
 export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): void {
-  if (state.write !== undefined || installs(state, effects)) return
+  if (state.write !== undefined || startInstall(state, effects)) return
   const { log, hardState, settings } = state
   const entries = unwritten(log, upTo)
   const waiting = state.appliedIndex - state.appliedHandedIndex
@@ -27,7 +30,8 @@ export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): vo
   const number = ++state.writes
   log.handedIndex = entries.at(-1)?.index ?? log.handedIndex
   state.write = { number, hardState, lastIndex: log.handedIndex }
-  // The last chunk of a state image takes all applied changes along: none may be left for the space that the state image replaces.
+  // A write with a chunk includes all applied changes, because after the last chunk none may be left for the space that
+  // the state image replaces.
   const isLarge = Math.min(waiting, entries.length) >= manyEntries
   const takesApplied = appliedDue || waiting >= settings.applyFlushEntries || isLarge || chunk !== undefined
   if (takesApplied) {
@@ -47,8 +51,11 @@ export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): vo
   })
 }
 
-/** Starts the installation of a complete state image. Besides it only term and vote are written, since the log is replaced. */
-function installs(state: RaftState, effects: Effect[]): boolean {
+/**
+ * Starts installing a complete state image, and returns whether there was one. Only the term and the vote are written
+ * with it, because the log is replaced.
+ */
+function startInstall(state: RaftState, effects: Effect[]): boolean {
   const header = takeComplete(state)
   if (header === undefined) return false
   const { hardState, log } = state
@@ -63,13 +70,13 @@ export function waitForWrite(state: RaftState, elapsedMs: number): void {
   if (state.appliedIndex > state.appliedHandedIndex) state.sinceAppliedHandedMs += elapsedMs
 }
 
-/** Marks a write as durable, and sends the messages that waited for term and vote. */
+/** Marks a write as durable, and sends the messages that were waiting for the term and the vote to reach the disk. */
 export function persisted(state: RaftState, number: number, effects: Effect[]): void {
   const { write, log } = state
   invariant(write?.number === number, `write ${number} is the one under way, not ${write?.number}`)
   state.write = undefined
   state.durableHardState = write.hardState
-  // Entries of this write that were removed meanwhile do not count: their removal has lowered `lastIndex`.
+  // Entries that were removed during the write do not count, because their removal has lowered `write.lastIndex`.
   if (write.lastIndex > log.durableIndex) {
     const flushed = log.entries.slice(log.durableIndex - log.baseIndex, write.lastIndex - log.baseIndex)
     if (state.role.kind === 'leader') state.role.unflushedBytes -= bytesOf(flushed)

@@ -7,7 +7,10 @@ import type { PreVoteReply, RequestPreVote } from './message.ts'
 import { changeRole } from './role.ts'
 import { type Candidate, type RaftState, send } from './state.ts'
 
-/** Sends pre-vote requests, so that the term grows only if a majority would vote for this replica (Raft dissertation, section 9.6). Returns the ballots. */
+/**
+ * Sends pre-vote requests, so that the term increases only if a majority would vote for this replica (Raft
+ * dissertation, section 9.6). Returns the new role with its ballots.
+ */
 export function startPreVote(state: RaftState, chance: number, effects: Effect[]): Candidate {
   restartElectionTimer(state, chance)
   const role: Candidate = { kind: 'preCandidate', ballots: openBallots(state) }
@@ -31,17 +34,20 @@ export function answerPreVote(
   send(state, from, { kind: 'preVoteReply', term: granted ? request.term : term, granted }, effects)
 }
 
-/** Whether a reply belongs to the present round of pre-votes. */
+/** Whether a reply belongs to the current round of pre-votes. */
 export function isReplyToPreVote(state: RaftState, { term, granted }: PreVoteReply): boolean {
   return term === (granted ? nextTerm(state) : state.hardState.term)
 }
 
 /**
- * Decides between two replicas that request pre-votes at the same time: the one with the lower id does not grant the other's request.
- * Followers notice a dead leader together, and would otherwise grant each other's requests, campaign against each other, and split the vote.
- * Requests count as simultaneous until the other replica has replied to this one's, and at most for half an election time-out, since the
- * reply may be lost. A replica that requests later does so because this one was not elected, and may reach voters that this one does not.
- * With a shorter time, replies over a slow link would come too late.
+ * Breaks the tie between two replicas that request pre-votes at the same time: the one with the lower id refuses the
+ * other's request. Followers notice a dead leader at the same moment, so they would otherwise grant each other's
+ * requests, campaign against each other, and split the vote.
+ *
+ * Two requests count as simultaneous until the other replica has replied to this replica's request. Because that reply
+ * may be lost, they do so for at most half an election timeout. A replica that sends its request later does so because
+ * this replica was not elected, and it may reach voters that this replica cannot. With a shorter limit, replies over a
+ * slow link would come too late.
  */
 export function outranks(state: RaftState, from: ReplicaId): boolean {
   const { id, role, settings } = state

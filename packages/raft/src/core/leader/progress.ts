@@ -25,7 +25,7 @@ export function hasRoom(progress: Progress, maxInFlight: number): boolean {
   return progress.inFlight.length < (progress.mode === 'probe' || progress.pages !== undefined ? 1 : maxInFlight)
 }
 
-/** The last entry that the follower has by now, if no message was lost. */
+/** Returns the last index that the follower should have by now, if no message was lost. */
 export function sentIndexOf(progress: Progress): LogIndex {
   return progress.mode === 'replicate' ? plus(progress.nextIndex, -1) : progress.matchIndex
 }
@@ -42,7 +42,8 @@ export function acknowledged(progress: Progress, receivedIndex: LogIndex, matchI
   if (progress.mode === 'probe' && receivedIndex >= plus(progress.nextIndex, -1)) {
     progress.mode = 'replicate'
     progress.nextIndex = plus(receivedIndex, 1)
-    // The reply to a heartbeat can end the probing although the probe itself was lost: the probe then no longer counts as sent.
+    // A heartbeat reply can end the probing even though the probe itself was lost. That probe must then stop counting
+    // as in flight.
     progress.inFlight = progress.inFlight.filter((lastIndex) => lastIndex <= receivedIndex)
   }
   if (progress.nextIndex <= progress.matchIndex) progress.nextIndex = plus(progress.matchIndex, 1)
@@ -50,8 +51,8 @@ export function acknowledged(progress: Progress, receivedIndex: LogIndex, matchI
 }
 
 /**
- * Records that the follower refused what follows `prevIndex`. `nextIndex` is the leader's next guess. Old refusals are ignored, and so are
- * those of entries that the follower has acknowledged.
+ * Records that the follower refused the entries after `prevIndex`. `nextIndex` is the leader's next guess. Stale
+ * refusals are ignored, and so are refusals of entries that the follower has acknowledged.
  */
 export function refused(progress: Progress, prevIndex: LogIndex, nextIndex: LogIndex): void {
   const { mode, matchIndex } = progress
@@ -59,7 +60,10 @@ export function refused(progress: Progress, prevIndex: LogIndex, nextIndex: LogI
   if (mode !== 'state-image' && !isOld) probeFrom(progress, nextIndex)
 }
 
-/** Starts again after the last entry that the follower is known to have, since messages may have been lost. */
+/**
+ * Returns to probing, because messages may have been lost. It starts at `nextIndex`, but never at an entry that the
+ * follower is known to have.
+ */
 export function probeFrom(progress: Progress, nextIndex: LogIndex): void {
   progress.mode = 'probe'
   progress.nextIndex = Math.max(nextIndex, progress.matchIndex + 1) as LogIndex

@@ -4,20 +4,26 @@ import type { Leader, Progress, RaftState } from './state.ts'
 
 // An idle leader announces that it pauses its heartbeats. This only delays the detection of a dead leader; safety does not depend on it.
 
-/** A follower suspects its leader when a heartbeat is late by so many intervals. */
+/** A follower suspects its leader after this many heartbeat intervals without a message. */
 export const missedAfterHeartbeats = 1.5
 
-/** A leader may pause after so many idle heartbeat intervals: by then all followers have everything. */
+/** A leader may pause after this many idle heartbeat intervals, because by then all followers have everything. */
 const quietHeartbeats = 2
 
-/** Returns the part of a time that counts as silence: that after an announced pause. */
+/**
+ * Uses up the announced pause, and returns the part of `elapsedMs` that lies after it. Only that part counts as
+ * silence.
+ */
 export function silenceAfterRest(resting: { restMs: number }, elapsedMs: number): number {
   const restedMs = Math.min(resting.restMs, elapsedMs)
   resting.restMs -= restedMs
   return elapsedMs - restedMs
 }
 
-/** Measures how long the leader has been idle: all members have the whole log, and no request waits. */
+/**
+ * Measures how long the leader has been idle, which means that all members have the whole log and no request is
+ * waiting.
+ */
 export function trackIdleTime(state: RaftState, role: Leader, elapsedMs: number): void {
   role.quietMs = isFullyReplicated(state, role) ? role.quietMs + elapsedMs : 0
 }
@@ -35,9 +41,9 @@ function isFullyReplicated(state: RaftState, { ready, reads, followers }: Leader
 }
 
 /**
- * Chooses the pause after the next heartbeats: as long as the leader has been idle, 0 for none. So a request that finds a dead leader waits
- * for the next one no longer than the group was idle before. Each pause begins a new round, so that a reply shows which pause its sender
- * knows of.
+ * Chooses the pause after the next heartbeats, if any. The pause is at most as long as the leader has been idle, so if
+ * the leader dies, a request is delayed by no more than the idle time before it. Each pause begins a new round, so that
+ * a reply shows which pause its sender knows about.
  */
 export function planQuiescence({ mayRest, settings }: RaftState, role: Leader): void {
   const restMs = Math.min(role.quietMs, settings.maxRestMs)
@@ -48,13 +54,13 @@ export function planQuiescence({ mayRest, settings }: RaftState, role: Leader): 
   }
 }
 
-/** Records that a follower knows of the pause, and is not silent during it. */
+/** Records that a follower knows about the pause, so that it does not count as silent during the pause. */
 export function noteRestReply({ role }: RaftState, progress: Progress, { round }: HeartbeatReply): void {
   if (role.kind !== 'leader' || role.rest === undefined || round < role.rest.round) return
   progress.restMs = Math.max(0, role.rest.ms - role.sinceHeartbeatMs)
 }
 
-/** Ends the pause: the next heartbeat is due at once, and announces none. */
+/** Ends the pause. The next heartbeat is due immediately, and announces no pause. */
 export function wake(role: Leader): void {
   role.quietMs = 0
   endRest(role)
@@ -71,24 +77,31 @@ export function isQuiescent({ rest, followers }: Leader): boolean {
   return rest !== undefined && [...followers.values()].every(({ restMs }) => restMs > 0)
 }
 
-/** The longest pause that a follower accepts: that of a leader of 0.2.0, which has no shorter one. */
+/**
+ * A follower accepts pauses up to this length whatever its settings are, because a leader of 0.2.0 announces pauses
+ * this long.
+ */
 const longestRestMs = 2_000
 
-/** Accepts the leader's pause: until it ends, its silence does not count. */
+/** Accepts the leader's pause. The leader does not count as silent until the pause ends. */
 export function acceptRest(state: RaftState, { restMs }: Rest): void {
   state.restMs = Math.min(restMs, Math.max(longestRestMs, state.settings.maxRestMs))
 }
 
-/** Less than any tick. */
-const leastRestMs = 1
+/** A remaining pause below this length counts as over. It is shorter than any tick. */
+const minRestMs = 1
 
-/** Returns how long this replica has nothing to do unless a message or request comes. It needs no tick before. */
+/**
+ * Returns how long this replica has nothing to do, unless a message or request arrives. It needs no tick during that
+ * time.
+ */
 export function restLeftMs(state: RaftState): number {
   const { appliedIndex, appliedHandedIndex, sinceAppliedHandedMs, settings } = state
   const untilWriteMs = appliedIndex > appliedHandedIndex ? settings.applyFlushMs - sinceAppliedHandedMs : Infinity
   const leftMs = Math.min(untilHeartbeatMs(state), untilWriteMs)
-  // Rounding can leave a tiny rest. A timer of that length would advance no clock, and be set again for ever.
-  return leftMs < leastRestMs ? 0 : leftMs
+  // Rounding can leave a tiny remainder. A timer of that length would not advance the clock, and so would be set again
+  // forever.
+  return leftMs < minRestMs ? 0 : leftMs
 }
 
 /** Returns the time until a leader has to send its next heartbeat, or a follower suspects it. */

@@ -1,13 +1,16 @@
 import type { Ballot, Leader, Progress, RaftState } from './state.ts'
 
-/** Returns the size of the smallest majority: any two have a member in common. */
+/** Returns the size of the smallest majority. Any two majorities have a member in common. */
 export function majorityOf(members: number): number {
   return Math.floor(members / 2) + 1
 }
 
-/** Returns the highest value that a majority of the members has reached: an entry on as many disks is committed (Raft paper, section 5.3). */
+/**
+ * Returns the highest value that a majority of the members has reached. For example, an entry is committed once it is
+ * on the disks of a majority (Raft paper, section 5.3).
+ */
 export function reachedByMajority(values: readonly number[]): number {
-  // A leader asks this in every turn, and sorting even three values allocates a kilobyte.
+  // This avoids sorting, because a leader calls it in every turn, and sorting even three values allocates a kilobyte.
   let highest: number | undefined
   for (const value of values) {
     if (highest !== undefined && value <= highest) continue
@@ -18,8 +21,8 @@ export function reachedByMajority(values: readonly number[]): number {
 }
 
 /**
- * Returns the highest value that a majority of the voters has reached. The leader's `own` value counts if it votes: one that is being removed
- * leads without counting itself (dissertation, section 4.2.2).
+ * Returns the highest value that a majority of the voters has reached. The leader's `own` value counts only if it is a
+ * voter, because a leader that is being removed does not count itself (dissertation, section 4.2.2).
  */
 export function reachedByVoters(
   state: Pick<RaftState, 'isVoter'>,

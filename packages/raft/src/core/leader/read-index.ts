@@ -28,7 +28,8 @@ export function openRound(state: RaftState, effects: Effect[]): void {
   for (const read of fresh) read.check = { round: role.round, index: state.commitIndex }
   const others = [...role.followers].filter(([, { mode }]) => mode !== 'state-image')
   if (others.length === role.followers.size) sendHeartbeats(state, role, effects)
-  // A follower that receives a state image gets only the regular heartbeats: one for each check could fill a slow link.
+  // A follower that is receiving a state image gets only the regular heartbeats, because a heartbeat for every check
+  // could saturate a slow link.
   else for (const [to, progress] of others) sendHeartbeat(state, role, to, progress, effects)
 }
 

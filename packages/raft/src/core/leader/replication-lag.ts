@@ -1,17 +1,20 @@
 import type { LogIndex } from '../log/entry.ts'
 import type { RaftState } from './state.ts'
 
-/** A follower is catching up while it lacks entries that were committed more than this time ago. Newer ones may be on their way, or wait for the disk. */
+/**
+ * A follower is catching up while it lacks entries that were committed longer ago than this. Newer entries may still be
+ * in transit, or waiting for the disk.
+ */
 const maxLagMs = 1_000
 
-/** Up to here this replica has the log on disk, and applied. */
+/** Returns the index up to which this replica has both flushed and applied the log. */
 export function ownIndexOf({ log, appliedIndex }: RaftState): LogIndex {
   return Math.min(log.durableIndex, appliedIndex) as LogIndex
 }
 
 /**
- * Measures how old the entries are that a follower has on disk and applied.
- * @param isCurrent whether the leader's commit index is a present one: that of a new leader may be old
+ * Measures the age of the entries that a follower has flushed and applied.
+ * @param isCurrent whether the leader's commit index is up to date, which that of a new leader may not be
  */
 export function measureLag(state: RaftState, isCurrent: boolean): void {
   const { role } = state
@@ -24,7 +27,7 @@ export function measureLag(state: RaftState, isCurrent: boolean): void {
   lag.goalMs = 0
 }
 
-/** Advances the time since the goal was the highest commit index. */
+/** Advances `goalMs`, the time since `goalIndex` was the leader's commit index. */
 export function waitForGoal({ role }: RaftState, elapsedMs: number): void {
   if (role.kind === 'follower') role.lag.goalMs += elapsedMs
 }

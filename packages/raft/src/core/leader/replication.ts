@@ -28,7 +28,8 @@ export function propose(state: RaftState, event: Event & { readonly kind: 'propo
     effects.push({ kind: 'proposalRefused', proposal, why: 'maxUncommittedBytes' })
     return
   }
-  // Uncommitted entries have a separate limit, and do not show a slow disk here: the others may be as slow.
+  // Count only committed entries. Uncommitted ones have their own limit, and do not show that this disk is the slow
+  // one, because the other disks may be just as slow.
   if (role.unflushedBytes - role.uncommittedBytes >= settings.maxUnflushedBytes) {
     effects.push({ kind: 'proposalRefused', proposal, why: 'maxUnflushedBytes' })
     resign(state, 'its disk does not keep up', effects)
@@ -40,8 +41,9 @@ export function propose(state: RaftState, event: Event & { readonly kind: 'propo
 }
 
 /**
- * Whether the append of the next entry can count as a heartbeat. If all followers have acknowledged the whole log, each gets it in this turn,
- * and no lost append remains to be found. A waiting read needs real heartbeats, because only their replies confirm it.
+ * Whether the append of the next entry can count as a heartbeat. If all followers have acknowledged the whole log, each
+ * of them gets that append in this turn, and there is no lost append to detect. A waiting read needs real heartbeats,
+ * because only their replies confirm it.
  */
 function replacesHeartbeat({ followers, reads }: Leader, lastIndex: LogIndex): boolean {
   for (const { mode, matchIndex } of followers.values())
@@ -64,17 +66,17 @@ export function replicate(state: RaftState, effects: Effect[]): void {
   for (const [to, progress] of state.role.followers) {
     if (progress.matchIndex >= state.role.noopIndex) progress.pages = undefined
     if (progress.mode === 'state-image') readNextChunk(state, to, progress, effects)
-    while (hasRoom(progress, state.settings.maxAppendsInFlight) && wantsMore(progress, lastIndexOf(state.log))) {
+    while (hasRoom(progress, state.settings.maxAppendsInFlight) && needsAppend(progress, lastIndexOf(state.log))) {
       sendNext(state, state.role, to, progress, effects)
     }
   }
 }
 
 /**
- * Whether a follower needs an append. One that is being probed gets it even if it has all entries: after a restart it does not know whether
- * its log is the leader's, and commits nothing before it does.
+ * Whether a follower needs an append. A follower that is being probed gets one even if it has all entries. After a
+ * restart it does not know whether its log matches the leader's, and it commits nothing until it does.
  */
-function wantsMore(progress: Progress, lastIndex: LogIndex): boolean {
+function needsAppend(progress: Progress, lastIndex: LogIndex): boolean {
   return progress.mode === 'probe' || progress.nextIndex <= lastIndex
 }
 
@@ -108,7 +110,7 @@ function sendEntries(
   sent(progress, plus(prevIndex, entries.length))
 }
 
-/** Sends entries that were read from the store. They are committed, and so valid in every term. */
+/** Sends entries that were read from the store. They are committed, and therefore valid in every term. */
 export function sendLoaded(state: RaftState, event: Event & { readonly kind: 'loaded' }, effects: Effect[]): void {
   if (state.role.kind !== 'leader') return
   const progress = state.role.followers.get(event.to)
@@ -223,7 +225,10 @@ function recordReply(state: RaftState, from: ReplicaId, effects: Effect[]): Prog
   return progress
 }
 
-/** Whether the log can have what a follower reports: none has more of a leader's log than the leader itself. */
+/**
+ * Whether a follower's report is possible. No follower can have more of the leader's log than the leader itself, so
+ * such a report is dropped.
+ */
 function isPossible(
   { log }: RaftState,
   from: ReplicaId,

@@ -4,7 +4,10 @@ import { bytesOf } from './log.ts'
 import { createFollower, type Leader, leaderOf, type RaftState, type Role } from './state.ts'
 import { releaseStateImages } from './state-image-send.ts'
 
-/** Becomes a follower, in a term that is not below the present one. `leader` is undefined until a leader sends a message. */
+/**
+ * Becomes a follower in `term`, which must not be below the current term. `leader` is undefined until a leader sends a
+ * message.
+ */
 export function becomeFollower(
   state: RaftState,
   term: Term,
@@ -17,8 +20,8 @@ export function becomeFollower(
 }
 
 /**
- * Creates the role of a leader without followers. It serves once `noopIndex` is applied, because up to there earlier leaders may have
- * committed entries that it does not know to be committed.
+ * Creates the leader role, without followers yet. The leader serves only once `noopIndex` is applied, because earlier
+ * leaders may have committed entries before that index without its knowledge.
  */
 export function createLeader({ log, commitIndex, hardState }: RaftState, noopIndex: LogIndex): Leader {
   const bytesAfter = (index: LogIndex): number => bytesOf(log.entries.slice(index - log.baseIndex))
@@ -38,14 +41,14 @@ export function createLeader({ log, commitIndex, hardState }: RaftState, noopInd
   }
 }
 
-/** Enters a term. Messages that waited for the hard state belong to an older one, and are dropped. */
+/** Enters a new term. Messages that were waiting for the hard state belong to an older term, and are dropped. */
 export function enterTerm(state: RaftState, term: Term, votedFor: ReplicaId | undefined): void {
   state.hardState = { term, votedFor }
   state.awaitingHardState = []
   state.promising = undefined
 }
 
-/** Changes the role. No other function does. */
+/** Changes the role. This is the only function of the core that does so. */
 export function changeRole(state: RaftState, role: Role, why: string, effects: Effect[]): void {
   const before = state.role
   const leaderBefore = leaderOf(state)

@@ -121,12 +121,15 @@ export const defaultSettings: RaftSettings = {
 /** Large enough for the largest membership, with a margin. */
 const minAppendBytes = 2 * maxReplicas * maxReplicaIdBytes
 
-/** Least heartbeat intervals in an election time-out. With fewer, one lost heartbeat would depose a leader. */
+/**
+ * The minimum number of heartbeat intervals in an election timeout. With fewer, one lost heartbeat would depose a
+ * leader.
+ */
 const minHeartbeatsPerElection = 2
 
 /**
- * @throws ConfigurationError when a limit is no positive whole number, the election time-out leaves no room for heartbeats, or the longest
- * one is below the shortest.
+ * @throws ConfigurationError if a limit is not a positive whole number, if the election timeout leaves no room for
+ * heartbeats, or if the longest election timeout is below the shortest.
  */
 export function checkSettings(settings: RaftSettings): void {
   for (const [name, value] of Object.entries(settings)) {

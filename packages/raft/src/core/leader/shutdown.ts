@@ -5,9 +5,9 @@ import type { RaftState } from './state.ts'
 import { endTransfer, resign } from './transfer.ts'
 
 /**
- * Begins to stop. A leader has applied everything that it acknowledged. A follower waits for a message that its leader has sent since, and
- * applies what is committed by then, because its store may be the only one that survives. It waits at most for the shortest election
- * time-out.
+ * Begins the shutdown. A leader has already applied everything that it acknowledged. A follower waits for a message
+ * that its leader sent after this request, and applies what is committed by then, because its store may be the only one
+ * that survives. It waits for at most the shortest election timeout.
  */
 export function requestShutdown(state: RaftState, hasLed: boolean): void {
   const awaitedIndex = hasLed ? state.appliedIndex : undefined
@@ -18,14 +18,17 @@ export function waitForShutdown({ shutdown }: RaftState, elapsedMs: number): voi
   if (shutdown !== undefined) shutdown.elapsedMs += elapsedMs
 }
 
-/** A message within the first heartbeat interval may have been on its way already, and lack what was committed since. */
+/**
+ * Records contact with the leader. A message within the first heartbeat interval does not count, because it may have
+ * been sent before the request, and lack what was committed since.
+ */
 export function recordLeaderContactInShutdown({ shutdown, settings }: RaftState): void {
   if (shutdown !== undefined && shutdown.elapsedMs >= settings.heartbeatMs) shutdown.hasLeaderContact = true
 }
 
 /**
- * Ends the role once the replica has nothing to wait for. The last applied changes are written then.
- * @param openIndex up to here a follower's log may be committed
+ * Stops the replica once it has nothing left to wait for. The last applied changes are then written.
+ * @param openIndex the highest index of a follower's log that may be committed
  */
 export function shutDown(state: RaftState, openIndex: LogIndex, effects: Effect[]): void {
   const { shutdown, role, commitIndex, settings } = state
@@ -34,7 +37,7 @@ export function shutDown(state: RaftState, openIndex: LogIndex, effects: Effect[
     shutdown.awaitedIndex ??= Math.max(openIndex, role.lag.leaderCommitIndex) as LogIndex
   const isKnown = commitIndex >= (shutdown.awaitedIndex ?? Infinity)
   if (!isKnown && shutdown.elapsedMs < settings.electionTimeoutMinMs) {
-    // It was elected while it waited. Another replica has to lead before it is gone.
+    // If this replica was elected while it waited, it must hand over the leadership before it stops.
     if (state.transfer === undefined) resign(state, 'the replica stops', effects)
     return
   }

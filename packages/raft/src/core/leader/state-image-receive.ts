@@ -7,8 +7,8 @@ import type { StateImageChunk } from './message.ts'
 import { type Follower, type RaftState, send, setMemberships } from './state.ts'
 
 /**
- * Whether a complete state image is about to replace log and space. Until then no entry is accepted or applied, because its changes would be
- * lost, or mixed with the state image.
+ * Whether a complete state image is about to replace the log and the space. Until it has, no entry is accepted or
+ * applied, because the entry's changes would be lost, or mixed with the state image.
  */
 export function isInstalling({ incoming }: RaftState): boolean {
   return incoming?.chunk.done === true
@@ -16,7 +16,8 @@ export function isInstalling({ incoming }: RaftState): boolean {
 
 /**
  * Accepts the next values of a state image, or replies with the staged position (Raft paper, section 7, figure 13).
- * @param hasAlready whether the log has the state image's last entry: it then needs no state image, and keeps what follows
+ * @param hasAlready whether the log already has the state image's last entry. If so, the replica needs no state image,
+ * and keeps the entries that follow.
  */
 export function receiveStateImageChunk(
   state: RaftState,
@@ -60,14 +61,17 @@ export function takeChunk(state: RaftState): StagedChunk | undefined {
   return { header, after, values, checksum }
 }
 
-/** Returns the state image that is to be installed now, if there is one. Until now the old log was still needed. */
+/**
+ * Returns the header of the state image that should be installed now, if there is one. The old log was needed up to
+ * this point.
+ */
 export function takeComplete({ incoming }: RaftState): StateImageHeader | undefined {
   if (incoming?.phase !== 'complete') return undefined
   incoming.phase = 'installing'
   return incoming.chunk.header
 }
 
-/** Advances the state image after a write: its chunk is staged, or it is installed. */
+/** Updates the incoming state image after a write, which has either staged its chunk or installed it. */
 export function stateImagePersisted(state: RaftState, effects: Effect[]): void {
   const { incoming } = state
   if (incoming === undefined) return
@@ -82,7 +86,7 @@ export function stateImagePersisted(state: RaftState, effects: Effect[]): void {
   } else if (incoming.phase === 'installing') installed(state, header, effects)
 }
 
-/** Starts the log anew after the state image, with its membership. */
+/** Starts an empty log after the state image, and adopts the state image's membership. */
 function installed(state: RaftState, header: StateImageHeader, effects: Effect[]): void {
   const { role } = state
   const { index, term, membership } = header
@@ -104,7 +108,7 @@ function installed(state: RaftState, header: StateImageHeader, effects: Effect[]
   effects.push({ kind: 'notice', event: { kind: 'snapshotInstalled', index, term } })
 }
 
-/** Reports that this log has the leader's entries up to the end of a state image: all of these are committed. */
+/** Reports that this log matches the leader's up to the end of a state image. All of those entries are committed. */
 function reportMatch(state: RaftState, role: Follower, index: LogIndex): void {
   if (index > role.receivedIndex) role.receivedIndex = index
   if (index > state.commitIndex) state.commitIndex = index

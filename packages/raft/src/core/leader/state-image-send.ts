@@ -7,7 +7,10 @@ import type { StateImageReply } from './message.ts'
 import { probeFrom } from './progress.ts'
 import { type Leader, type OutgoingStateImage, type Progress, type RaftState, send } from './state.ts'
 
-/** Least size of a chunk. Smaller ones cost more in round trips than they save the heartbeats behind them. */
+/**
+ * The minimum size of a chunk. Smaller chunks would cost more in round trips than they save in delay for the heartbeats
+ * queued behind them.
+ */
 const minChunkBytes = 8 * 1024
 
 /** Starts a state image for a follower whose next entries are compacted (Raft paper, section 7). */
@@ -29,7 +32,7 @@ export function startStateImage(state: RaftState, event: Event & { readonly kind
   }
 }
 
-/** Requests the next chunk from the store. For a silent follower no state image is written. */
+/** Requests the next chunk from the store. No new state image is written for a silent follower. */
 export function readNextChunk(state: RaftState, to: ReplicaId, progress: Progress, effects: Effect[]): void {
   const { outgoing } = progress
   if (outgoing === undefined || outgoing.chunk !== undefined) return
@@ -58,8 +61,9 @@ export function sendChunk(
 }
 
 /**
- * Continues after the position that the follower has on disk, perhaps from an earlier leader or run. A reply without progress is left to
- * the timer: otherwise each duplicated reply would double all following chunks.
+ * Continues after the position that the follower has on disk, which may stem from an earlier leader or run. A reply
+ * without progress is ignored, and the timer resends the chunk. Otherwise each duplicated reply would double all
+ * following chunks.
  */
 export function continueStateImage(state: RaftState, progress: Progress, reply: StateImageReply): void {
   const { outgoing } = progress
@@ -82,8 +86,8 @@ function nextChunkBytes({ settings }: RaftState, { maxBytes, chunk }: OutgoingSt
 }
 
 /**
- * Starts the time-out of a chunk's reply once the follower has replied to a later heartbeat. The chunk has then arrived, however slow the
- * link is, or is lost.
+ * Starts the timeout for a chunk's reply once the follower has replied to a later heartbeat. By then the chunk has
+ * either arrived or been lost, however slow the link is.
  */
 export function overtakeChunk({ outgoing }: Progress, round: number): void {
   const chunk = outgoing?.chunk
@@ -101,7 +105,10 @@ export function completeStateImage(state: RaftState, to: ReplicaId, progress: Pr
   effects.push({ kind: 'notice', event: { kind: 'snapshotSent', to, index } })
 }
 
-/** Advances the timers. A chunk without a reply is sent again; a follower without progress is given up. */
+/**
+ * Advances the timers of outgoing state images. Resends a chunk that got no reply, and abandons the state image of a
+ * follower that makes no progress.
+ */
 export function waitForStateImages(state: RaftState, elapsedMs: number, effects: Effect[]): void {
   if (state.role.kind !== 'leader') return
   const { snapshotResendMs, snapshotPatienceMs } = state.settings

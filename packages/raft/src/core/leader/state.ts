@@ -8,19 +8,25 @@ import type { Message, StateImageChunk } from './message.ts'
 import type { PageSize } from './page-size.ts'
 import type { RaftSettings } from './settings.ts'
 
-/** Most messages that wait for one flush. More are dropped, as on a lossy network. Far more than a group sends during the slowest flush. */
+/**
+ * The maximum number of messages that wait for one flush. Further messages are dropped, as on a lossy network. The
+ * limit is far above what a group sends during the slowest flush.
+ */
 const maxMessagesAwaitingHardState = 1024
 
 export interface Follower {
   readonly kind: 'follower'
   leader: ReplicaId | undefined
-  /** Up to here this log is known to equal that of this term's leader, flushed or not. */
+  /** This log is known to match that of the current leader up to this index, flushed or not. */
   receivedIndex: LogIndex
-  /** An append still needs a reply, or another one after the next flush. */
+  /** Whether an append still needs a reply, or a further reply after the next flush. */
   owesReply: boolean
   /** The index up to which this follower has acknowledged the log. */
   reportedIndex: LogIndex
-  /** The index up to which this replica has acknowledged the log in this term, maybe before a restart, as the leader's heartbeats report. */
+  /**
+   * The index up to which this replica has acknowledged the log in this term, according to the leader's heartbeats. It
+   * includes acknowledgements from before a restart.
+   */
   promisedIndex: LogIndex
   readonly lag: Lag
 }
@@ -29,10 +35,10 @@ export interface Follower {
 export interface Lag {
   /** The highest commit index that the leader has sent. */
   leaderCommitIndex: LogIndex
-  /** An earlier commit index that the follower has not reached yet, and the time since it was the highest. */
+  /** An earlier commit index that the follower has not reached yet. `goalMs` is the time since it was the highest. */
   goalIndex: LogIndex
   goalMs: number
-  /** The age of the last goal that the follower has reached. Infinite before the first. */
+  /** The age of the last goal when the follower reached it. Infinite until it has reached one. */
   ms: number
 }
 
@@ -42,14 +48,16 @@ export interface Candidate {
   readonly ballots: Map<ReplicaId, Ballot>
 }
 
-/** Paxos: a proposer that collects promises of its number, and what was accepted under lower ones. */
+/**
+ * Paxos: a proposer that is collecting promises for its proposal number, and the entries accepted under lower numbers.
+ */
 export interface Preparing {
   readonly kind: 'preparing'
-  /** Granted once the last page of the promise has arrived. */
+  /** An acceptor's ballot is granted once the last page of its promise has arrived. */
   readonly ballots: Map<ReplicaId, Ballot>
   /** The last request for a page to each acceptor: the first entry of the page, and how many pings were sent before the request. */
   readonly requests: Map<ReplicaId, { readonly from: LogIndex; readonly pingsBefore: number }>
-  /** The entry with the highest number for each index that is not known to be committed. */
+  /** For each index that is not known to be committed, the reported entry with the highest proposal number. */
   readonly found: Map<LogIndex, Entry>
   readonly isTransfer: boolean
   /** The number of the last ping. */
@@ -61,7 +69,7 @@ export interface Preparing {
   elapsedMs: number
 }
 
-/** Paxos: what an acceptor knows about the proposer to which it has promised the present number. */
+/** Paxos: what an acceptor knows about the proposer to which it has promised the current proposal number. */
 export interface Promising {
   readonly size: PageSize
   /** The entry after the last page that was sent. */
@@ -77,7 +85,10 @@ export interface Promising {
 /** A request to confirm the leadership. It succeeds once a majority has replied to a heartbeat that was sent after it. */
 export interface Read {
   readonly read: number
-  /** The leadership check for it. Undefined until an entry of the leader's own term is committed, because only then it knows the commit index. */
+  /**
+   * The leadership check that covers this request. Undefined until an entry of the leader's own term is committed,
+   * because only then does the leader know the commit index.
+   */
   check: { readonly round: number; readonly index: LogIndex } | undefined
 }
 
@@ -87,7 +98,7 @@ export interface Leader {
   readonly followers: Map<ReplicaId, Progress>
   /** The entry that opened the term. Once it is committed, all earlier entries are known to be committed. */
   readonly noopIndex: LogIndex
-  /** `becameLeader` was emitted. */
+  /** Whether `becameLeader` was emitted. */
   ready: boolean
   uncommittedBytes: number
   /** Bytes of entries that are not on the leader's own disk, committed or not. */
@@ -97,16 +108,16 @@ export interface Leader {
   quietMs: number
   /** The pause that the last heartbeats announced, and the first round that announced it. Undefined while there is work. */
   rest: { readonly round: number; readonly ms: number } | undefined
-  /** Number of the last leadership check. Starts at 1: in a reply, 0 means that it answers no heartbeat. */
+  /** The number of the last leadership check. It starts at 1, because 0 marks a reply that answers no heartbeat. */
   round: number
   reads: Read[]
 }
 
 /** A transfer of the leadership. */
 export interface Transfer {
-  /** Number of the request; undefined when the leader resigns by itself. */
+  /** The number of the request, or undefined if the leader resigns on its own. */
   readonly transfer: number | undefined
-  /** Why the leader resigns. It then steps down even if no other replica takes over in time. */
+  /** Why the leader resigns. If this is set, it steps down even if no other replica takes over in time. */
   readonly resigns: string | undefined
   /** The replica that an operator has named. Undefined if any voter may take over. */
   readonly to: ReplicaId | undefined
@@ -121,9 +132,9 @@ export type Role = Follower | Candidate | Preparing | Leader | { readonly kind: 
 
 /** The shutdown of a replica. */
 export interface Shutdown {
-  /** A message has arrived that the leader sent after the request. */
+  /** Whether a message has arrived that the leader sent after the shutdown was requested. */
   hasLeaderContact: boolean
-  /** Everything that may have been committed at that message ends here. Undefined before it. */
+  /** The highest index that may have been committed when that message was sent. Undefined until the message arrives. */
   awaitedIndex: LogIndex | undefined
   elapsedMs: number
 }
@@ -133,11 +144,11 @@ export interface RaftState {
   readonly id: ReplicaId
   readonly settings: RaftSettings
   /**
-   * The membership as of `appliedIndex`, then those of later entries in the log. The last one is in force, committed or not (dissertation,
-   * section 4.1). Change them by `setMemberships` only.
+   * The membership as of `appliedIndex`, followed by the memberships of later entries in the log. The last one is in
+   * force, committed or not (dissertation, section 4.1). Change them only through `setMemberships`.
    */
   memberships: readonly PlacedMembership[]
-  /** All other members in force. */
+  /** All other members of the membership in force. */
   peers: readonly ReplicaId[]
   /** Whether this replica is a voter in the membership in force. */
   isVoter: boolean
@@ -149,33 +160,36 @@ export interface RaftState {
   /** Never decreases: entries up to here are final. */
   commitIndex: LogIndex
   appliedIndex: LogIndex
-  /** Changes of entries up to here were included in a write. */
+  /** The applied changes up to this index have been included in a write. */
   appliedHandedIndex: LogIndex
   sinceAppliedHandedMs: number
-  /** All members understand quiescence. */
+  /** Whether all members understand heartbeat pauses (see quiescence.ts). */
   mayRest: boolean
-  /** The shell has received store ages for the next write. */
+  /** Whether the shell has received store ages that the next write must include. */
   hasUnwrittenAges: boolean
   write: { readonly number: number; readonly hardState: HardState; lastIndex: LogIndex } | undefined
   writes: number
-  /** An unfinished state image on disk, which continues from there. */
+  /** The part of an unfinished state image that is on disk. The transfer continues from there. */
   staged: StagedStateImage | undefined
   /** The state image's chunk that is being processed. */
   incoming: IncomingStateImage | undefined
-  /** Messages of this term that wait until term and vote are on disk. */
+  /** Messages of this term that wait until the term and the vote are on disk. */
   awaitingHardState: { readonly to: ReplicaId; readonly message: Message }[]
   /** Time since a leader's message, a granted vote, or the start of an election. */
   electionElapsedMs: number
   electionTimeoutMs: number
   sinceLeaderMs: number
   sinceProbeMs: number
-  /** What is left of the leader's announced pause. Its silence does not count before. */
+  /** The remainder of the leader's announced pause. The leader does not count as silent until it is over. */
   restMs: number
   /** Set when the bus reports that the leader's process is gone: an election begins when `electionElapsedMs` reaches `dueMs`. */
   suspicion: { readonly dueMs: number } | undefined
-  /** Paxos: defined from the promise of a number until that number has a leader. */
+  /** Paxos: set from the time this replica promises a proposal number until that number has a leader. */
   promising: Promising | undefined
-  /** Paxos: for how many election timeouts this replica waits for a page as a proposer. It is 1 once there is a leader. */
+  /**
+   * Paxos: the number of election timeouts for which this replica, as a proposer, waits for a page. It is reset to 1
+   * once there is a leader.
+   */
   patience: number
   /** The transfer in progress. It outlives the leader's role, and ends when another leader sends a message. */
   transfer: Transfer | undefined
@@ -259,7 +273,7 @@ export function appliedMembershipOf(state: RaftState): PlacedMembership {
   return membership
 }
 
-/** Sets the memberships, and derives from them what each message needs. */
+/** Sets the memberships, and updates `peers` and `isVoter`, which are derived from them. */
 export function setMemberships(state: RaftState, memberships: readonly PlacedMembership[]): void {
   state.memberships = memberships
   const active: Membership = membershipOf(state)
@@ -280,13 +294,16 @@ export function createFollower(leader: ReplicaId | undefined, commitIndex: LogIn
   }
 }
 
-/** Returns the leader to which a client is redirected: never this replica, even if it still leads but hands over. */
+/**
+ * Returns the leader to which a client is redirected. That is never this replica, even if it still leads while it hands
+ * over.
+ */
 export function leaderElsewhere(state: RaftState): ReplicaId | undefined {
   const leader = leaderOf(state)
   return leader === state.id ? undefined : leader
 }
 
-/** Draws the time-out of the next election, a new one for each (Raft paper, section 5.2). */
+/** Draws a new random timeout for the next election (Raft paper, section 5.2). */
 export function drawElectionTimeoutMs(settings: RaftSettings, chance: number): number {
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = settings
   return electionTimeoutMinMs + chance * (electionTimeoutMaxMs - electionTimeoutMinMs)
@@ -297,24 +314,28 @@ export function leaderOf(state: RaftState): ReplicaId | undefined {
   return state.role.kind === 'follower' ? state.role.leader : undefined
 }
 
-/** Whether the present term and vote are on disk. */
+/** Whether the current term and vote are on disk. */
 export function isHardStateDurable(state: RaftState): boolean {
   const { hardState, durableHardState } = state
   return hardState.term === durableHardState.term && hardState.votedFor === durableHardState.votedFor
 }
 
-/** Sends a message of the present term once term and vote are on disk (Raft paper, section 5.1, figure 2). All messages are sent by this function. */
+/**
+ * Sends a message of the current term, but only once the term and the vote are on disk (Raft paper, section 5.1, figure
+ * 2). The core sends all messages through this function.
+ */
 export function send(state: RaftState, to: ReplicaId, message: Message, effects: Effect[]): void {
   if (isHardStateDurable(state)) effects.push({ kind: 'send', to, message })
   else if (state.awaitingHardState.length < maxMessagesAwaitingHardState) state.awaitingHardState.push({ to, message })
 }
 
 /**
- * A follower that has installed a state image and needs the entries written since, which may exceed the retained log. The log is retained while
- * the follower makes progress: otherwise it would need one state image after another under load.
+ * A follower that has installed a state image, and needs the entries written since. These may exceed the normally
+ * retained log, so the leader retains more while the follower makes progress. Otherwise, under load, the follower would
+ * need one state image after another.
  */
 export interface CatchUp {
-  /** Number of entries that it lacked when it last made progress. */
+  /** The number of entries that the follower lacked when it last made progress. */
   behind: number
   sinceGainMs: number
 }
@@ -322,50 +343,62 @@ export interface CatchUp {
 /** What a leader knows of one follower. Invariant: matchIndex < nextIndex. */
 export interface Progress {
   /**
-   * The follower's disk has the leader's log up to here. Never decreases: a disk keeps what its replica has acknowledged, so a lower value
-   * is from an old message.
+   * The follower has the leader's log on disk up to this index. It never decreases: a disk keeps what its replica has
+   * acknowledged, so a lower value comes from a stale message.
    */
   matchIndex: LogIndex
   /** The next entry to send. */
   nextIndex: LogIndex
   /**
-   * `probe`: one append at a time, until one matches. `replicate`: several appends in flight, each directly after the last. `state-image`: the
-   * entries that it needs are compacted, and it gets no appends until it has the state image.
+   * How the leader sends entries to this follower:
+   * - `probe`: one append at a time, until one matches.
+   * - `replicate`: several consecutive appends may be in flight.
+   * - `state-image`: the entries that the follower needs are compacted, so it gets no appends until it has the state
+   *   image.
    */
   mode: 'probe' | 'replicate' | 'state-image'
   /** Last entry of each append in flight, in order. */
   inFlight: LogIndex[]
-  /** The store is reading older entries for it. */
+  /** Whether the store is reading older entries for this follower. */
   loading: boolean
-  /** Time since its last message in this term, without announced pauses. */
+  /** The time since the follower's last message in this term, excluding announced pauses. */
   silentMs: number
-  /** What is left of the announced pause that it has acknowledged, or of the time that a new Paxos leader allows for its first reply. */
+  /**
+   * The remainder of the pause that the follower has acknowledged, or of the time that a new Paxos leader allows for
+   * the first reply.
+   */
   restMs: number
-  /** The last leadership check that it has replied to. */
+  /** The last leadership check that the follower has replied to. */
   round: number
   /** Defined in mode `state-image`. */
   outgoing: OutgoingStateImage | undefined
   /** Defined after a state image, until the follower has made no progress for `catchUpPatienceMs`. */
   catchUp: CatchUp | undefined
-  /** Paxos: defined until the follower has the leader's opening entry. So long it gets one append at a time, of a size that fits its link. */
+  /**
+   * Paxos: set until the follower has the leader's opening entry. Until then it gets one append at a time, sized to fit
+   * its link.
+   */
   pages: PageSize | undefined
-  /** Whether it counts for majorities. */
+  /** Whether the follower counts towards a majority. */
   votes: boolean
-  /** Time since its removal was committed; undefined for a member. */
+  /** The time since the follower's removal was committed. Undefined for a member. */
   leavingMs: number | undefined
 }
 
 export type Ballot = 'pending' | 'granted' | 'refused'
 
-/** A state image that is sent to one follower in chunks. Each one is sent when the one before is on the follower's disk. */
+/**
+ * A state image that is being sent to one follower in chunks. Each chunk is sent once the previous one is on the
+ * follower's disk.
+ */
 export interface OutgoingStateImage {
   /** Undefined until the store has written the state image. */
   header: StateImageHeader | undefined
   /** The chunk that is being read or sent follows this position. */
   after: string
-  /** Checksum over all values up to there. */
+  /** The checksum over all values up to `after`. */
   checksum: number
-  /** Most bytes of the next chunk: fewer on a slow link, where heartbeats wait behind it. */
+  /** The maximum size of the next chunk. It is smaller on a slow link, because heartbeats wait behind the chunk. */
   maxBytes: number
   /** The chunk that is being read or sent; undefined when the next is due. */
   chunk: OutgoingChunk | undefined
@@ -373,17 +406,21 @@ export interface OutgoingStateImage {
 }
 
 export interface OutgoingChunk {
-  /** The first leadership check after it was sent; undefined while it is being read. */
+  /** The first leadership check after the chunk was sent. Undefined while the chunk is being read. */
   round: number | undefined
-  /** Time since it was requested from the store, then since it was sent. */
+  /** The time since the chunk was sent or, until then, since it was requested from the store. */
   elapsedMs: number
-  /** Time since the follower replied to a heartbeat that was sent after it; undefined before. */
+  /** The time since the follower replied to a heartbeat that was sent after the chunk. Undefined until it has. */
   overtakenMs: number | undefined
 }
 
 /**
- * A chunk that a follower has received, one at a time. `arrived`: waits for the disk. `staging`: is being written. `complete`: the last one
- * is on disk. `installing`: the state image replaces log and space. The leader gets a reply after each.
+ * The chunk that a follower is processing. It handles one chunk at a time, and replies to the leader after each. The
+ * phases are:
+ * - `arrived`: the chunk waits for the disk.
+ * - `staging`: the chunk is being written.
+ * - `complete`: the last chunk is on disk.
+ * - `installing`: the state image is replacing the log and the space.
  */
 export interface IncomingStateImage {
   readonly chunk: StateImageChunk

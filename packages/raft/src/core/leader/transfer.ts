@@ -45,7 +45,10 @@ export function resign(state: RaftState, why: string, effects: Effect[]): void {
     }
 }
 
-/** Advances the timers of a transfer. The target may be dead or slow, or the request lost: after the shortest election time-out this replica leads on. */
+/**
+ * Advances the timers of a transfer. The target may be dead or slow, or the request may be lost, so the transfer ends
+ * after the shortest election timeout. This replica then remains the leader, unless it is resigning.
+ */
 export function waitForTransfer(state: RaftState, elapsedMs: number, effects: Effect[]): void {
   const { transfer, role, settings } = state
   if (transfer === undefined) return
@@ -60,7 +63,10 @@ export function waitForTransfer(state: RaftState, elapsedMs: number, effects: Ef
   }
 }
 
-/** Whether this replica follows the sender in this term, and may start an election at its request. One that stops does not. */
+/**
+ * Whether this replica follows the sender in this term, and may start an election at its request. A replica that is
+ * stopping may not.
+ */
 export function isTransferTarget(state: RaftState, from: ReplicaId, { term }: TimeoutNow): boolean {
   const { role, hardState, isVoter, shutdown } = state
   return (
@@ -83,8 +89,8 @@ export function endTransfer(state: RaftState, outcome: TransferOutcome, effects:
 }
 
 /**
- * Returns the next target, which has the whole log. Unless the operator named one, it is the replica that was tried least often, since a replica that stops
- * starts no election, and sends no reply either.
+ * Returns the next target, which must have the whole log. Unless the operator named one, it is the replica that was
+ * tried least often, because a replica that is stopping ignores the request without replying.
  */
 export function nextTarget(state: RaftState, role: Leader, { to, triedTargets }: Transfer): ReplicaId | undefined {
   const timesTried = (voter: ReplicaId): number => triedTargets.filter((one) => one === voter).length

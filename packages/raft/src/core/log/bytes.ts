@@ -1,8 +1,9 @@
 import { MalformedMessageError } from './errors.ts'
 
 /**
- * Writes numbers and byte strings one after another. A number takes seven bits a byte, the lowest first (LEB128). Small buffers come from
- * Node's pool, because allocating one for each entry would cost more than writing the entry.
+ * Writes a sequence of numbers and byte strings. Numbers are encoded with seven bits per byte, lowest bits first
+ * (LEB128). Small buffers come from Node's pool, because allocating one for each entry would cost more than writing the
+ * entry.
  */
 export class ByteWriter {
   #buffer: Uint8Array
@@ -49,7 +50,10 @@ export class ByteWriter {
   }
 }
 
-/** Reads what a ByteWriter wrote. @throws MalformedMessageError when the bytes are anything else. */
+/**
+ * Reads what a `ByteWriter` wrote.
+ * @throws MalformedMessageError if the bytes are malformed.
+ */
 export class ByteReader {
   readonly #buffer: Uint8Array
   #position = 0

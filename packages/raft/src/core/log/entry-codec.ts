@@ -3,10 +3,10 @@ import { type Entry, type LogIndex, originOf, type Term } from './entry.ts'
 import { MalformedMessageError } from './errors.ts'
 import { decodeMembership } from './membership.ts'
 
-/** First byte of each message, and of an entry that is stored alone. */
+/** The first byte of each message, and of each entry that is stored outside a block. */
 export const version = 1
 
-/** The kind's byte in an encoded entry is its index here. New kinds are appended. */
+/** An entry's kind is encoded as its index in this list. Add new kinds at the end. */
 const entryKinds = ['noop', 'command', 'members'] as const satisfies readonly Entry['kind'][]
 
 export function checkVersion(reader: ByteReader): void {
@@ -19,7 +19,7 @@ export function writeEntry(writer: ByteWriter, entry: Entry): void {
   writer.number(entry.term).byte(entryKinds.indexOf(entry.kind)).bytes(entry.command)
 }
 
-/** @throws MalformedMessageError when the bytes are no entry. */
+/** @throws MalformedMessageError if the bytes are not an entry. */
 export function readEntry(reader: ByteReader, index: LogIndex): Entry {
   const term = reader.number() as Term
   const kind = entryKinds[reader.byte()]
@@ -29,13 +29,13 @@ export function readEntry(reader: ByteReader, index: LogIndex): Entry {
   return { term, index, kind, command }
 }
 
-/** Writes an entry of Paxos, which may have been proposed again. */
+/** Writes a Paxos entry together with its origin, because it may have been proposed again in a later term. */
 export function writeProposedEntry(writer: ByteWriter, entry: Entry): void {
   writeEntry(writer, entry)
   writer.number(originOf(entry))
 }
 
-/** @throws MalformedMessageError when the bytes are no entry of Paxos. */
+/** @throws MalformedMessageError if the bytes are not a Paxos entry. */
 export function readProposedEntry(reader: ByteReader, index: LogIndex): Entry {
   const entry = readEntry(reader, index)
   const origin = reader.number() as Term
@@ -45,8 +45,8 @@ export function readProposedEntry(reader: ByteReader, index: LogIndex): Entry {
 }
 
 /**
- * Reads an entry that is stored alone, as in stores of version 1 and 2. Its index is its key.
- * @throws MalformedMessageError when the bytes are no entry, or one of another version.
+ * Decodes an entry that is stored outside a block, as in stores of versions 1 and 2. Its index is its key.
+ * @throws MalformedMessageError if the bytes are not an entry, or are of another version.
  */
 export function decodeEntry(bytes: Uint8Array, index: LogIndex): Entry {
   const reader = new ByteReader(bytes)

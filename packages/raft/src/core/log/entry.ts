@@ -1,4 +1,4 @@
-/** Upper estimate of what an entry takes beside its command, in messages and in memory. */
+/** An upper estimate of an entry's size excluding its command, in messages and in memory. */
 export const entryOverheadBytes = 24
 
 export function plus(index: LogIndex, count: number): LogIndex {

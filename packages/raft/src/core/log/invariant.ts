@@ -8,7 +8,7 @@ export function invariant(condition: boolean, what: string): asserts condition {
   if (!condition) throw brokenInvariant(what)
 }
 
-/** Returns the error of `invariant`, for frequent checks whose text is expensive to build. */
+/** Returns the error that `invariant` throws. Use it for frequent checks whose message is expensive to build. */
 export function brokenInvariant(what: string): InvariantError {
   return new InvariantError(`Broken invariant of Raft: ${what}`)
 }

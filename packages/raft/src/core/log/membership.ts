@@ -16,21 +16,25 @@ export interface PlacedMembership extends Membership {
   readonly index: LogIndex
 }
 
-/** Upper limit of a group's members, learners included: a leader sends everything to each of them. */
+/**
+ * The maximum number of members in a group, learners included. It is limited because a leader sends everything to each
+ * member.
+ */
 export const maxReplicas = 16
 
-/** Longest id of a replica. */
+/** The maximum length of a replica id. */
 export const maxReplicaIdBytes = 64
 
-/** Characters that a token of a subject may have on every bus, and that sort alike everywhere. */
+/** The characters that every bus allows in a subject token, and that sort the same way everywhere. */
 const replicaIdPattern = /^[\x21-\x7e]+$/
 
 const notForTokens = /[.*>]/
 
 /**
- * The membership in a new store. A group begins with an odd number of voters: one more would cost a replica and tolerate no further loss. A
- * replica that joins an existing group has no `members`; it follows the first leader that sends it the log.
- * @throws ConfigurationError when the group is impossible. Nothing was written.
+ * Returns the membership of a new store. A group begins with an odd number of voters, because one more voter would not
+ * let it tolerate another failure. A replica that joins an existing group has no `members`, and follows the first
+ * leader that sends it the log.
+ * @throws ConfigurationError if the members are invalid. Nothing was written.
  */
 export function foundingMembership(members: readonly ReplicaId[], replica: ReplicaId): PlacedMembership {
   checkIds([replica, ...members])
@@ -59,8 +63,8 @@ export function foundingMembership(members: readonly ReplicaId[], replica: Repli
 }
 
 /**
- * @throws ConfigurationError when one of them cannot be a replica's id: no message could be addressed to it, and no membership with it
- * decoded.
+ * @throws ConfigurationError if an id is not a valid replica id. No message could be addressed to such a replica, and a
+ * membership that contains it could not be decoded.
  */
 export function checkIds(ids: readonly ReplicaId[]): void {
   const bad = ids.find((id) => !isReplicaId(id))
@@ -93,7 +97,7 @@ export function encodeMembership({ voters, learners }: Membership): Uint8Array {
   return writer.written()
 }
 
-/** @throws MalformedMessageError when the bytes are no membership. */
+/** @throws MalformedMessageError if the bytes are not a membership. */
 export function decodeMembership(command: Uint8Array): Membership {
   const reader = new ByteReader(command)
   const voters = readIds(reader)
@@ -127,8 +131,9 @@ export interface MembershipChange {
 export type Unchangeable = 'alreadyMember' | 'alreadyVoter' | 'notLearner' | 'notMember' | 'lastVoter' | 'tooMany'
 
 /**
- * Returns the membership after a change by at most one voter. So each majority before the change shares a replica with each majority after
- * it, and no two leaders can be elected, or entries committed, independently (dissertation, section 4.1, figure 4.3).
+ * Returns the membership after a change, which adds or removes at most one voter. Every majority before the change
+ * therefore shares a replica with every majority after it, so the two cannot independently elect leaders or commit
+ * entries (dissertation, section 4.1, figure 4.3).
  */
 export function changed(
   { voters, learners }: Membership,

@@ -15,18 +15,21 @@ export interface StateSpace {
 /** The state machine that the log replicates. It must be deterministic: the same commands in the same order must produce the same state on every replica. */
 export interface StateMachine<Result> {
   /**
-   * Checks a space that another version may have written: at start, and after a state image was installed. If it throws, the replica does not
-   * start, or stops, before the machine applies anything to data that it cannot read.
+   * Checks a space that another version may have written. It is called at startup, and after a state image is
+   * installed. If it throws, the replica fails to start or stops, so the machine never applies commands to data that it
+   * cannot read.
    */
   check?(space: Pick<StateSpace, 'get'>): void
   /**
-   * Checks a command before it enters the log. If it throws, `propose` rejects with that error and nothing else happens. Refuse here
-   * whatever `apply` cannot apply: in the log, such a command stops every replica that reaches it, again at each start.
+   * Checks a command before it enters the log. If it throws, `propose` rejects with that error and nothing else
+   * happens. Refuse here whatever `apply` cannot handle, because once such a command is in the log, it stops every
+   * replica that reaches it, again after every restart.
    */
   checkCommand?(command: Uint8Array): void
   /**
-   * Applies one committed command, and returns the result that `propose` resolves with. Reads and writes nothing but `space`, and uses no
-   * randomness and no clock. If it throws, the replica stops, because replicas could diverge otherwise; see `checkCommand`.
+   * Applies one committed command, and returns the result that `propose` resolves with. It must access nothing but
+   * `space`, and must not use randomness or a clock. If it throws, the replica stops, because replicas could otherwise
+   * diverge. See `checkCommand`.
    */
   apply(space: StateSpace, index: LogIndex, command: Uint8Array): Result
 }
@@ -36,7 +39,10 @@ export const maxKeyLength = 400
 
 const keyPattern = /^[\x20-\x7e]+$/
 
-/** One message carries a whole value of a state image: this is half of NATS' default payload, and twice the largest command. */
+/**
+ * The maximum size of a value. One message of a state image must carry a whole value. This limit is half of the default
+ * NATS payload, and twice the largest command.
+ */
 export const maxValueBytes: number = 512 * 1024
 
 export function isSpaceKey(key: string): boolean {

@@ -6,8 +6,9 @@ import type { PlacedMembership } from './membership.ts'
 import { isSpaceKey } from './space.ts'
 
 /**
- * Identifies the state in a state image: the space after all entries up to `index`. `term` is that of the last one. The same index and term
- * mean the same bytes from any sender (Raft paper, section 7; log matching, section 5.3).
+ * Identifies a state image, which is the space after all entries up to `index` were applied. `term` is the term of the
+ * entry at `index`. State images with the same index and term have the same bytes, whichever replica sends them (Raft
+ * paper, section 7; log matching, section 5.3).
  */
 export interface StateImageHeader {
   readonly index: LogIndex
@@ -23,7 +24,7 @@ export function isSameStateImage(one: StateImageHeader, other: StateImageHeader)
 /** Values of the space, sorted by key. */
 export type SpaceValues = readonly (readonly [key: string, value: Uint8Array])[]
 
-/** Upper estimate of what a value takes in a chunk beside key and value. */
+/** An upper estimate of the space that a value needs in a chunk, in addition to its key and its bytes. */
 export const valueOverheadBytes = 16
 
 export function valuesBytes(values: SpaceValues): number {
@@ -36,7 +37,9 @@ export function encodeValues(values: SpaceValues): Uint8Array {
   return writer.written()
 }
 
-/** @throws MalformedMessageError when the bytes are no values, or do not follow the key `after`. */
+/**
+ * @throws MalformedMessageError if the bytes are not a list of values, or if their keys do not follow `after` in order.
+ */
 export function readValues(reader: ByteReader, after: string): SpaceValues {
   const count = reader.number()
   if (count > reader.remaining) throw new MalformedMessageError(`it has no room for ${count} values`)
@@ -51,12 +54,18 @@ export function readValues(reader: ByteReader, after: string): SpaceValues {
   return values
 }
 
-/** Returns the checksum of a state image's values up to these, given that of the values before them. It exposes missing and repeated values. */
+/**
+ * Extends the checksum of a state image's earlier values with these values. The checksum detects missing and repeated
+ * values.
+ */
 export function checksumAfter(checksum: number, values: SpaceValues): number {
   return crc32(encodeValues(values), checksum)
 }
 
-/** The part of an incoming state image that is on disk. Its values are no part of the space until the state image is installed. */
+/**
+ * The part of an incoming state image that is on disk. Its values are not part of the space until the state image is
+ * installed.
+ */
 export interface StagedStateImage {
   readonly header: StateImageHeader
   /** The last staged key; empty when there is none. */

@@ -9,7 +9,7 @@ import { chainAfter, proposedIn, putEntry } from './slots.ts'
 
 // The acceptor's part of phase 2: it accepts what a leader proposes.
 
-/** Accepts a leader's proposals one by one, and none before all earlier ones. */
+/** Accepts a leader's entries in order. No entry is accepted before all earlier ones. */
 export function receiveAppend(state: RaftState, from: ReplicaId, append: Append, effects: Effect[]): void {
   const { term, prevIndex, prevTerm, entries, commitIndex } = append
   const role = follow(state, from, commitIndex, effects)
@@ -27,8 +27,9 @@ export function receiveAppend(state: RaftState, from: ReplicaId, append: Append,
 }
 
 /**
- * Accepts the entries up to `index` under the leader's number without receiving them again, if this replica already has them. That is so if its entry there
- * has the leader's origin, and each of its entries up to there follows the one before (step 1 of the argument in slots.ts).
+ * Accepts the entries up to `index` under the leader's proposal number without receiving them again, if this replica
+ * already has them. It has them if its entry at `index` has the same origin as the leader's, and each of its entries up
+ * to that one follows its predecessor (step 1 of the argument in slots.ts).
  * @returns the last index, at most `index`, up to which this log may equal the leader's
  */
 function acceptOwnEntries(state: RaftState, role: Follower, index: LogIndex, origin: Term): LogIndex {
@@ -47,8 +48,9 @@ function acceptOwnEntries(state: RaftState, role: Follower, index: LogIndex, ori
 }
 
 /**
- * Processes a heartbeat. After a restart under the same number a replica has forgotten which entries are the leader's, and learns from the
- * heartbeat what it has acknowledged. Its log does not show that, because committed entries keep older numbers.
+ * Handles a heartbeat. A replica that restarts under the same proposal number has forgotten which entries came from the
+ * leader, and learns from the heartbeat what it has acknowledged. Its log cannot show that, because committed entries
+ * keep their older numbers.
  */
 export function receiveLeaderHeartbeat(
   state: RaftState,
@@ -63,7 +65,8 @@ export function receiveLeaderHeartbeat(
   // While a state image is being installed, nothing may be committed: the state image would then be older than what is applied.
   if (!isInstalling(state) && matchIndex > role.receivedIndex && matchIndex <= lastIndexOf(log))
     role.receivedIndex = matchIndex
-  // Entries that are being replaced do not count as durable, though the disk has held the leader's.
+  // Pass the last index rather than the durable one. Entries that are being replaced do not count as durable, although
+  // the disk has held the leader's version of them.
   receiveHeartbeat(state, from, heartbeat, lastIndexOf(log), effects)
 }
 

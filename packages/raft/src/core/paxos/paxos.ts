@@ -32,14 +32,15 @@ import {
 import { asFirstProposed, keepEntriesAfter, lastIndexToWrite, openIndexOf, originAt } from './slots.ts'
 
 /**
- * Multi-Paxos (Lamport, Paxos Made Simple, 2001): any replica may lead, and first learns what a majority has accepted. A term is the number
- * of a proposal, an index is an instance.
+ * Multi-Paxos (Lamport, Paxos Made Simple, 2001). Any replica may lead, but must first learn what a majority has
+ * accepted. A term is a proposal number, often just called "number" in this folder, and each log index is one instance
+ * of Paxos.
  */
 export const paxos: Consensus = { name: 'paxos', foreignKinds: new Set(['requestVote', 'missingEntries']), step }
 
 function step(state: RaftState, events: readonly Event[]): readonly Effect[] {
   const effects: Effect[] = []
-  for (const event of events) take(state, event, effects)
+  for (const event of events) handleEvent(state, event, effects)
   advanceCommitIndex(state)
   applyCommitted(state, effects)
   measureLag(state, true)
@@ -55,8 +56,8 @@ function step(state: RaftState, events: readonly Event[]): readonly Effect[] {
 }
 
 /**
- * Replaces the terms of the entries in an append by their origins, so that it is an append of Raft. The receiver knows that the leader
- * proposes all of them under its own number.
+ * Replaces the terms of the entries in an append with their origins, which gives it the format of a Raft append.
+ * Nothing is lost, because the receiver knows that the leader proposes all entries under its own number.
  */
 function asAppendOfRaft({ log }: RaftState, effect: Effect): Effect {
   if (effect.kind !== 'send' || effect.message.kind !== 'append') return effect
@@ -66,7 +67,7 @@ function asAppendOfRaft({ log }: RaftState, effect: Effect): Effect {
   return { ...effect, message: { ...message, prevTerm, entries: entries.map(asFirstProposed) } }
 }
 
-function take(state: RaftState, event: Event, effects: Effect[]): void {
+function handleEvent(state: RaftState, event: Event, effects: Effect[]): void {
   wakeFor(state, event)
   const isLeader = state.role.kind === 'leader'
   switch (event.kind) {
@@ -80,7 +81,7 @@ function take(state: RaftState, event: Event, effects: Effect[]): void {
       return
     }
     case 'loaded': {
-      // Later entries may be replaced in memory, and not on disk yet.
+      // Use only entries up to `baseIndex`. Later ones may have been replaced in memory, but not yet on disk.
       const entries = event.entries.filter(({ index }) => index <= state.log.baseIndex)
       if (isLeader) dispatchEvent(state, { ...event, entries }, effects)
       else promiseLoaded(state, { ...event, entries }, effects)
@@ -127,7 +128,7 @@ function tick(state: RaftState, elapsedMs: number, chance: number, effects: Effe
   heartbeatWhenDue(state, elapsedMs, effects)
 }
 
-/** Compares numbers, then processes the message. Any higher number ends the role. */
+/** Compares proposal numbers, then processes the message. A higher number makes this replica a follower. */
 function receive(state: RaftState, from: ReplicaId, message: Message, effects: Effect[]): void {
   const { term } = state.hardState
   if (message.term < term) {

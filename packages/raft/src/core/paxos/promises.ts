@@ -14,7 +14,10 @@ import { type Entry, type LogIndex, plus, type ReplicaId } from '../log/entry.ts
  */
 export const pingBase: LogIndex = (2 ** 52) as LogIndex
 
-/** Promises a number to one proposer, and replies with a page. From now on this replica accepts nothing under a lower number. */
+/**
+ * Promises a proposal number to one proposer, and replies with a page. From now on this replica accepts nothing under a
+ * lower number.
+ */
 export function receivePrepare(state: RaftState, from: ReplicaId, { from: first }: Prepare, effects: Effect[]): void {
   const { log, hardState, settings } = state
   const { term, votedFor } = hardState
@@ -73,8 +76,8 @@ function sendPage(
 }
 
 /**
- * Postpones this replica's own election, unless the proposer still lacks committed entries. Such a proposer may need a long time, and keeps what it has
- * learned if a replica with a better log takes over.
+ * Postpones this replica's own election, unless the proposer still lacks committed entries. Such a proposer may need a
+ * long time, and it keeps what it has learned if a replica with a more complete log takes over.
  */
 function waitForProposer(state: RaftState, promising: Promising): void {
   promising.sinceRequestMs = promising.isCatchingUp ? Infinity : 0
@@ -101,7 +104,7 @@ export function promiseLoaded(state: RaftState, event: Event & { readonly kind: 
   sendPage(state, promising, to, prevIndex, entries, effects)
 }
 
-/** Refuses a proposer that lacks compacted entries, and starts an own election with the next tick. */
+/** Refuses a proposer that lacks compacted entries, and makes this replica start its own election at the next tick. */
 export function refuseCompacted(
   state: RaftState,
   { to }: Event & { readonly kind: 'compacted' },

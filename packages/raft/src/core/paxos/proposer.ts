@@ -19,7 +19,10 @@ import { dropFrom, follows, openingAfter, originAt, proposedIn, putEntry } from 
 /** A candidate that lacks more entries than this gives way to the replicas that have them. */
 const maxCandidateLag = 256
 
-/** The most election timeouts for which a proposer waits for a page before it lets other replicas take over. */
+/**
+ * The maximum number of election timeouts for which a proposer waits for a page before it lets other replicas take
+ * over.
+ */
 const maxPatience = 16
 
 /** Advances the timers of a replica that does not lead. */
@@ -35,7 +38,10 @@ export function waitForLeader(state: RaftState, elapsedMs: number, chance: numbe
   else probeLeader(state, effects)
 }
 
-/** Supports any replica if this one knows no live leader or proposer, and has no better claim itself. */
+/**
+ * Grants a pre-vote to any replica, provided that this replica knows no live leader or proposer, and is not a better
+ * candidate itself.
+ */
 export function receiveRequestPreVote(
   state: RaftState,
   from: ReplicaId,
@@ -64,14 +70,14 @@ export function receivePreVoteReply(state: RaftState, from: ReplicaId, reply: Pr
     receiveBallot(state, role, from, reply.granted, effects)
 }
 
-/** Starts at once, at the request of a leader that hands over. */
+/** Starts phase 1 immediately, at the request of a leader that is handing over. */
 export function receiveTimeoutNow(state: RaftState, from: ReplicaId, message: TimeoutNow, effects: Effect[]): void {
   if (!isInstalling(state) && isTransferTarget(state, from, message)) prepare(state, true, effects)
 }
 
 /**
- * Takes the next number, and requests the promise of all acceptors. They reply with what they have accepted, from the first entry that this
- * replica is not sure of.
+ * Takes the next proposal number, and asks all acceptors to promise it. They reply with the entries that they have
+ * accepted, starting at the first index that this replica is unsure about.
  */
 function prepare(state: RaftState, isTransfer: boolean, effects: Effect[]): void {
   enterTerm(state, nextTerm(state), state.id)
@@ -98,8 +104,9 @@ function prepare(state: RaftState, isTransfer: boolean, effects: Effect[]): void
 }
 
 /**
- * Returns the first index at which an acceptor may have a better entry than this proposer. Committed entries are final. An entry that this replica has accepted
- * under the number directly before its own cannot be beaten either, because no acceptor can report a higher number, and a number has one entry at each index.
+ * Returns the first index at which an acceptor may have an entry that supersedes this proposer's. Committed entries are
+ * final. An entry that this replica accepted under the number directly before its own cannot be superseded either,
+ * because no acceptor can report a higher number, and each number has only one entry per index.
  */
 function firstUnknownIndex({ log, commitIndex, hardState }: RaftState): LogIndex {
   let index = plus(commitIndex, 1)
@@ -134,14 +141,17 @@ function waitForPages(state: RaftState, role: Preparing, elapsedMs: number, effe
     if (acceptor !== id && ballot !== 'refused') send(state, acceptor, ping, effects)
 }
 
-/** Requests the page that begins at `from`, or later if this replica has learned in the meantime that these entries are committed. */
+/**
+ * Requests the page that begins at `first`, or at a later index if this replica has since learned that those entries
+ * are committed.
+ */
 function requestPage(state: RaftState, role: Preparing, acceptor: ReplicaId, first: LogIndex, effects: Effect[]): void {
   const from = Math.max(first, state.commitIndex + 1) as LogIndex
   role.requests.set(acceptor, { from, pingsBefore: role.pings })
   send(state, acceptor, { kind: 'prepare', term: state.hardState.term, from, isTransfer: role.isTransfer }, effects)
 }
 
-/** Counts the own promise once it is on disk. */
+/** Counts this replica's own promise once it is on disk. */
 export function countOwnPromise(state: RaftState, effects: Effect[]): void {
   const { role } = state
   if (role.kind === 'preparing' && isHardStateDurable(state)) receiveBallot(state, role, state.id, true, effects)
@@ -171,7 +181,7 @@ export function receivePromise(state: RaftState, from: ReplicaId, page: PromiseP
   else requestPage(state, role, from, plus(first, page.entries.length), effects)
 }
 
-/** Adds the next committed entry to the own log. */
+/** Adds the next committed entry to this replica's log. */
 function learn(state: RaftState, entry: Entry): void {
   putEntry(state, entry)
   state.commitIndex = entry.index
@@ -196,9 +206,12 @@ function receiveBallot(
 }
 
 /**
- * Proposes what was found and is not known to be committed again, under the own number, and then an opening entry. The leader serves once
- * that is committed. From the first entry that does not follow the one before it, nothing is proposed again: a committed entry follows all
- * that its leader had proposed before it, and these were found, too.
+ * Proposes again, under this replica's number, the entries that were found and are not known to be committed, and then
+ * appends an opening entry. The leader serves once that entry is committed.
+ *
+ * It stops proposing at the first entry that does not follow its predecessor. Such an entry cannot be committed,
+ * because a committed entry follows everything that its leader proposed before it, and all of that would have been
+ * found too.
  */
 function startLeading(state: RaftState, { found, elapsedMs }: Preparing, effects: Effect[]): void {
   const { log, commitIndex, hardState, settings } = state
@@ -215,8 +228,9 @@ function startLeading(state: RaftState, { found, elapsedMs }: Preparing, effects
   dropFrom(state, index)
   const role = createLeader(state, index)
   appendOwn(state, role, 'noop', openingAfter(before))
-  // Pages of the remaining acceptors may still fill the link. A leader that stepped down for the silence behind them would collect all pages again, and
-  // encounter the same silence. So the first replies may be late by as long as the pages took.
+  // Pages from the remaining acceptors may still fill the link and delay their replies. A leader that stepped down
+  // because of that silence would collect all pages again, and meet the same silence. So the first replies may be late
+  // by as long as the pages took.
   const restMs = Math.min(elapsedMs, maxPatience * settings.electionTimeoutMaxMs)
   // The first append has only the opening entry, because a follower that has the entries before it accepts them without receiving them again.
   for (const peer of state.peers) {
@@ -232,7 +246,7 @@ function startLeading(state: RaftState, { found, elapsedMs }: Preparing, effects
   changeRole(state, role, 'the election was won', effects)
 }
 
-/** Returns the one with the higher number: if either was committed, it was this one. */
+/** Returns the entry with the higher proposal number. If either entry was committed, it is that one. */
 function newest(own: Entry | undefined, reported: Entry | undefined): Entry | undefined {
   return (reported?.term ?? 0) > (own?.term ?? 0) ? reported : own
 }

@@ -32,8 +32,8 @@ import { invariant } from '../log/invariant.ts'
 // An append contains only origins, because a leader proposes all entries under its own number. So it has the format of Raft's.
 
 /**
- * Accepts an entry. It replaces only the one at its index: later entries stay, because they may be committed. From its index on, the log no
- * longer counts as written.
+ * Accepts an entry. It replaces only the entry at the same index. Later entries stay, because they may be committed.
+ * The log from that index on no longer counts as written.
  */
 export function putEntry(state: RaftState, entry: Entry): void {
   const { log, write, commitIndex } = state
@@ -57,19 +57,22 @@ export function dropFrom({ log, write }: RaftState, index: LogIndex): void {
   if (write !== undefined && write.lastIndex >= index) write.lastIndex = plus(index, -1)
 }
 
-/** Returns the origin of an entry in memory, or of the one directly before these. */
+/** Returns the origin of an entry in memory, or of the entry at `baseIndex`. */
 export function originAt(log: LogTail, index: LogIndex): Term | undefined {
   const entry = log.entries[index - log.baseIndex - 1]
   if (entry !== undefined) return originOf(entry)
   return index === log.baseIndex ? log.baseTerm : undefined
 }
 
-/** Returns the command of an opening entry, which follows an entry of the origin `before`. */
+/** Returns the command of an opening entry whose predecessor has the origin `before`. */
 export function openingAfter(before: Term): Uint8Array {
   return new ByteWriter(8).number(before).written()
 }
 
-/** Whether an entry can follow one of the origin `before`: the same leader first proposed both, or it began with this one. */
+/**
+ * Whether an entry follows a predecessor with the origin `before`. It does if the same leader first proposed both, or
+ * if it is an opening entry that names that origin.
+ */
 export function follows(entry: Entry, before: Term): boolean {
   if (entry.kind !== 'noop') return originOf(entry) === before
   return Buffer.compare(entry.command, openingAfter(before)) === 0
@@ -85,7 +88,10 @@ export function chainAfter(log: LogTail, after: LogIndex, upTo: LogIndex): reado
   return end < 0 ? entries : entries.slice(0, end)
 }
 
-/** Restores the entries after a state image to the log: they may be committed, and this disk may be needed for their majority. */
+/**
+ * Puts the entries that follow an installed state image back into the log. They may be committed, and their majority
+ * may depend on this disk.
+ */
 export function keepEntriesAfter(state: RaftState, before: RaftState['log']): void {
   const { log } = state
   for (const entry of before.entries) if (entry.index > log.baseIndex) push(log, entry)
@@ -100,15 +106,15 @@ export function lastIndexToWrite({ role, log, commitIndex }: RaftState): LogInde
 }
 
 /**
- * Returns the index up to which the log may be committed. Once an entry of this term is committed, those of earlier leaders are committed
- * before it, or never.
+ * Returns the highest index that may be committed. Once an entry of this term is committed, each entry of an earlier
+ * leader is either committed before it, or never will be.
  */
 export function openIndexOf({ role, log, commitIndex, hardState }: RaftState): LogIndex {
   const isOpened = role.kind === 'follower' && originAt(log, commitIndex) === hardState.term
   return isOpened ? role.receivedIndex : lastIndexOf(log)
 }
 
-/** Returns an entry as this number's proposal. */
+/** Returns the entry as proposed under the number `term`, with its origin preserved. */
 export function proposedIn(term: Term, entry: Entry): Entry {
   invariant(entry.term <= term, `entry ${entry.index} was not proposed under a number above ${term}`)
   return entry.term === term ? entry : { ...entry, term, origin: originOf(entry) }

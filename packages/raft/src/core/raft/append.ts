@@ -54,8 +54,9 @@ function contradictsReceived(state: RaftState, { receivedIndex }: Follower, appe
 }
 
 /**
- * Appends entries that the log lacks. Those that are there already stay, with all that follow: an old append must not remove newer entries
- * (Raft paper, section 5.3).
+ * Appends the entries that the log lacks, and removes entries that conflict with them. Entries that already match are
+ * kept, and so is everything after them, because a stale append must not remove newer entries (Raft paper, section
+ * 5.3).
  */
 export function take(state: RaftState, entries: readonly Entry[]): void {
   const { log } = state
@@ -74,7 +75,7 @@ export function take(state: RaftState, entries: readonly Entry[]): void {
   }
 }
 
-/** Refuses entries. The hint skips all those whose term the sender cannot have at their position. */
+/** Refuses an append. The hint skips all entries whose term the sender cannot have at their position. */
 export function refuse(
   state: RaftState,
   from: ReplicaId,

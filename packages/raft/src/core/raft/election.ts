@@ -22,9 +22,10 @@ export function waitForLeader(state: RaftState, elapsedMs: number, chance: numbe
 }
 
 /**
- * Whether this replica may start an election: it is a voter, or was one before changes that it does not know to be committed. If such a
- * change removes it, it campaigns without voting for itself: as long as no other replica has the change, no other can be elected
- * (dissertation, section 4.2.2, figure 4.6). While it installs a state image it lacks committed entries, and does not campaign.
+ * Whether this replica may start an election. It may if it is a voter, or was one before a change that it does not know
+ * to be committed. If such a change removes it, it campaigns without counting its own vote, because no other replica
+ * can be elected as long as none of them has the change (dissertation, section 4.2.2, figure 4.6). A replica that is
+ * installing a state image lacks committed entries, so it does not campaign.
  */
 function mayCampaign(state: RaftState): boolean {
   return !isInstalling(state) && state.memberships.some((membership) => isVoter(membership, state.id))
@@ -54,7 +55,10 @@ export function countOwnVote(state: RaftState, effects: Effect[]): void {
   if (role.kind === 'candidate' && isHardStateDurable(state)) receiveBallot(state, role, state.id, true, effects)
 }
 
-/** Supports a replica whose log is at least as complete as this one. Another one learns why it is refused, unless there is a leader. */
+/**
+ * Grants a pre-vote to a replica whose log is at least as complete as this one. If the sender's log is behind and there
+ * is no leader, it also gets a `voteReply`, which prompts it to request the missing entries.
+ */
 export function receiveRequestPreVote(
   state: RaftState,
   from: ReplicaId,
@@ -68,7 +72,10 @@ export function receiveRequestPreVote(
   answerPreVote(state, from, request, isComplete && !isOutranked(state, from, request), effects)
 }
 
-/** Whether this replica and the sender request pre-votes at the same time with equal logs, and this one goes first. */
+/**
+ * Whether this replica and the sender request pre-votes at the same time with equal logs, and this replica has
+ * precedence.
+ */
 function isOutranked(state: RaftState, from: ReplicaId, request: RequestPreVote): boolean {
   const { log } = state
   return outranks(state, from) && request.lastIndex === lastIndexOf(log) && request.lastTerm === lastTermOf(log)

@@ -19,9 +19,9 @@ import type { Entry, LogIndex } from '../log/entry.ts'
 import { changed, encodeMembership, isMember, type Membership, type MembershipChange } from '../log/membership.ts'
 
 /**
- * Appends a change of the membership, or refuses it. One change at a time, and none before an entry of the leader's own term is committed:
- * otherwise two leaders could each make a change that the other has not seen (dissertation, section 4.1, and its author's correction of
- * 2015).
+ * Appends a membership change, or refuses it. Only one change may be in progress, and none may start before an entry of
+ * the leader's own term is committed. Otherwise two leaders could each make a change that the other has not seen
+ * (dissertation, section 4.1, and its author's correction of 2015).
  */
 export function proposeChange(
   state: RaftState,
@@ -53,7 +53,7 @@ function nextMembership(state: RaftState, change: MembershipChange): Membership 
     if (progress !== undefined && isSilent(state, progress)) return 'silent'
     if (!isCaughtUp(state, progress)) return 'notCaughtUp'
   }
-  return changesVoters(change, state) && !isAlive(state, role, next) ? 'tooFewAlive' : next
+  return changesVoters(change, state) && !hasLiveMajority(state, role, next) ? 'tooFewAlive' : next
 }
 
 /** Whether a learner's log is nearly complete. A voter without the log would delay each commit (dissertation, section 4.2.1). */
@@ -67,10 +67,10 @@ function changesVoters({ kind, replica }: MembershipChange, state: RaftState): b
 }
 
 /**
- * Whether a majority of the next voters replies now: without one the change could never be committed, nor reverted. A follower that has not
- * replied to this leader yet does not count.
+ * Whether a majority of the new voters is responding. Without such a majority, the change could be neither committed
+ * nor reverted. A follower that has not yet replied to this leader does not count.
  */
-function isAlive(state: RaftState, { followers }: Leader, { voters }: Membership): boolean {
+function hasLiveMajority(state: RaftState, { followers }: Leader, { voters }: Membership): boolean {
   const alive = voters.filter((voter) => {
     const progress = followers.get(voter)
     if (progress === undefined) return voter === state.id
@@ -89,7 +89,7 @@ export function adopt(state: RaftState, entry: Entry): void {
   if (state.role.kind === 'leader') trackMembers(state, state.role)
 }
 
-/** Reverts memberships whose entries, from `index` on, are removed. */
+/** Reverts the memberships of the entries from `index` on, which are being removed. */
 export function rollBack(state: RaftState, index: LogIndex): void {
   if (membershipOf(state).index < index) return
   setMemberships(
@@ -98,7 +98,10 @@ export function rollBack(state: RaftState, index: LogIndex): void {
   )
 }
 
-/** Updates the followers of a leader after a change. It also sends to removed members, long enough for them to learn of their removal. */
+/**
+ * Updates a leader's followers after a membership change. Removed members are kept long enough to learn of their
+ * removal.
+ */
 export function trackMembers(state: RaftState, { followers }: Leader): void {
   const { voters } = membershipOf(state)
   for (const peer of state.peers) {
@@ -128,8 +131,8 @@ export function dropRemovedMembers(state: RaftState, elapsedMs: number, effects:
 }
 
 /**
- * Reports memberships that are committed and applied, and drops those before them. A leader that is removed resigns only then (dissertation,
- * section 4.2.2).
+ * Reports memberships that are committed and applied, and drops the earlier ones. A leader that was removed resigns
+ * only at this point (dissertation, section 4.2.2).
  */
 export function advanceMemberships(state: RaftState, effects: Effect[]): void {
   while (state.memberships.length > 1) {

@@ -18,10 +18,10 @@ import { isInstalling } from '../leader/state-image-receive.ts'
 import { type Entry, type LogIndex, plus, type ReplicaId, type Term } from '../log/entry.ts'
 import { refuse, take } from './append.ts'
 
-// A replica that is refused a pre-vote for its log gets the entries that it lacks, and starts an election again. Otherwise a group has no
-// leader if the only replica that reaches a majority is behind.
+// A replica that is refused a pre-vote because its log is behind fetches the entries that it lacks, and starts another
+// election. Otherwise a group would have no leader if the only replica that can reach a majority is behind.
 
-/** Requests the entries after the end of the own log from a replica with a better one. */
+/** Requests the entries after the end of this log from a replica whose log is more complete. */
 export function requestMissingEntries(state: RaftState, from: ReplicaId, effects: Effect[]): void {
   const { log, hardState } = state
   const hintIndex = lastIndexOf(log)
@@ -29,7 +29,7 @@ export function requestMissingEntries(state: RaftState, from: ReplicaId, effects
   send(state, from, { kind: 'appendRefusal', term: hardState.term, ...position }, effects)
 }
 
-/** Sends entries from the last position on at which the logs may agree, like a leader. */
+/** Sends the entries after the last position at which the logs may agree, as a leader would. */
 export function sendMissingEntries(state: RaftState, to: ReplicaId, refusal: AppendRefusal, effects: Effect[]): void {
   const { log, settings } = state
   const prevIndex = lastPossibleMatch(log, refusal.hintIndex, refusal.hintTerm)
@@ -38,7 +38,8 @@ export function sendMissingEntries(state: RaftState, to: ReplicaId, refusal: App
     effects.push({ kind: 'load', to, prevIndex })
     return
   }
-  // As many as fit, beyond `maxEntriesPerAppend`: the receiver can only take them if they reach beyond the end of its log.
+  // Send as many as fit, ignoring `maxEntriesPerAppend`, because the receiver accepts them only if they make its log
+  // more up to date.
   const entries = slice(log, plus(prevIndex, 1), Infinity, settings.maxAppendBytes)
   sendAfter(state, to, prevIndex, prevTerm, entries, effects)
 }
@@ -65,8 +66,9 @@ function sendAfter(
 }
 
 /**
- * Takes entries of a better log, and starts an election with the next tick. The log has to end higher afterwards: then no entry that they
- * replace is committed, or can be. The commit index stays, and nothing is acknowledged.
+ * Accepts entries from a more complete log, and starts an election at the next tick. They are accepted only if they
+ * make this log more up to date, because then no entry that they replace is committed, or ever can be. The commit index
+ * does not change, and nothing is acknowledged.
  */
 export function receiveMissingEntries(
   state: RaftState,
@@ -85,12 +87,14 @@ export function receiveMissingEntries(
   const last = entries.at(-1)
   if (last === undefined || !isUpToDate(log, last.index, last.term) || termAt(log, last.index) === last.term) return
   if (replacesAny(log, entries)) {
-    // The leader of the present term counts on what this replica has acknowledged to it, which may be among the replaced entries.
+    // Leave the current term, because its leader relies on the entries that this replica has acknowledged, and some of
+    // those may be replaced.
     becomeFollower(state, nextTerm(state), undefined, `it replaces entries by those of ${from}`, effects)
   }
   take(state, entries)
   state.electionElapsedMs = state.electionTimeoutMs
-  // The sender may have more. It also has to know the new term: this replica ignores refusals of an older one.
+  // The sender may have more entries. It must also learn the new term, because this replica ignores refusals from an
+  // older term.
   requestMissingEntries(state, from, effects)
 }
 

@@ -32,13 +32,19 @@ import {
 import { advanceMemberships, dropRemovedMembers, proposeChange } from './membership-change.ts'
 import { receiveMissingEntries, sendLoadedEntries, sendMissingEntries } from './missing-entries.ts'
 
-/** Raft (Ongaro and Ousterhout, 2014): a leader is elected only if its log is complete, and followers copy that. */
+/**
+ * Raft (Ongaro and Ousterhout, 2014). A replica is elected leader only if its log has all committed entries, and
+ * followers copy the leader's log.
+ */
 export const raft: Consensus = { name: 'raft', foreignKinds: new Set(['prepare', 'promise']), step }
 
-/** Sends entries before it writes them: the leader writes while its followers do (dissertation, section 10.2.1). */
+/**
+ * Entries are sent before they are written, so that the leader writes in parallel with its followers (dissertation,
+ * section 10.2.1).
+ */
 function step(state: RaftState, events: readonly Event[]): readonly Effect[] {
   const effects: Effect[] = []
-  for (const event of events) take(state, event, effects)
+  for (const event of events) handleEvent(state, event, effects)
   advanceCommitIndex(state)
   applyCommitted(state, effects)
   advanceMemberships(state, effects)
@@ -54,12 +60,15 @@ function step(state: RaftState, events: readonly Event[]): readonly Effect[] {
   return effects
 }
 
-/** Whether this replica has applied an entry of the present term. Its leader knows all that earlier ones have committed (paper, section 8). */
+/**
+ * Whether this replica has applied an entry of the current term. If so, its leader knows everything that earlier
+ * leaders committed (Raft paper, section 8).
+ */
 function hasEntryOfTerm(state: RaftState): boolean {
   return termAt(state.log, ownIndexOf(state)) === state.hardState.term
 }
 
-function take(state: RaftState, event: Event, effects: Effect[]): void {
+function handleEvent(state: RaftState, event: Event, effects: Effect[]): void {
   wakeFor(state, event)
   switch (event.kind) {
     case 'persisted':
@@ -103,8 +112,8 @@ function tick(state: RaftState, elapsedMs: number, chance: number, effects: Effe
 }
 
 /**
- * Compares terms (Raft paper, section 5.1), then processes the message. The target of a transfer gets votes beside a live leader
- * (dissertation, section 4.2.3).
+ * Compares terms (Raft paper, section 5.1), then processes the message. A vote request is ignored while the leader is
+ * alive, unless it comes from the target of a transfer (dissertation, section 4.2.3).
  */
 function receive(state: RaftState, from: ReplicaId, message: Message, effects: Effect[]): void {
   const { term } = state.hardState
@@ -112,7 +121,7 @@ function receive(state: RaftState, from: ReplicaId, message: Message, effects: E
     answerOlderTerm(state, from, message, effects)
     return
   }
-  if (message.term > term && bindsTerm(message)) {
+  if (message.term > term && isSenderInTerm(message)) {
     if (message.kind === 'requestVote' && !message.isTransfer && hasLiveLeader(state)) return
     becomeFollower(state, message.term, undefined, `${from} is in term ${message.term}`, effects)
   }
@@ -120,7 +129,7 @@ function receive(state: RaftState, from: ReplicaId, message: Message, effects: E
 }
 
 /** Whether the sender is in the message's term. Pre-votes name a term that no replica has entered yet. */
-function bindsTerm(message: Message): boolean {
+function isSenderInTerm(message: Message): boolean {
   return message.kind !== 'requestPreVote' && !(message.kind === 'preVoteReply' && message.granted)
 }
 

@@ -7,9 +7,9 @@ import { StoreError } from '../../core/log/errors.ts'
 import type { EngineCopy } from '../storage-engine.ts'
 import { dataFile, mayBeOpen, removeBeside } from './database.ts'
 
-// Only the process that has a store open reads it. Another process that needs a copy locks a file in the store's folder, writes a request
-// beside it, and waits for replies, which are named after the request. When that process ends for any reason, the system unlocks the file,
-// and the copy is removed.
+// Only the process that has a store open reads it. Another process that needs a copy locks a file in the store's
+// folder, writes a request file beside it, and waits for reply files, which are named after the request. When the
+// requesting process ends for any reason, the operating system releases the lock, and the copy is removed.
 
 const lockFile = 'copying'
 
@@ -18,8 +18,8 @@ const requestPrefix = 'request-'
 const answerPrefix = 'copy-'
 
 /**
- * `begun` has the time, and is written repeatedly until the copy is not needed any more. `done` has the name of the copy's folder,
- * `failure` the reason why there is none.
+ * The kinds of reply file. `begun` contains the time, and is rewritten until the copy is no longer needed. `done`
+ * contains the name of the copy's folder. `failure` contains the reason why no copy was made.
  */
 type Answer = 'begun' | 'done' | 'failure'
 
@@ -30,8 +30,8 @@ function answerTo(folder: string, id: string, answer: Answer): string {
 const pollMs = 250
 
 /**
- * How long a request waits for a reply of the process that has the store open. Without one that process hangs, has ended, or is of an
- * earlier version, which writes no copies.
+ * How long a request waits for a reply from the process that has the store open. If none arrives, that process hangs,
+ * has ended, or runs an earlier version that does not write copies.
  */
 const maxSilenceMs = 5_000
 
@@ -43,9 +43,9 @@ export class CopyServer {
   readonly #folder: string
   readonly #copy: () => Promise<EngineCopy>
   readonly #timer: NodeJS.Timeout
-  /** Id of the present request. */
+  /** The id of the current request. */
   #request: string | undefined
-  /** The copy that was made for it. */
+  /** The copy that was made for the current request. */
   #copied: EngineCopy | undefined
 
   constructor(folder: string, copy: () => Promise<EngineCopy>) {
@@ -59,13 +59,17 @@ export class CopyServer {
     this.#timer.unref()
   }
 
-  /** Stops replying. The store removes its copies when it is closed; a process that reads one has its file open, and continues. */
+  /**
+   * Stops replying. The store removes its copies when it is closed. A process that is reading a copy can continue,
+   * because it has the file open.
+   */
   stop(): void {
     timers.clearInterval(this.#timer)
     this.#request = undefined
     ifPossible(() => {
       removeBeside(this.#folder, answerPrefix)
-      // A process that takes the lock at this moment may share a request with a later one. One of them then reads the store directly.
+      // If a process takes the lock at this very moment, it may end up sharing a request with a later process. One of
+      // the two then reads the store directly.
       if (pendingRequest(this.#folder) === undefined) removeBeside(this.#folder, lockFile)
     })
   }
@@ -96,7 +100,10 @@ export class CopyServer {
   }
 }
 
-/** Ignores errors of a disk that may be full. Requests then get no reply, but the store can be used and closed. */
+/**
+ * Runs `work` and ignores its errors, because the disk may be full. Requests then get no reply, but the store can still
+ * be used and closed.
+ */
 function ifPossible(work: () => void): void {
   try {
     work()
@@ -106,9 +113,9 @@ function ifPossible(work: () => void): void {
 }
 
 /**
- * Requests a copy from the process that has a store open, and keeps it until `use` is done. Returns false, without calling `use`, if no
- * process has the store open, or it does not reply.
- * @throws StoreError when the copy cannot be written, or another process uses one for too long.
+ * Requests a copy from the process that has a store open, and keeps the copy until `use` is done. Returns false,
+ * without calling `use`, if no process has the store open, or if that process does not reply.
+ * @throws StoreError if the copy cannot be written, or if another process uses a copy for too long.
  */
 export async function useCopy(from: string, use: (copy: string) => Promise<void>): Promise<boolean> {
   const lock = mayBeOpen(from) ? await takeLock(from) : undefined
@@ -134,7 +141,7 @@ async function folderOfCopy(from: string, id: string): Promise<string | undefine
     return existsSync(file) ? await readFile(file, 'utf8') : ''
   }
   for (
-    let lastProgressMs = timers.nowMs(), sign = '';
+    let lastProgressMs = timers.nowMs(), heartbeat = '';
     timers.nowMs() - lastProgressMs < maxSilenceMs;
     await sleep(processClock, pollMs / 4)
   ) {
@@ -142,15 +149,15 @@ async function folderOfCopy(from: string, id: string): Promise<string | undefine
     if (folder !== '') return folder
     const failure = await read('failure')
     if (failure !== '') throw new StoreError('failed', failure)
-    const lastSign = (await read('begun')) || sign
-    if (lastSign === sign) continue
-    sign = lastSign
+    const latestHeartbeat = (await read('begun')) || heartbeat
+    if (latestHeartbeat === heartbeat) continue
+    heartbeat = latestHeartbeat
     lastProgressMs = timers.nowMs()
   }
   return undefined
 }
 
-/** Takes the lock, which one process at a time can have; undefined if this process may not write to the folder. */
+/** Takes the exclusive lock for copying. Returns undefined if this process may not write to the folder. */
 async function takeLock(folder: string): Promise<Ownership | undefined> {
   for (const beganMs = timers.nowMs(); ; ) {
     try {
@@ -170,7 +177,7 @@ async function takeLock(folder: string): Promise<Ownership | undefined> {
   }
 }
 
-/** Returns the id of the request whose process lives, and removes requests whose process has ended. */
+/** Returns the id of the request whose process is still running, and removes requests whose process has ended. */
 function pendingRequest(folder: string): string | undefined {
   const request = readdirSync(folder).find((name) => name.startsWith(requestPrefix))
   if (request === undefined) return undefined
@@ -184,7 +191,10 @@ function pendingRequest(folder: string): string | undefined {
   }
 }
 
-/** Creates the file as the user of the replica: root can lock it, but that user could not lock a file of root's. */
+/**
+ * Creates the lock file as the replica's user. Root can lock that user's file, but that user could not lock a file that
+ * root had created.
+ */
 function makeLockFile(folder: string): void {
   const file = join(folder, lockFile)
   try {

@@ -13,9 +13,9 @@ import { copyDatabase, LmdbEngine } from './engine.ts'
 import { defaultMaxMapBytes } from './store.ts'
 
 /**
- * Makes a consistent copy of a replica's store, even while the replica is running in another process. The copy is written to the replica's own disk
- * first, so a slow target does not delay the replica.
- * @throws StoreError when the folder holds none, or the copy cannot be written.
+ * Makes a consistent copy of a replica's store, even while the replica is running in another process. The copy is
+ * written to the replica's own disk first, so a slow target does not delay the replica.
+ * @throws StoreError if the folder contains no store, or the copy cannot be written.
  */
 export function copyLmdbStore(from: string, to: string): Promise<void> {
   return writeCopy(from, to, async () => {
@@ -43,7 +43,10 @@ async function writeCopy(from: string, to: string, write: () => Promise<void>): 
   }
 }
 
-/** Reads a store that no process has open, or that of a replica of an earlier version, which reuses no page meanwhile. */
+/**
+ * Copies a store that no process has open, or that a replica of an earlier version has open. Such a replica cannot
+ * reuse any page during the copy.
+ */
 async function copyDirectly(from: string, to: string): Promise<void> {
   const options = {
     path: from,

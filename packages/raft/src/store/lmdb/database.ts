@@ -25,7 +25,9 @@ const durability = {
   mapAsync: false,
 } as const
 
-/** Initial size of the map. It grows by itself; this saves a new store the first few times. */
+/**
+ * The initial size of the memory map. It grows automatically, and this size spares a new store the first few resizes.
+ */
 const initialMapBytes = 64 * 1024 * 1024
 
 // Names in a store's folder. The first is LMDB's own. The lock lies inside the folder, so that a process that reaches the store by another
@@ -36,7 +38,7 @@ const ownerFile = 'owner'
 
 export type Database = RootDatabase<Buffer, Buffer>
 
-/** The part of `getStats` that is used; lmdb does not type it. */
+/** The fields of `getStats` that are used here. The lmdb package does not declare their types. */
 interface LmdbStats {
   readonly pageSize: number
   readonly treeBranchPageCount: number
@@ -72,16 +74,16 @@ export function removeBeside(path: string, prefix: string): void {
 }
 
 /**
- * Whether a process has the store open, or has ended without closing it. Locking the file would be exact, but a replica that starts at that
- * moment would find it locked.
+ * Whether a process has the store open, or has ended without closing it. Trying the lock would give an exact answer,
+ * but a replica that started at that moment would find its store locked.
  */
 export function mayBeOpen(path: string): boolean {
   return existsSync(join(path, `${ownerFile}.txt`))
 }
 
-/** @throws StoreError `in-use` when another process has the store open. LMDB has not touched it then. */
+/** @throws StoreError `in-use` if another process has the store open. In that case LMDB has not touched the store. */
 export function openOwned(path: string): OwnedDatabase {
-  const ownership = own(path)
+  const ownership = lockStore(path)
   try {
     return { ownership, database: openDatabase(path) }
   } catch (error) {
@@ -90,7 +92,7 @@ export function openOwned(path: string): OwnedDatabase {
   }
 }
 
-/** Bytes of used pages. Free ones are reused before the file grows. */
+/** Returns the size of the used pages. Free pages do not count, because they are reused before the file grows. */
 export function bytesInUse(database: Database): number {
   const { pageSize, treeBranchPageCount, treeLeafPageCount, overflowPages } = database.getStats() as LmdbStats
   return pageSize * (treeBranchPageCount + treeLeafPageCount + overflowPages)
@@ -112,7 +114,7 @@ export async function writeFailed(path: string, error: unknown): Promise<StoreEr
   )
 }
 
-function own(path: string): Ownership {
+function lockStore(path: string): Ownership {
   try {
     return new Ownership(join(path, ownerFile))
   } catch (cause) {

@@ -35,7 +35,9 @@ import {
 import { RedoLog } from './redo-log.ts'
 import { type Put, saltBytes } from './redo-record.ts'
 
-/** The size of the file is checked once in so many bytes written, or so many commits. It may exceed its limit by as much. */
+/**
+ * The size of the store is checked after this many bytes or this many commits, so it may exceed its limit by that much.
+ */
 const bytesBetweenChecks = 1024 * 1024
 
 const commitsBetweenChecks = 64
@@ -43,7 +45,7 @@ const commitsBetweenChecks = 64
 /** Prefix of the folders of copies, which are numbered. */
 export const stateImagePrefix = 'snapshot-'
 
-/** The most that keeps the number an exact integer. */
+/** The range of the random part of `run`. It is the largest that keeps `run` a safe integer. */
 const runsPerMs = 4096
 
 /** A key and its new value; undefined removes it. */
@@ -107,20 +109,26 @@ class LmdbView implements EngineView {
   }
 }
 
-/** Keeps log and space in an LMDB database, and small commits first in a redo log beside it. The next larger commit moves those into the database. */
+/**
+ * Keeps the log and the space in an LMDB database. Small commits go first to a redo log beside it, and the next larger
+ * commit moves them into the database.
+ */
 export class LmdbEngine extends LmdbView implements StorageEngine {
-  /** The time in milliseconds, and a random part to distinguish runs of the same one. */
+  /** The start time in milliseconds, with a random part that distinguishes runs which start in the same millisecond. */
   readonly run: number = Math.floor(systemClock.wallMs()) * runsPerMs + Math.floor(systemRandom.fraction() * runsPerMs)
   readonly #owned: OwnedDatabase
   readonly #maxMapBytes: number
   readonly #pinned = new Set<PinnedLmdbView>()
   #redoLog: RedoLog | undefined
-  /** The contents of the redo log in order, and the blocks among them, which are the last ones of the log. */
+  /**
+   * The contents of the redo log, in order. `#redoneBlocks` has the blocks among them, which are the last blocks of the
+   * log.
+   */
   #redone: Put[] = []
   readonly #redoneBlocks = new Map<LogIndex, Buffer>()
   /** The last commit, while it is in progress. */
   #committing: Promise<void> | undefined
-  /** The last copy. The database is read until it ends. */
+  /** The most recent copy operation. It reads the database until it finishes. */
   #copying: Promise<unknown> | undefined
   #closing: Promise<void> | undefined
   #bytesUntilCheck = 0
@@ -174,9 +182,10 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   }
 
   /**
-   * Writes the commits of a redo log and the changes of `write` to the database, which is complete without the redo log then.
-   * @throws StoreError `damaged` when the redo log belongs to another database, or is broken; it can look so, too, while it is written to.
-   * `failed` when the disk refuses the write, for example because it is full.
+   * Writes the commits of a redo log and the changes of `write` to the database. Afterwards the database no longer
+   * needs the redo log.
+   * @throws StoreError `damaged` if the redo log belongs to another database or is broken. It can also look broken
+   * while it is being written. The code is `failed` if the disk refuses the write, for example because it is full.
    */
   async redo(log: Buffer | undefined, write: (writer: EngineWriter) => void): Promise<void> {
     const sealed = this.database.get(redoKey)
@@ -192,8 +201,8 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   }
 
   /**
-   * Writes small commits to a redo log from the next commit on, which also records this in the store's identity. Without enough disk space,
-   * there is no redo log.
+   * Starts writing small commits to a redo log. The next commit records this in the store's identity. If there is not
+   * enough disk space, no redo log is used.
    */
   async useRedoLog(): Promise<void> {
     this.#redoLog = await RedoLog.make(this.path).catch(() => undefined)
@@ -239,7 +248,7 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   async #checkpoint(changes: readonly Change[], mayBlock: boolean): Promise<void> {
     const removes = ({ key, value }: Change): boolean =>
       value === undefined && isLogKey(key) && this.#redoneBlocks.has(indexOf(key))
-    // Otherwise a read could find a block in the redo log that these changes remove from the database.
+    // Empty the redo log first. Otherwise a read could find a block there that these changes remove from the database.
     if (changes.some(removes)) await this.#checkpoint([], mayBlock)
     const redoLog = this.#redoLog
     const salt = redoLog === undefined || redoLog.isReady ? undefined : Buffer.from(systemRandom.bytes(saltBytes))
@@ -254,17 +263,20 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
     this.#redoneBlocks.clear()
   }
 
-  /** Writes the contents of the redo log before the changes. Its blocks have consecutive keys, and need as little space as a single one. */
+  /**
+   * Writes the contents of the redo log, and then the changes. The blocks of the redo log have consecutive keys, so the
+   * check for free space counts them as one value.
+   */
   async #put(inRedoLog: readonly Put[], changes: readonly Change[], mayBlock: boolean): Promise<void> {
     const length = inRedoLog.reduce((sum, { value }) => sum + value.length, 0)
     checkRoomForWrite(this.path, [{ length }, ...changes.map(({ value }) => value)])
-    // `transactionSync` returns after both flushes, and throws the reason of a failure. The promise of `batch` resolves after both; those
-    // of single writes in it mean nothing.
-    if (mayBlock) this.database.transactionSync(() => this.#make([...inRedoLog, ...changes]))
-    else await this.database.batch(() => this.#make([...inRedoLog, ...changes]))
+    // `transactionSync` returns after both flushes, and throws the reason for a failure. The promise of `batch` also
+    // resolves after both flushes. The promises of the individual writes inside it mean nothing.
+    if (mayBlock) this.database.transactionSync(() => this.#writeChanges([...inRedoLog, ...changes]))
+    else await this.database.batch(() => this.#writeChanges([...inRedoLog, ...changes]))
   }
 
-  #make(changes: readonly Change[]): void {
+  #writeChanges(changes: readonly Change[]): void {
     for (const { key, value } of changes) {
       if (value === undefined) void this.database.remove(key)
       else void this.database.put(key, value)
@@ -312,8 +324,9 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
   }
 
   async #closeAll(last: ((writer: EngineWriter) => void) | undefined): Promise<void> {
-    // After a failed commit, its caller has got the error. The commit may be on disk all the same, with the salt of this redo log.
-    const isWhole = await Promise.resolve(this.#committing).then(
+    // If the last commit failed, its caller already has the error. That commit may still be on disk, with the salt of
+    // this redo log.
+    const hasSucceeded = await Promise.resolve(this.#committing).then(
       () => true,
       () => false,
     )
@@ -322,7 +335,7 @@ export class LmdbEngine extends LmdbView implements StorageEngine {
     this.#redoLog = undefined
     if (redoLog !== undefined) {
       // If the last checkpoint fails, the redo log stays, and is applied when the store is opened.
-      const isCheckpointed = isWhole && (await this.#lastCheckpoint(last).catch(() => false))
+      const isCheckpointed = hasSucceeded && (await this.#lastCheckpoint(last).catch(() => false))
       redoLog.close()
       if (isCheckpointed) RedoLog.remove(this.path)
     }
@@ -476,7 +489,10 @@ class PinnedLmdbView extends LmdbView implements PinnedView {
   }
 }
 
-/** Puts a checksum before a value. It includes the key where values could be swapped. */
+/**
+ * Prefixes a value with its checksum. Pass `key` to include it in the checksum, if values could be swapped between
+ * keys.
+ */
 export function addChecksum(value: Uint8Array, key?: Buffer): Buffer {
   const sealed = Buffer.allocUnsafe(4 + value.length)
   sealed.set(value, 4)
@@ -498,10 +514,16 @@ function checksumOf(value: Uint8Array, key: Buffer | undefined): number {
 /** After a commit that took less than this, the next may block the thread, because two thread switches would take longer. */
 const quickMs = 2
 
-/** A commit that blocked the thread for so long delayed heartbeats by a tenth of the shortest election time-out. */
+/**
+ * A commit that blocks the thread for this long counts as a stall. It delays heartbeats by a tenth of the shortest
+ * election timeout.
+ */
 const stallMs = 50
 
-/** After a stall, commits do not block the thread for this time. So a disk that stalls repeatedly delays heartbeats once a minute. */
+/**
+ * After a stall, commits do not block the thread for this long. So a disk that stalls repeatedly delays heartbeats at
+ * most once a minute.
+ */
 const distrustMs = 60_000
 
 /** Measures commits, to decide whether the next may block the thread. Times are monotonic milliseconds. */
@@ -514,7 +536,10 @@ export class DiskLatency {
     return this.#isQuick && nowMs >= this.#distrustedUntilMs
   }
 
-  /** Records a commit. Only a synchronous one proves a stall: another may have ended long before the thread learned of it. */
+  /**
+   * Records the duration of a commit. Only a synchronous commit can prove a stall, because an asynchronous one may have
+   * finished long before the thread noticed.
+   */
   committed(beganMs: number, endedMs: number, isSynchronous: boolean): void {
     const tookMs = endedMs - beganMs
     this.#isQuick = tookMs < quickMs

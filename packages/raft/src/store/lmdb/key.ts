@@ -1,7 +1,7 @@
 import type { LogIndex } from '../../core/log/entry.ts'
 import type { RecordName } from '../storage-engine.ts'
 
-// First bytes of all keys in a store. The first generation of the space has S, as in stores without generations.
+// The prefixes of the keys in a store. The first generation of the space uses S, as stores without generations did.
 const logPrefix = 'L'
 
 const firstGenerationPrefix = 'S'
@@ -21,7 +21,10 @@ export const recordKeys: Readonly<Record<RecordName, Buffer>> = {
 /** Key of the redo log's salt, while there is a redo log. */
 export const redoKey: Buffer = Buffer.from('W')
 
-/** Whether a small commit with this key may go to the redo log: blocks, the hard state and ages. The last two are not read while the store is open. */
+/**
+ * Whether a small commit with this key may go to the redo log. That holds for log blocks, and for the records of the
+ * hard state and the ages, which are not read while the store is open.
+ */
 export function mayBeInRedoLog(key: Buffer): boolean {
   return isLogKey(key) || key.equals(recordKeys.state) || key.equals(recordKeys.runs)
 }
@@ -62,7 +65,10 @@ export function endOf(prefix: Buffer): Buffer {
   return Buffer.concat([prefix, afterAllKeys])
 }
 
-/** Returns the range of all generations from one on, except the first. */
+/**
+ * Returns the key range of `generation` and all later ones. It never includes generation 0, which has a different
+ * prefix.
+ */
 export function generationsFrom(generation: number): { readonly start: Buffer; readonly end: Buffer } {
   return { start: spaceKey(spacePrefix(generation), ''), end: endOf(Buffer.from(generationPrefix)) }
 }

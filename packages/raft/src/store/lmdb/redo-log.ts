@@ -19,27 +19,31 @@ import { sectorBytes, toSectors } from './sector.ts'
 /** Size of the log. When it is full, its commits move to the database. */
 const logBytes = 256 * pageBytes
 
-/** With less free disk space there is no redo log, because the database needs it. */
-const enoughBytes = 64 * logBytes
+/** With less free disk space than this, no redo log is created, because the database needs the space. */
+const minFreeBytes = 64 * logBytes
 
 /** Larger commits go directly to the database, because writing them twice would cost more. */
 const maxCommitBytes = 8 * pageBytes
 
 const fileName = 'redo'
 
-/** Number of the present file format. Logs of stores of version 4 have no number, and no sectors. */
+/**
+ * The number of the current file format. The redo logs of version 4 stores have neither a format number nor sector
+ * checksums.
+ */
 const sectorFormat = 1
 
 const flush = promisify(fdatasync)
 
 /**
- * Small commits beside the database. Each costs a page and one flush, while LMDB writes a page of each level of its trees, and flushes
- * twice. The commits are valid as long as the database has the same salt as they.
+ * A file beside the database that takes small commits. Each commit costs one page and one flush here, whereas LMDB
+ * writes a page for each level of its trees, and flushes twice. The commits are valid as long as their salt matches the
+ * one in the database.
  */
 export class RedoLog {
   readonly #path: string
   readonly #descriptor: number
-  /** Identifies the file, and is its first page: the database ignores another file. */
+  /** Identifies the file, and is stored in its first page. The database does not accept a file with another id. */
   readonly #id: Buffer
   #salt: Buffer | undefined
   #end = 0
@@ -53,7 +57,7 @@ export class RedoLog {
 
   /** Creates the log. The whole file is written first, because a write that extends a file or allocates blocks is flushed twice. */
   static async make(folder: string): Promise<RedoLog> {
-    if (freeBytes(folder) < enoughBytes) throw new Error('the disk has little room')
+    if (freeBytes(folder) < minFreeBytes) throw new Error('the disk has little room')
     const path = join(folder, fileName)
     const id = Buffer.from(systemRandom.bytes(saltBytes))
     await using file = await open(path, 'w')
@@ -74,12 +78,14 @@ export class RedoLog {
     return existsSync(path) ? readFileSync(path) : undefined
   }
 
-  /** Returns what the database stores to find the commits with this salt. */
+  /** Returns the reference that the database stores in order to find the commits with this salt. */
   referenceTo(salt: Buffer): Buffer {
     return Buffer.concat([this.#id, salt, Buffer.of(sectorFormat)])
   }
 
-  /** Returns the commits that a database refers to; undefined when the file is another log's, or was truncated. */
+  /**
+   * Returns the commits that a database refers to, or undefined if the file is a different redo log or was truncated.
+   */
   static commitsIn(file: Buffer | undefined, reference: Buffer): Redo | undefined {
     const isWhole =
       file?.length === pageBytes + logBytes && file.subarray(0, saltBytes).equals(reference.subarray(0, saltBytes))
@@ -91,25 +97,28 @@ export class RedoLog {
     rmSync(join(folder, fileName), { force: true })
   }
 
-  /** Starts the log anew, once the database has this salt and all earlier commits. */
+  /** Restarts the log from the beginning. The database must already contain this salt and all earlier commits. */
   begin(salt: Buffer): void {
     this.#salt = salt
     this.#end = 0
     this.#sequence = 0
   }
 
-  /** Whether it has a salt and no commits. */
+  /** Whether the log has a salt and no commits. */
   get isReady(): boolean {
     return this.#salt !== undefined && this.#end === 0
   }
 
-  /** Whether it has a salt, and space for one more commit. */
+  /** Whether the log has a salt, and room for this commit. */
   hasRoomFor(puts: readonly Put[]): boolean {
     const bytes = redoBytes(puts)
     return this.#salt !== undefined && bytes <= maxCommitBytes && this.#end + bytes <= logBytes
   }
 
-  /** Resolves when the commits are on the device. If `isSynchronous`, they are when the call returns. */
+  /**
+   * Appends a commit, and resolves once it is on the device. With `isSynchronous`, it is on the device when the call
+   * returns.
+   */
   async append(puts: readonly Put[], isSynchronous: boolean): Promise<void> {
     if (this.#salt === undefined) throw new Error('broken invariant: a redo log has a salt before it is written to')
     const pages = encodeRedo(this.#salt, this.#sequence, puts, this.#end)

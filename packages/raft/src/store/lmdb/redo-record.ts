@@ -10,10 +10,14 @@ export interface Put {
 /** Each record begins on a new page, because a power cut can tear everything that shares a page with the record being written. */
 export const pageBytes = 4096
 
-/** Length of the salt: a random value that identifies one run through the log, so that older records are ignored. */
+/**
+ * The length of the salt. The salt is a random value that identifies one pass through the log, so that records of
+ * earlier passes are ignored.
+ */
 export const saltBytes = 8
 
-// A record: checksum of all that follows, salt, sequence number, length of the puts; then the puts, each with the lengths of key and value.
+// A record consists of a checksum over the rest, the salt, a sequence number, the total length of the puts, and the
+// puts. Each put begins with the lengths of its key and its value.
 const saltAt = 4
 const sequenceAt = saltAt + saltBytes
 const lengthAt = sequenceAt + 4
@@ -49,14 +53,17 @@ export function encodeRedo(salt: Buffer, sequence: number, puts: readonly Put[],
 export interface Redo {
   /** The puts of all complete commits, in order. */
   readonly puts: readonly Put[]
-  /** Whether a later commit was on disk, and was damaged afterwards. Otherwise there is none, or a power cut tore it before it was acknowledged. */
+  /**
+   * Whether a later commit reached the disk and was damaged afterwards. If false, either there is no later commit, or a
+   * power cut tore it before it was acknowledged.
+   */
   readonly isDamaged: boolean
 }
 
-/** The contents of a log without checksums of sectors. */
+/** The contents of a log, with the sector checksums removed. */
 interface Pages {
   readonly bytes: Buffer
-  /** Bytes of contents in each page. */
+  /** The number of content bytes in each page. */
   readonly room: number
   readonly damaged: ReadonlySet<number>
 }
@@ -76,13 +83,17 @@ export function decodeRedo(log: Buffer, salt: Buffer, hasSectors: boolean): Redo
   }
   if (isDamagedAt(pages, at, salt, sequence)) return { puts, isDamaged: true }
   for (at += pages.room; at < pages.bytes.length; at += pages.room) {
-    // This record was written after the one before was on disk, though it may be torn itself.
+    // A later record, even a torn one, proves that the missing record had reached the disk, so it was damaged
+    // afterwards.
     if ((headerAt(pages, at, salt)?.sequence ?? 0) > sequence) return { puts, isDamaged: true }
   }
   return { puts, isDamaged: false }
 }
 
-/** Whether the record at `start` has a sector that no power cut produces. If it is the first one, the record's length is unknown. */
+/**
+ * Whether the record at `start` has a damaged sector, which a power cut cannot cause. If its first sector is damaged,
+ * the record's length is unknown.
+ */
 function isDamagedAt(pages: Pages, start: number, salt: Buffer, sequence: number): boolean {
   const first = start / sectorRoom
   if (pages.damaged.has(first)) return true

@@ -1,14 +1,14 @@
 import { crc32 } from 'node:zlib'
 
-// After a power cut, each sector of a file has either its old or its new contents. So each sector has a separate checksum: if that is
-// wrong, the sector was damaged later.
+// After a power cut, each sector of a file has either its old or its new contents. Each sector has its own checksum, so
+// a wrong checksum proves that the sector was damaged later, and not torn by a power cut.
 
-/** Every disk writes at least so many bytes atomically; many write more. */
+/** Every disk writes at least this many bytes atomically, and many disks write more. */
 export const sectorBytes = 512
 
 const checksumBytes = 4
 
-/** Bytes of contents in each sector. */
+/** The number of content bytes in each sector. */
 export const sectorRoom: number = sectorBytes - checksumBytes
 
 const checksumOfZeros = crc32(Buffer.alloc(sectorRoom))
@@ -43,7 +43,7 @@ export function fromSectors(sectors: Buffer): { readonly bytes: Buffer; readonly
   return { bytes, damaged }
 }
 
-/** Includes the sector's number, so that a sector at another position, or one of zeros, is found damaged. */
+/** Mixes the sector's number into its checksum, so that a misplaced or zeroed sector is detected as damaged. */
 function sectorChecksum(checksum: number, number: number): number {
   return (checksum ^ number) >>> 0
 }

@@ -28,13 +28,16 @@ export interface LmdbStoreOptions extends StoreIdentity {
   readonly maxMapBytes?: number
 }
 
-/** Far above the contents of a group that removes old records and compacts its log; below the size of a small disk. */
+/**
+ * The default size limit. It is far above what a group needs if it deletes old records and compacts its log, and below
+ * the size of a small disk.
+ */
 export const defaultMaxMapBytes: number = 16 * 1024 * 1024 * 1024
 
 /**
  * Creates the store of a new replica. Call it only once per replica.
- * @throws ConfigurationError when the group is impossible; StoreError `initialised` when the folder holds a store, `in-use` when another process has it
- * open.
+ * @throws ConfigurationError if the group's configuration is invalid, StoreError `initialised` if the folder contains a
+ * store, or `in-use` if another process has it open.
  */
 export async function initLmdbStore(options: LmdbStoreOptions): Promise<void> {
   const { path, maxMapBytes = defaultMaxMapBytes } = options
@@ -80,9 +83,10 @@ class LmdbStore extends EngineLogStore {
 }
 
 /**
- * Opens a replica's store. Call it at every start. Only one process can have a store open at a time. A folder without a store is not changed. When the
- * call resolves, the contents of the store are durable.
- * @throws StoreError when the folder holds none, one that is in use, another's, one of a later version, or a damaged one.
+ * Opens a replica's store. Call it at every start. Only one process can have a store open at a time. A folder without a
+ * store is not changed. When the call resolves, the contents of the store are durable.
+ * @throws StoreError if the folder contains no store, or if the store is in use, belongs to another replica, is of a
+ * later version, or is damaged.
  */
 export async function openLmdbStore(options: LmdbStoreOptions): Promise<LogStore> {
   const { path, maxMapBytes = defaultMaxMapBytes } = options
