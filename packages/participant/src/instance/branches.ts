@@ -408,7 +408,7 @@ export class Branches {
       return
     }
     // A first call reaches an instance directly either from its own process or after an offer. An offer for an
-    // operation is used immediately, so only HTTP requests need to be told apart.
+    // operation is used immediately, so the origin is checked only for HTTP requests.
     const isOwn = isDirect && (!isHttp || localRequests.has(localRequestKey(this.#context.participant, id)))
     const isRedirected = isHttp && !isOwn && this.#context.givesWay()
     if (isReminder) {
