@@ -25,13 +25,6 @@ export interface ExaminedDatabase {
   readonly condition: StoreCondition
 }
 
-/** A check of `verdict doctor`. It does no I/O. */
-export interface Check {
-  readonly name: string
-  /** Returns undefined if the data that it needs is not available. */
-  readonly run: (examination: Examination) => readonly Finding[] | undefined
-}
-
 /** Converts a finding to the format that `--json` prints. The result is empty unless the finding is a problem. */
 export function toCheckFindings(found: Finding): readonly CheckFinding[] {
   const { key, level, isUnknown, quote, action, command, warning, mayBeIntended } = found

@@ -1,17 +1,12 @@
 import type { StatusReport } from '@verdict/protocol'
-import { backupFindings } from './backups.ts'
-import { checks } from './checks.ts'
-import { commitFindings, requireCommits } from './commits.ts'
+import { requireCommits } from './commits.ts'
 import { count, type Finding, gracePeriodMs, type Level, lateMs, manualFinishWarning } from './finding.ts'
 import { asLinkSymptom, linkFindings } from './links.ts'
 import { canLead, networkOf } from './network.ts'
 import { leaderReport, type Observation, type Unreachable } from './observation.ts'
-import { downReplicas, leaderless, silentReplicas } from './replicas.ts'
-import { failingTransactions, lockTimeouts, serviceFindings, servicesOf } from './services.ts'
-import { waitingCheck } from './store-checks.ts'
-import { refusedStores } from './stores.ts'
-import { missingVotes } from './tolerance.ts'
-import { failedCalls, hazards, lateOutcomes, lateVotes, stuck, unaccounted, unknownCalls } from './transactions.ts'
+import { downReplicas, leaderless } from './replicas.ts'
+import { type Rule, rules } from './rules.ts'
+import { servicesOf } from './services.ts'
 
 const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, notice: 2, well: 3 }
 
@@ -26,34 +21,14 @@ export function diagnose(observed: Observation): readonly [Finding, ...Finding[]
 
 function findingsOf(observed: Observation): readonly Finding[] {
   if (observed.unreachable !== undefined) return [unreachableFinding(observed.unreachable)]
-  const leader = leaderReport(observed)
-  if (leader === undefined) return leaderlessFindings(observed)
-  const found = [
-    ...hazards(leader, observed.atMs),
-    ...unaccounted(leader),
-    ...stuck(leader),
-    ...refusedStores(leader),
-    ...serviceFindings(observed),
-    ...lockTimeouts(observed),
-    ...failedCalls(observed),
-    ...unknownCalls(observed),
-    ...lateOutcomes(leader, observed.atMs),
-    ...lateVotes(leader),
-    ...silentReplicas(observed, leader),
-    ...missingVotes(observed),
-    ...failingTransactions(observed),
-    ...commitFindings(observed),
-    ...backupFindings(observed),
-  ]
-  const explained = blameLinks(found)
-  return [
-    ...linkFindings(
-      observed,
-      explained.some(({ isLinkSymptom }) => isLinkSymptom),
-    ),
-    ...causesFirst(explained, observed),
-    ...checkFindings(observed).filter(({ key }) => found.every(({ checkKey }) => checkKey !== key)),
-  ]
+  if (leaderReport(observed) === undefined) return leaderlessFindings(observed)
+  const detected = rules.flatMap((rule) =>
+    (rule.detect(observed) ?? [])
+      .filter(({ level }) => level === 'act' || !rule.isPrecaution)
+      .map((finding) => ({ finding, rule })),
+  )
+  const hasLinkSymptoms = detected.some(({ finding }) => finding.isLinkSymptom)
+  return [...linkFindings(observed, hasLinkSymptoms), ...suppressSymptoms(detected, observed)]
 }
 
 /** If broken links prevent an election, the advice to wait for it would mislead. */
@@ -64,38 +39,39 @@ function leaderlessFindings(observed: Observation): readonly Finding[] {
   return canLead(network) ? [leaderless(observed), ...links] : [...links, ...downReplicas(observed)]
 }
 
-/** Outcomes and votes are late if their service is behind a broken link. */
-function blameLinks(findings: readonly Finding[]): readonly Finding[] {
-  const behindLinks = findings.filter(({ isLinkSymptom }) => isLinkSymptom).flatMap(({ services = [] }) => services)
-  return findings.map((finding) =>
-    finding.isSymptom && finding.services?.some((name) => behindLinks.includes(name))
-      ? asLinkSymptom(finding)
-      : finding,
-  )
+/** Drops a finding that another one replaces. A symptom whose cause is known gets the advice to fix that cause, and those of a database move behind it. */
+function suppressSymptoms(
+  detected: readonly { readonly finding: Finding; readonly rule: Rule }[],
+  { instances = [] }: Observation,
+): readonly Finding[] {
+  const found = detected.map(({ finding }) => finding)
+  const replaced = new Set(found.map(({ replaces }) => replaces))
+  const behindLinks = found.filter(({ isLinkSymptom }) => isLinkSymptom).flatMap(({ services = [] }) => services)
+  const onBrokenDatabases = instances
+    .filter(({ condition }) => condition?.findings.some(({ severity }) => severity === 'error'))
+    .map(({ participant }) => participant)
+  const causes: Finding[] = []
+  const symptoms: Finding[] = []
+  const checked: Finding[] = []
+  for (const { finding, rule } of detected) {
+    const explained = isSymptomIn(behindLinks, finding) ? asLinkSymptom(finding) : finding
+    if (isSymptomIn(onBrokenDatabases, finding)) symptoms.push(asDatabaseSymptom(explained))
+    else if (rule.check === undefined) causes.push(explained)
+    else if (!replaced.has(finding.key)) checked.push(explained)
+  }
+  return [...causes, ...symptoms, ...checked]
 }
 
-/** Moves symptoms behind their cause, and replaces their advice. Ending a session that waits for a standby, for example, would do harm. */
-function causesFirst(findings: readonly Finding[], { instances = [] }: Observation): readonly Finding[] {
-  const broken = instances.filter(({ condition }) => condition?.findings.some(({ severity }) => severity === 'error'))
-  const isExplained = ({ isSymptom, services = [] }: Finding): boolean =>
-    isSymptom === true && broken.some(({ participant }) => services.includes(participant))
-  const symptoms = findings.filter(isExplained).map((finding) => {
-    const { command: _command, ...symptom } = finding
-    return {
-      ...symptom,
-      action: `Fix the database of ${symptom.services?.join()} first, which has failed the health check.`,
-    }
-  })
-  return [...findings.filter((finding) => !isExplained(finding)), ...symptoms]
+function isSymptomIn(affected: readonly string[], { isSymptom, services = [] }: Finding): boolean {
+  return isSymptom === true && services.some((name) => affected.includes(name))
 }
 
-/** The findings of checks that need an operator, or that concern work that is waiting. The others are advice, which only `verdict doctor` lists. */
-function checkFindings(observed: Observation): readonly Finding[] {
-  return checks.flatMap(({ name, run }) =>
-    (run(observed) ?? [])
-      .filter(({ level }) => level === 'act' || name === waitingCheck.name)
-      .map((finding) => ({ ...finding, checkKey: finding.key })),
-  )
+/** The usual advice could do harm, such as ending a session that waits for a standby. */
+function asDatabaseSymptom({ command: _command, ...symptom }: Finding): Finding {
+  return {
+    ...symptom,
+    action: `Fix the database of ${symptom.services?.join()} first, which has failed the health check.`,
+  }
 }
 
 function healthyFinding(observed: Observation): Finding {

@@ -8,8 +8,8 @@ export type Level = 'act' | 'wait' | 'notice' | 'well'
 export interface Finding {
   /** Identifies the finding for as long as it lasts. */
   readonly key: string
-  /** The key under which a check of `verdict doctor` reports the same problem. */
-  readonly checkKey?: string
+  /** The key under which a later rule reports the same problem in fewer words. Only `verdict doctor` shows that version. */
+  readonly replaces?: string
   readonly level: Level
   /** Something could not be checked, so it may or may not be a problem. The level is `wait`. */
   readonly isUnknown?: true

@@ -1,5 +1,5 @@
 import type { StatusReport } from '@verdict/protocol'
-import type { Check, Examination } from './check.ts'
+import type { Examination } from './check.ts'
 import { count, type Finding, list } from './finding.ts'
 import { leaderReport, type Observation } from './observation.ts'
 
@@ -16,28 +16,25 @@ const minFreeShare = 0.1
 const maxFlushMs = 100
 
 /** NATS carries what Verdict sends, and its certificates are valid for some time. */
-export const natsCheck: Check = {
-  name: 'NATS',
-  run({ nats, atMs }) {
-    if (nats === undefined) return undefined
-    const { maxPayloadBytes, certificateEndsMs = Infinity } = nats
-    const days = Math.floor((certificateEndsMs - atMs) / 86_400_000)
-    return [
-      ...finding(maxPayloadBytes < minPayloadBytes, {
-        key: 'nats payload',
-        level: 'act',
-        summary: `NATS limits messages to ${Math.floor(maxPayloadBytes / 1024)} KiB, but Verdict expects 1 MiB. Larger requests and results fail.`,
-        action: 'Set `max_payload: 1MB` in the configuration of all NATS servers, and reload them.',
-      }),
-      ...finding(certificateEndsMs - atMs < certificateMs, {
-        key: 'nats certificate',
-        level: 'act',
-        summary: `A TLS certificate of the NATS connection expires in ${count(days, 'day')}. After that, no process can connect.`,
-        action:
-          'Replace the certificate file. NATS servers load it after `nats-server --signal reload`, and Verdict processes load it when they next connect.',
-      }),
-    ]
-  },
+export function checkNats({ nats, atMs }: Examination): readonly Finding[] | undefined {
+  if (nats === undefined) return undefined
+  const { maxPayloadBytes, certificateEndsMs = Infinity } = nats
+  const days = Math.floor((certificateEndsMs - atMs) / 86_400_000)
+  return [
+    ...finding(maxPayloadBytes < minPayloadBytes, {
+      key: 'nats payload',
+      level: 'act',
+      summary: `NATS limits messages to ${Math.floor(maxPayloadBytes / 1024)} KiB, but Verdict expects 1 MiB. Larger requests and results fail.`,
+      action: 'Set `max_payload: 1MB` in the configuration of all NATS servers, and reload them.',
+    }),
+    ...finding(certificateEndsMs - atMs < certificateMs, {
+      key: 'nats certificate',
+      level: 'act',
+      summary: `A TLS certificate of the NATS connection expires in ${count(days, 'day')}. After that, no process can connect.`,
+      action:
+        'Replace the certificate file. NATS servers load it after `nats-server --signal reload`, and Verdict processes load it when they next connect.',
+    }),
+  ]
 }
 
 /** Recommends a newer NATS to the servers that run 2.9. It is advice, because such a group works. */
@@ -53,53 +50,48 @@ export function natsAdvice(observed: Observation): readonly string[] {
 }
 
 /** The group has an odd number of votes, and no replica is left over from a change. */
-export const memberCheck: Check = {
-  name: 'members',
-  run(examination) {
-    const { replicas, removed = [] } = examination
-    if (leaderReport(examination) === undefined) return undefined
-    const voters = replicas.filter(({ isLearner }) => !isLearner)
-    const learners = replicas.filter(({ isLearner, report }) => isLearner && report !== undefined)
-    return [
-      ...finding(voters.length % 2 === 0, {
-        key: 'even',
-        level: 'wait',
-        summary: `The group has ${voters.length} voting replicas, which tolerate no more failures than ${voters.length - 1} would.`,
-        action: 'Add a replica (`verdict group add --help`), or remove one (`verdict group remove ID`).',
-      }),
-      ...learners.map(({ replica }) => ({
-        key: `learner ${replica}`,
-        level: 'wait' as const,
-        summary: `${replica} is running but is not a voter yet.`,
-        action: `Promote it with \`verdict group promote ${replica}\`, or remove it with \`verdict group remove ${replica}\`.`,
-      })),
-      ...removed.map((replica) => ({
-        key: `removed ${replica}`,
-        level: 'wait' as const,
-        summary: `${replica} is running but is no longer a member of the group.`,
-        action: 'Stop it permanently and remove its unit or pod. Its store is no longer needed.',
-      })),
-    ]
-  },
+export function checkMembers(examination: Examination): readonly Finding[] | undefined {
+  const { replicas, removed = [] } = examination
+  if (leaderReport(examination) === undefined) return undefined
+  const voters = replicas.filter(({ isLearner }) => !isLearner)
+  const learners = replicas.filter(({ isLearner, report }) => isLearner && report !== undefined)
+  return [
+    ...finding(voters.length % 2 === 0, {
+      key: 'even',
+      level: 'wait',
+      summary: `The group has ${voters.length} voting replicas, which tolerate no more failures than ${voters.length - 1} would.`,
+      action: 'Add a replica (`verdict group add --help`), or remove one (`verdict group remove ID`).',
+    }),
+    ...learners.map(({ replica }) => ({
+      key: `learner ${replica}`,
+      level: 'wait' as const,
+      summary: `${replica} is running but is not a voter yet.`,
+      action: `Promote it with \`verdict group promote ${replica}\`, or remove it with \`verdict group remove ${replica}\`.`,
+    })),
+    ...removed.map((replica) => ({
+      key: `removed ${replica}`,
+      level: 'wait' as const,
+      summary: `${replica} is running but is no longer a member of the group.`,
+      action: 'Stop it permanently and remove its unit or pod. Its store is no longer needed.',
+    })),
+  ]
 }
 
 /** All processes run the same release, and the group uses its newest format. */
-export const versionCheck: Check = {
-  name: 'versions',
-  run: (examination) =>
-    checkReports(examination, (reports) => {
-      const { instances = [] } = examination
-      const runs = [
-        ...reports.map(({ replica, version }) => ({ name: replica, version })),
-        ...instances.map(({ participant, version }) => ({ name: participant as string, version })),
-      ]
-      const [newest = ''] = [...new Set(runs.map(({ version }) => version))].toSorted((one, other) =>
-        other.localeCompare(one, 'en', { numeric: true }),
-      )
-      const older = runs.filter(({ version }) => version !== newest)
-      const versions = new Set(older.map(({ version }) => version))
-      return [...[...versions].map((version) => behind(version, newest, older)), ...formatFinding(reports)]
-    }),
+export function checkVersions(examination: Examination): readonly Finding[] | undefined {
+  const reports = reportsOf(examination)
+  if (reports.length === 0) return undefined
+  const { instances = [] } = examination
+  const runs = [
+    ...reports.map(({ replica, version }) => ({ name: replica, version })),
+    ...instances.map(({ participant, version }) => ({ name: participant as string, version })),
+  ]
+  const [newest = ''] = [...new Set(runs.map(({ version }) => version))].toSorted((one, other) =>
+    other.localeCompare(one, 'en', { numeric: true }),
+  )
+  const older = runs.filter(({ version }) => version !== newest)
+  const versions = new Set(older.map(({ version }) => version))
+  return [...[...versions].map((version) => behind(version, newest, older)), ...formatFinding(reports)]
 }
 
 function behind(
@@ -128,49 +120,43 @@ function formatFinding(reports: readonly StatusReport[]): readonly Finding[] {
 }
 
 /** The clocks of the replicas agree. */
-export const clockCheck: Check = {
-  name: 'clocks',
-  run({ replicas }) {
-    const clocks = replicas.flatMap(({ replica, clock }) => (clock === undefined ? [] : [{ replica, ...clock }]))
-    if (clocks.length === 0) return undefined
-    const middle = clocks.toSorted((one, other) => one.aheadMs - other.aheadMs)[Math.floor((clocks.length - 1) / 2)]
-    return clocks.flatMap(({ replica, aheadMs, uncertainMs }) => {
-      const ms = aheadMs - (middle?.aheadMs ?? 0)
-      return finding(Math.abs(ms) - uncertainMs - (middle?.uncertainMs ?? 0) > maxClockDifferenceMs, {
-        key: `clock ${replica}`,
-        level: 'wait',
-        summary: `The clock of ${replica} is ${(Math.abs(ms) / 1000).toFixed(1)} s ${ms > 0 ? 'ahead of' : 'behind'} ${clocks.length > 2 ? 'the others' : middle?.replica}.`,
-        action:
-          'Check that its machine runs NTP. Outcomes do not depend on clocks, but the transaction ids of a restored group do.',
-      })
+export function checkClocks({ replicas }: Examination): readonly Finding[] | undefined {
+  const clocks = replicas.flatMap(({ replica, clock }) => (clock === undefined ? [] : [{ replica, ...clock }]))
+  if (clocks.length === 0) return undefined
+  const middle = clocks.toSorted((one, other) => one.aheadMs - other.aheadMs)[Math.floor((clocks.length - 1) / 2)]
+  return clocks.flatMap(({ replica, aheadMs, uncertainMs }) => {
+    const ms = aheadMs - (middle?.aheadMs ?? 0)
+    return finding(Math.abs(ms) - uncertainMs - (middle?.uncertainMs ?? 0) > maxClockDifferenceMs, {
+      key: `clock ${replica}`,
+      level: 'wait',
+      summary: `The clock of ${replica} is ${(Math.abs(ms) / 1000).toFixed(1)} s ${ms > 0 ? 'ahead of' : 'behind'} ${clocks.length > 2 ? 'the others' : middle?.replica}.`,
+      action:
+        'Check that its machine runs NTP. Outcomes do not depend on clocks, but the transaction ids of a restored group do.',
     })
-  },
+  })
 }
 
 /** The disks of the replicas have room, and are fast enough. */
-export const diskCheck: Check = {
-  name: 'disks',
-  run(examination) {
-    const reports = reportsOf(examination).filter(({ disk, flushMs }) => disk !== undefined || flushMs !== undefined)
-    if (reports.length === 0) return undefined
-    return reports.flatMap(({ replica, disk, flushMs = 0 }) => {
-      const { freeBytes, totalBytes } = disk ?? { freeBytes: Infinity, totalBytes: Infinity }
-      return [
-        ...finding(freeBytes < minFreeBytes || freeBytes / totalBytes < minFreeShare, {
-          key: `disk ${replica}`,
-          level: freeBytes < minFreeBytes ? 'act' : 'wait',
-          summary: `The disk of ${replica} has ${(freeBytes / 1e9).toFixed(1)} GB free of ${(totalBytes / 1e9).toFixed(1)} GB. When the disk is full, ${replica} stops.`,
-          action: 'Free up space, or enlarge the disk.',
-        }),
-        ...finding(flushMs > maxFlushMs, {
-          key: `flush ${replica}`,
-          level: 'wait',
-          summary: `A flush to the disk of ${replica} takes ${Math.round(flushMs)} ms. Commits wait until a majority of the replicas have flushed.`,
-          action: 'Check what else writes to this disk, or use a faster disk.',
-        }),
-      ]
-    })
-  },
+export function checkDisks(examination: Examination): readonly Finding[] | undefined {
+  const reports = reportsOf(examination).filter(({ disk, flushMs }) => disk !== undefined || flushMs !== undefined)
+  if (reports.length === 0) return undefined
+  return reports.flatMap(({ replica, disk, flushMs = 0 }) => {
+    const { freeBytes, totalBytes } = disk ?? { freeBytes: Infinity, totalBytes: Infinity }
+    return [
+      ...finding(freeBytes < minFreeBytes || freeBytes / totalBytes < minFreeShare, {
+        key: `disk ${replica}`,
+        level: freeBytes < minFreeBytes ? 'act' : 'wait',
+        summary: `The disk of ${replica} has ${(freeBytes / 1e9).toFixed(1)} GB free of ${(totalBytes / 1e9).toFixed(1)} GB. When the disk is full, ${replica} stops.`,
+        action: 'Free up space, or enlarge the disk.',
+      }),
+      ...finding(flushMs > maxFlushMs, {
+        key: `flush ${replica}`,
+        level: 'wait',
+        summary: `A flush to the disk of ${replica} takes ${Math.round(flushMs)} ms. Commits wait until a majority of the replicas have flushed.`,
+        action: 'Check what else writes to this disk, or use a faster disk.',
+      }),
+    ]
+  })
 }
 
 function finding(isFound: boolean, found: Finding): readonly Finding[] {
@@ -179,12 +165,4 @@ function finding(isFound: boolean, found: Finding): readonly Finding[] {
 
 function reportsOf({ replicas }: Observation): readonly StatusReport[] {
   return replicas.flatMap(({ report }) => report ?? [])
-}
-
-function checkReports(
-  examination: Examination,
-  run: (reports: readonly StatusReport[]) => readonly Finding[],
-): readonly Finding[] | undefined {
-  const reports = reportsOf(examination)
-  return reports.length === 0 ? undefined : run(reports)
 }

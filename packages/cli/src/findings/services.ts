@@ -1,6 +1,5 @@
 import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
 import type { FailureCause, KnownService, RecentFailures } from '@verdict/protocol/internal'
-import { concernsToken } from '@verdict/runtime/internal'
 import { describeAffected, describeAffectedByDatabase } from './affected-instances.ts'
 import { count, type Finding, list, manualFinishWarning } from './finding.ts'
 import { asLinkSymptom } from './links.ts'
@@ -34,6 +33,9 @@ const contention: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.dead
 
 /** Codes with which a transaction fails if a broken link separates its services. */
 const separation: readonly string[] = [reasonCodes.unreachable, reasonCodes.budgetSpent]
+
+/** Instances since release 0.5 report a missing permission only as text, in which these words name a token. */
+const reportedToken = /\bthe token of [a-z0-9-]/
 
 /** Everything that is known of one service. */
 export interface ObservedService extends KnownService {
@@ -250,7 +252,7 @@ function lacking(service: ObservedService): readonly Finding[] {
       data: safe,
       blocked: describeImpact(service, 'Transactions that need this permission fail.'),
       recovery: 'The service recovers once it has the permission.',
-      ...(concernsToken(text)
+      ...(reportedToken.test(text)
         ? {
             action: `Restart ${participant} with a new token in VERDICT_NATS_URL:`,
             command: {
@@ -278,7 +280,7 @@ function databaseErrors(service: ObservedService): readonly Finding[] {
   // Instances of one service find the same error, with other numbers.
   return [...new Map(errors.map((error) => [error.cure, error])).values()].map(({ what, cure }) => ({
     key: `database ${participant} ${cure}`,
-    checkKey: `database ${participant} ${cure}`,
+    replaces: `database ${participant} ${cure}`,
     level: 'act',
     summary: `The database of ${participant} has failed the health check.${describeAffectedByDatabase(instances, cure)}`,
     quote: { by: participant, text: what },
@@ -301,7 +303,7 @@ function unexamined(service: ObservedService): readonly Finding[] {
   return [
     {
       key: `unexamined ${participant}`,
-      checkKey: `database ${participant} ${cure}`,
+      replaces: `database ${participant} ${cure}`,
       ...(failuresOf(service) === undefined ? { level: 'wait', isUnknown: true } : { level: 'act' }),
       summary: `The database of ${participant} does not answer the health check.${describeAffectedByDatabase(instances, cure)}`,
       quote: { by: participant, text: what },

@@ -2,7 +2,7 @@ import type { RunningInstance, StoreCondition } from '@verdict/protocol'
 import { nameOf, showClaims } from '../requests/keys.ts'
 import { describeAge } from '../terminal/age.ts'
 import { describeAffectedByDatabase } from './affected-instances.ts'
-import type { Check, Examination } from './check.ts'
+import type { Examination } from './check.ts'
 import { count, type Finding, urgentBranchMs, urgentCallMs, urgentLockMs } from './finding.ts'
 import { leaderReport } from './observation.ts'
 
@@ -13,56 +13,47 @@ const longLockMs = 3_600_000
 const lateCallMs = 5 * 60_000
 
 /** What each service, and each given database, reports of its store. */
-export const databaseCheck: Check = {
-  name: 'databases',
-  run(examination) {
-    const conditions = conditionsOf(examination)
-    if (conditions.length === 0) return undefined
-    const found = new Map<string, Finding>()
-    for (const { name, condition } of conditions)
-      for (const { severity, what, cure } of condition.findings) {
-        // Instances of one service find the same, with other numbers.
-        const key = `database ${name} ${cure}`
-        const instances = examination.instances?.filter(({ participant }) => participant === name) ?? []
-        const summary = `${name}: ${what}${describeAffectedByDatabase(instances, cure)}`
-        found.set(key, { key, level: severity === 'error' ? 'act' : 'wait', summary, action: cure })
-      }
-    return [...found.values()]
-  },
+export function checkDatabases(examination: Examination): readonly Finding[] | undefined {
+  const conditions = conditionsOf(examination)
+  if (conditions.length === 0) return undefined
+  const found = new Map<string, Finding>()
+  for (const { name, condition } of conditions)
+    for (const { severity, what, cure } of condition.findings) {
+      // Instances of one service find the same, with other numbers.
+      const key = `database ${name} ${cure}`
+      const instances = examination.instances?.filter(({ participant }) => participant === name) ?? []
+      const summary = `${name}: ${what}${describeAffectedByDatabase(instances, cure)}`
+      found.set(key, { key, level: severity === 'error' ? 'act' : 'wait', summary, action: cure })
+    }
+  return [...found.values()]
 }
 
 /** No database has prepared transactions of a group that is no more. */
-export const orphanCheck: Check = {
-  name: 'orphans',
-  run(examination) {
-    const group = leaderReport(examination)?.group
-    const conditions = conditionsOf(examination)
-    if (group === undefined || conditions.length === 0) return undefined
-    const found = new Map<string, Finding>()
-    for (const { name, condition } of conditions)
-      for (const old of condition.old ?? []) {
-        if (old.group === group) continue
-        const key = `orphans ${old.group} ${old.name}`
-        found.set(key, {
-          key,
-          level: old.oldestMs > urgentBranchMs ? 'act' : 'wait',
-          summary: `${name}: ${count(old.count, 'transaction')} of the group ${old.group} ${old.count === 1 ? 'has' : 'have'} been prepared for ${describeAge(old.oldestMs)}, and ${old.count === 1 ? 'locks' : 'lock'} rows. This group is ${group}.`,
-          action:
-            `Start that group, so that it can finish ${old.count === 1 ? 'it' : 'them'}. If the group is permanently lost, ` +
-            `check whether the other databases have committed their part, then commit or roll back ${old.name} to match.`,
-        })
-      }
-    return [...found.values()]
-  },
+export function checkOrphans(examination: Examination): readonly Finding[] | undefined {
+  const group = leaderReport(examination)?.group
+  const conditions = conditionsOf(examination)
+  if (group === undefined || conditions.length === 0) return undefined
+  const found = new Map<string, Finding>()
+  for (const { name, condition } of conditions)
+    for (const old of condition.old ?? []) {
+      if (old.group === group) continue
+      const key = `orphans ${old.group} ${old.name}`
+      found.set(key, {
+        key,
+        level: old.oldestMs > urgentBranchMs ? 'act' : 'wait',
+        summary: `${name}: ${count(old.count, 'transaction')} of the group ${old.group} ${old.count === 1 ? 'has' : 'have'} been prepared for ${describeAge(old.oldestMs)}, and ${old.count === 1 ? 'locks' : 'lock'} rows. This group is ${group}.`,
+        action:
+          `Start that group, so that it can finish ${old.count === 1 ? 'it' : 'them'}. If the group is permanently lost, ` +
+          `check whether the other databases have committed their part, then commit or roll back ${old.name} to match.`,
+      })
+    }
+  return [...found.values()]
 }
 
 /** No process has waited long for a lock, and no deferred call has failed or is overdue. */
-export const waitingCheck: Check = {
-  name: 'waiting',
-  run({ locks, instances }) {
-    if (locks === undefined && instances === undefined) return undefined
-    return [...(locks ?? []).flatMap(longLock), ...lateCalls(instances ?? [])]
-  },
+export function checkWaiting({ locks, instances }: Examination): readonly Finding[] | undefined {
+  if (locks === undefined && instances === undefined) return undefined
+  return [...(locks ?? []).flatMap(longLock), ...lateCalls(instances ?? [])]
 }
 
 function longLock(lock: Parameters<typeof showClaims>[0]): readonly Finding[] {

@@ -331,7 +331,7 @@ export function failedCalls(observed: Observation): readonly Finding[] {
     return {
       key: `calls ${participant}`,
       services: [participant],
-      checkKey: `failed calls ${participant}`,
+      replaces: `failed calls ${participant}`,
       level: 'act',
       summary: isOne
         ? `A deferred call from ${participant} has failed permanently${first === undefined ? '' : `: ${first.operation}`}.`

@@ -18,7 +18,7 @@ import {
   WireError,
 } from '@verdict/protocol'
 import type { Bus, BusMessage, Subscription, World } from '@verdict/runtime'
-import { concernsToken } from '@verdict/runtime/internal'
+import { isTokenRefusal } from '@verdict/runtime/internal'
 import { CommandError } from '../terminal/exit-codes.ts'
 import type { SideConnections } from './side-connections.ts'
 
@@ -196,7 +196,7 @@ export function permissionError(refusal: Error, owner: OwnerName): CommandError 
   const asOwner = `This command sends requests as the owner ${owner}.`
   // The sentences after the first advise a service, and would lead to another token with the same role.
   const [refused] = refusal.message.split('. ')
-  const message = concernsToken(refusal.message)
+  const message = isTokenRefusal(refusal)
     ? `${refused}. ${asOwner} Make a token for commands with \`verdict token NAME --role operator\`, or with \`--role tool\` if you only read. Omit --owner and VERDICT_OWNER, and use the namespace of the servers.`
     : `${refusal.message} ${asOwner} If the login belongs to another owner, set that name with --owner or VERDICT_OWNER.`
   return new CommandError('unavailable', message, { cause: refusal })

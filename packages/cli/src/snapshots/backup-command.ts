@@ -12,7 +12,7 @@ import {
   messageOf,
   type ServiceSurvey,
 } from '@verdict/protocol/internal'
-import { concernsToken } from '@verdict/runtime/internal'
+import { isTokenRefusal } from '@verdict/runtime/internal'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { createStagingFolder, saveGroup } from '../commands/backup.ts'
@@ -213,7 +213,7 @@ async function watchPermissions(
     const refusal = await bus.refusalOf?.(used)
     if (refusal === undefined) return
     const { message } = permissionError(refusal, owner)
-    const advice = concernsToken(message) ? '' : ' For a backup, list the login under --clients as well.'
+    const advice = isTokenRefusal(refusal) ? '' : ' For a backup, list the login under --clients as well.'
     denied.abort(new CommandError('unavailable', `${message}${advice}`))
   }
   // No instance has this id, so only NATS sees these messages.

@@ -21,7 +21,7 @@ import {
   type WithdrawalResult,
   withStoringParticipant,
 } from '@verdict/protocol/internal'
-import { concernsToken, inRootContext, WakeTimer, withTimeLimit } from '@verdict/runtime/internal'
+import { inRootContext, isTokenRefusal, WakeTimer, withTimeLimit } from '@verdict/runtime/internal'
 import type { DeferredCallStore, NewCall } from '../contract/deferred-call-store.ts'
 import type { Destination } from '../core/job-types.ts'
 import { noGroup } from './core/cron.ts'
@@ -336,13 +336,13 @@ function unconnected(group: GroupId, error?: unknown): Reason {
   return cutReason({ code: reasonCodes.unreachable, message, retryable: true })
 }
 
-function mayNotPassOn(participant: ParticipantName, { message }: Error): Reason {
-  const advice = concernsToken(message)
+function mayNotPassOn(participant: ParticipantName, refusal: Error): Reason {
+  const advice = isTokenRefusal(refusal)
     ? `Give it the token that \`verdict token ${participant}\` prints without --role.`
     : `Give its NATS user the permissions that \`verdict group permissions --participants ${participant} --clients ${participant}\` prints.`
   return cutReason({
     code: reasonCodes.mayNotPassOn,
-    message: `${participant} cannot store deferred calls for other participants, because it is not permitted to begin transactions. ${advice} ${message}`,
+    message: `${participant} cannot store deferred calls for other participants, because it is not permitted to begin transactions. ${advice} ${refusal.message}`,
     retryable: true,
   })
 }

@@ -1,7 +1,6 @@
 import { Empty, headers, type NatsConnection, type PermissionViolationError } from '@nats-io/transport-node'
 import { matches } from '../bus.ts'
 import { nowMs, setImmediate, setTimeout } from '../timers.ts'
-import { concernsToken } from './token.ts'
 
 /** The subjects that a role needs at NATS, with `*` for any token and a last `>` for the rest. */
 export interface NatsPermissions {
@@ -47,15 +46,23 @@ type RefusedUse =
 const tokenRemedy =
   '. A token works only for its own name, role and --calls, and in the namespace of the servers. Make one for this name with `verdict token NAME`'
 
+/** The login of a connection. */
+interface Login {
+  /** Its description for messages, if there is a login. */
+  readonly loginName: string | undefined
+  readonly isToken: boolean
+}
+
 /** The server refuses this connection a subject. */
 export class NatsPermissionError extends Error {
   override readonly name = 'NatsPermissionError'
   readonly code: RefusedUse
+  /** Whether the login is a token of `verdict token`. Advice about NATS users would then mislead. */
+  readonly isToken: boolean
 
-  /** @param login the login, if there is one */
   constructor(
     needs: readonly Pick<Need, 'act' | 'subject'>[],
-    login = 'this connection',
+    { loginName = 'this connection', isToken }: Login,
     holder?: string,
     cause?: unknown,
   ) {
@@ -70,9 +77,15 @@ export class NatsPermissionError extends Error {
       holder === undefined
         ? '. Give it this permission'
         : `, which ${holder} needs to do. \`verdict group permissions\` prints what each user needs`
-    super(`NATS does not let ${login} ${acts}${concernsToken(login) ? tokenRemedy : remedy}.`, { cause })
+    super(`NATS does not let ${loginName} ${acts}${isToken ? tokenRemedy : remedy}.`, { cause })
     this.code = published ? 'may-not-publish' : 'may-not-listen'
+    this.isToken = isToken
   }
+}
+
+/** Whether NATS has refused a subject to a token. The error may come from another copy of Verdict, so its class is not checked. */
+export function isTokenRefusal(error: Error): boolean {
+  return 'isToken' in error && error.isToken === true
 }
 
 /** Called when the server refuses a needed permission, and when it grants a publish permission again. */
@@ -88,7 +101,7 @@ export interface PermissionReports {
 export class PermissionCheck {
   readonly #connection: NatsConnection
   readonly #needs: readonly Need[]
-  readonly #login: () => string | undefined
+  readonly #login: Login
   readonly #reports: PermissionReports
   #missing: readonly Need[] = []
   /** Needs that were refused during the present check; undefined without one. */
@@ -99,7 +112,7 @@ export class PermissionCheck {
   constructor(
     connection: NatsConnection,
     permissions: readonly NatsPermissions[],
-    login: () => string | undefined,
+    login: Login,
     reports: PermissionReports,
   ) {
     this.#connection = connection
@@ -136,7 +149,7 @@ export class PermissionCheck {
     const before = this.#missing
     this.#missing = [...refused]
     const found = this.#missing.filter((need) => !before.includes(need))
-    if (found.length > 0) this.#reports.missing(new NatsPermissionError(found, this.#login(), found[0]?.holder))
+    if (found.length > 0) this.#reports.missing(new NatsPermissionError(found, this.#login, found[0]?.holder))
     for (const need of before) if (need.act === 'publish' && !refused.has(need)) this.#reports.restored(need.subject)
   }
 
@@ -154,7 +167,7 @@ export class PermissionCheck {
     if (act === 'publish' && need !== undefined && !this.#missing.includes(need))
       this.#missing = [...this.#missing, need]
     const named = act === 'publish' ? subject : (need?.subject ?? subject)
-    return new NatsPermissionError([{ act, subject: named }], this.#login(), need?.holder, cause)
+    return new NatsPermissionError([{ act, subject: named }], this.#login, need?.holder, cause)
   }
 
   /** Whether a missing permission to subscribe was reported. */
@@ -171,9 +184,7 @@ export class PermissionCheck {
     const lacking = [...new Set([...this.#missing, ...refused])].filter(({ isDispensable }) => !isDispensable)
     if (this.#missing.length > 0 && nowMs() - this.#checkedAtMs > recheckMs) void this.check()
     if (lacking.length > 0) this.#watch()
-    return lacking.length === 0
-      ? undefined
-      : new NatsPermissionError(lacking, this.#login(), lacking[0]?.holder).message
+    return lacking.length === 0 ? undefined : new NatsPermissionError(lacking, this.#login, lacking[0]?.holder).message
   }
 
   /** Repeats the check until no needed permission is missing. */

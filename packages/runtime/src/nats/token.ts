@@ -33,14 +33,9 @@ export function isToken(servers: string): boolean {
   return /^["']?verdict:\/\/|~MI[\w-]{300,}@/i.test(unwrap(servers))
 }
 
-/** Describes the login of a token for messages. */
+/** Describes the login of a token for messages. `verdict status` recognises these words in the reports of instances. */
 export function describeToken({ name }: Token): string {
   return `the token of ${name}`
-}
-
-/** Whether a login, or a message about one, is that of a token. Advice about NATS users would then mislead. */
-export function concernsToken(text: string): boolean {
-  return /\bthe token of [a-z0-9-]/.test(text)
 }
 
 /** Returns the name of the holder if the address of NATS is a token. */

@@ -1,0 +1,58 @@
+// Everything that the diagnosis looks for. No rule does I/O.
+import type { StatusReport } from '@verdict/protocol'
+import { backupFindings } from './backups.ts'
+import type { Examination } from './check.ts'
+import { commitFindings } from './commits.ts'
+import type { Finding } from './finding.ts'
+import { checkClocks, checkDisks, checkMembers, checkNats, checkVersions } from './group-checks.ts'
+import { leaderReport } from './observation.ts'
+import { silentReplicas } from './replicas.ts'
+import { failingTransactions, lockTimeouts, serviceFindings } from './services.ts'
+import { checkDatabases, checkOrphans, checkWaiting } from './store-checks.ts'
+import { refusedStores } from './stores.ts'
+import { missingVotes } from './tolerance.ts'
+import { failedCalls, hazards, lateOutcomes, lateVotes, stuck, unaccounted, unknownCalls } from './transactions.ts'
+
+/** Detects one kind of problem. */
+export interface Rule {
+  /** Returns undefined if the data that it needs is not available. */
+  readonly detect: (examination: Examination) => readonly Finding[] | undefined
+  /** The name under which `verdict doctor` lists it as passed or skipped. The doctor runs such a rule even without a leader. */
+  readonly check?: string
+  /** Its findings that can wait block nothing, so only `verdict doctor` lists them. */
+  readonly isPrecaution?: true
+}
+
+/** Among findings of one level, those of an earlier rule are shown first. */
+export const rules: readonly Rule[] = [
+  { detect: withLeader((leader, { atMs }) => hazards(leader, atMs)) },
+  { detect: withLeader(unaccounted) },
+  { detect: withLeader(stuck) },
+  { detect: withLeader(refusedStores) },
+  { detect: serviceFindings },
+  { detect: lockTimeouts },
+  { detect: failedCalls },
+  { detect: unknownCalls },
+  { detect: withLeader((leader, { atMs }) => lateOutcomes(leader, atMs)) },
+  { detect: withLeader(lateVotes) },
+  { detect: withLeader((leader, observed) => silentReplicas(observed, leader)) },
+  { detect: missingVotes },
+  { detect: failingTransactions },
+  { detect: commitFindings },
+  { detect: backupFindings },
+  { detect: checkNats, check: 'NATS', isPrecaution: true },
+  { detect: checkMembers, check: 'members', isPrecaution: true },
+  { detect: checkVersions, check: 'versions', isPrecaution: true },
+  { detect: checkClocks, check: 'clocks', isPrecaution: true },
+  { detect: checkDisks, check: 'disks', isPrecaution: true },
+  { detect: checkDatabases, check: 'databases', isPrecaution: true },
+  { detect: checkOrphans, check: 'orphans', isPrecaution: true },
+  { detect: checkWaiting, check: 'waiting' },
+]
+
+function withLeader(detect: (leader: StatusReport, examination: Examination) => readonly Finding[]): Rule['detect'] {
+  return (examination) => {
+    const leader = leaderReport(examination)
+    return leader && detect(leader, examination)
+  }
+}
