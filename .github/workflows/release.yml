@@ -1,4 +1,5 @@
-# Publishes the package and the image from a tag such as v0.6.0. docs/internals/releasing.md lists the variables and secrets.
+# Publishes the package and the image from a tag such as v0.6.0. docs/internals/releasing.md says what to set up once.
+# npm trusts this workflow by the name of its file and by its environment, so do not rename them.
 name: Release
 
 on:
@@ -16,70 +17,109 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 50
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # some tests run the sources of an earlier release
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
+          package-manager-cache: false
       - name: Check the tag
         run: |
           version=$(node -p 'require("./package.json").version')
           [ "$GITHUB_REF_NAME" = "v$version" ] || { echo "The tag is $GITHUB_REF_NAME, but package.json has $version."; exit 1; }
           grep -Fxq "## $version" CHANGELOG.md || { echo "CHANGELOG.md has no section for $version."; exit 1; }
+      - name: Check the repository field, which npm compares with the publisher
+        run: |
+          expected="git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
+          [ "$(node -p 'require("./package.json").repository?.url')" = "$expected" ] || { echo "Set repository.url in package.json to $expected."; exit 1; }
       - run: bash .ci/run
       - run: npm run pack
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packed
           path: packed/*.tgz
           if-no-files-found: error
 
-  publish:
+  # Each image is built and tried on its own kind of processor, without emulation.
+  image:
     needs: pack
-    runs-on: ubuntu-latest
+    strategy:
+      matrix:
+        include:
+          - { arch: amd64, runner: ubuntu-24.04 }
+          - { arch: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     environment: release
     env:
+      ARCH: ${{ matrix.arch }}
       IMAGE: ${{ vars.IMAGE }}
       IMAGE_USER: ${{ vars.IMAGE_USER }}
     steps:
       - name: Check the settings
         env:
           IMAGE_TOKEN: ${{ secrets.IMAGE_TOKEN }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
         run: |
-          for name in IMAGE IMAGE_USER IMAGE_TOKEN NPM_TOKEN; do
+          for name in IMAGE IMAGE_USER IMAGE_TOKEN; do
             [ -n "${!name}" ] || { echo "Set $name in the environment 'release'. See docs/internals/releasing.md."; exit 1; }
           done
-          echo "VERSION=${GITHUB_REF_NAME#v}" >> "$GITHUB_ENV"
-      - uses: actions/checkout@v4
+          echo "TAG=$IMAGE:${GITHUB_REF_NAME#v}-$ARCH" >> "$GITHUB_ENV"
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packed
           path: packed
-      - name: Build and try the image
+      - name: Build the image
+        run: docker build --platform "linux/$ARCH" --file infra/deploy/Dockerfile --tag "$TAG" .
+      # A server becomes healthy only if nats-server and the native module of its store work on this processor.
+      - name: Run a server from the image
         run: |
-          docker build --file infra/deploy/Dockerfile --tag "$IMAGE:$VERSION" .
-          [ "$(docker run --rm "$IMAGE:$VERSION" --version)" = "$VERSION" ]
-          docker run --rm --entrypoint nats-server "$IMAGE:$VERSION" --version
-      - name: Publish the image
+          [ "v$(docker run --rm "$TAG" --version)" = "$GITHUB_REF_NAME" ]
+          VERDICT_SECRET=$(docker run --rm "$TAG" secret)
+          export VERDICT_SECRET
+          docker run --detach --name trial --env VERDICT_SECRET --env VERDICT_PEERS=n1=127.0.0.1 "$TAG" server
+          trap 'docker logs trial; docker rm --force trial' EXIT
+          until [ "$(docker inspect --format '{{.State.Health.Status}}' trial)" = healthy ]; do
+            [ "$SECONDS" -lt 180 ] || { echo "The server has not become healthy."; exit 1; }
+            sleep 1
+          done
+      - name: Push the image
         env:
           IMAGE_TOKEN: ${{ secrets.IMAGE_TOKEN }}
         run: |
           docker login "${IMAGE%%/*}" --username "$IMAGE_USER" --password-stdin <<< "$IMAGE_TOKEN"
-          docker push "$IMAGE:$VERSION"
+          docker push "$TAG"
+
+  # Only this job can publish to npm. It runs no code of the package or of its dependencies.
+  publish:
+    needs: image
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    environment: release
+    permissions:
+      id-token: write # npm exchanges this job's OIDC token for a short-lived one of its own
+    steps:
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24 # trusted publishing needs npm 11.5.1 or later, which Node 22 does not include
+          package-manager-cache: false
+      - uses: actions/download-artifact@v8
+        with:
+          name: packed
+          path: packed
+      - name: Publish both images under one tag
+        env:
+          IMAGE: ${{ vars.IMAGE }}
+          IMAGE_USER: ${{ vars.IMAGE_USER }}
+          IMAGE_TOKEN: ${{ secrets.IMAGE_TOKEN }}
+        run: |
+          tag="$IMAGE:${GITHUB_REF_NAME#v}"
+          docker login "${IMAGE%%/*}" --username "$IMAGE_USER" --password-stdin <<< "$IMAGE_TOKEN"
+          docker buildx imagetools create --tag "$tag" "$tag-amd64" "$tag-arm64"
       # This step is the last, because a version of a package can be published only once.
       - name: Publish the package
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-        run: |
-          registry=$(npm config get registry)
-          echo "${registry#https:}:_authToken=\${NPM_TOKEN}" >> ~/.npmrc
-          npm publish "./packed/verdict-$VERSION.tgz" --ignore-scripts
+        run: npm publish "./packed/verdict-${GITHUB_REF_NAME#v}.tgz" --ignore-scripts
