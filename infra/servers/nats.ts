@@ -73,8 +73,8 @@ const debianReleases: Readonly<Record<string, string>> = { '2.9.10': 'bookworm',
  * The path of the program, which may be fetched.
  * @throws Error when there is none.
  */
-export function natsProgram(): string {
-  const [path, version] = [`usr/sbin/${executable}`, process.env['NATS_VERSION']]
+export function natsProgram(version: string | undefined = process.env['NATS_VERSION']): string {
+  const path = `usr/sbin/${executable}`
   if (!version) return debianProgram('nats-server', path)
   const release = debianReleases[version]
   if (release === undefined)

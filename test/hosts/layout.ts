@@ -11,6 +11,8 @@ export interface Layout {
   readonly hasBalancer?: boolean
   /** The servers that run the previous release. */
   readonly previousServers?: readonly ServerName[]
+  /** The version of nats-server on those servers, if it differs from that of the others. */
+  readonly previousNats?: string
   readonly hasPreviousServices?: boolean
   /** The server whose volume is small enough to fill. */
   readonly smallVolume?: ServerName

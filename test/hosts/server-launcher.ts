@@ -19,9 +19,9 @@ export interface ServerStart {
  */
 export type ServerLauncher = (start: ServerStart) => Program
 
-/** Runs the server from the sources of a release, with the nats-server that `NATS_VERSION` chooses. */
-export function launcherOf(release: Release): ServerLauncher {
-  const PATH = [dirname(natsProgram()), process.env['PATH']].join(delimiter)
+/** Runs the server from the sources of a release, with this version of nats-server, or else the one that `NATS_VERSION` chooses. */
+export function launcherOf(release: Release, natsVersion?: string): ServerLauncher {
+  const PATH = [dirname(natsProgram(natsVersion)), process.env['PATH']].join(delimiter)
   return ({ host, args, env, folder }) =>
     host.start([...release.verdict, ...args], { ...release.env, PATH, TMPDIR: folder, ...env })
 }

@@ -192,9 +192,9 @@ export class Site implements AsyncDisposable {
   }
 
   async #startServer(name: ServerName): Promise<void> {
-    const { previousServers = [], hasDefaultFoundingWait, smallVolume } = this.layout
+    const { previousServers = [], previousNats, hasDefaultFoundingWait, smallVolume } = this.layout
     const server = new Server(this.host(name), {
-      launcher: previousServers.includes(name) ? launcherOf(this.#oldest) : this.launcher,
+      launcher: previousServers.includes(name) ? launcherOf(this.#oldest, previousNats) : this.launcher,
       folder: this.network.folder,
       args: ['--revoked', this.revokedFile, ...(hasDefaultFoundingWait ? [] : ['--founding-wait', '1'])],
       env: () => this.#settings(),

@@ -94,11 +94,6 @@ describeBrokers('the protocol', (start) => {
       'MSG a 1 1\r\n1\r\n',
     ],
     [
-      'a sender that enabled no_responders learns that a subject had no subscriber',
-      `${modern}SUB r.* 7\r\nPUB none r.1 1\r\nx\r\n`,
-      'HMSG r.1 7 16 16\r\nNATS/1.0 503\r\n\r\n\r\n',
-    ],
-    [
       'a sender gets no such status if it did not enable it, or cannot receive it',
       `${plain}SUB r.* 7\r\nPUB none r.1 0\r\n\r\n${modern}SUB s q 8\r\nPUB none s 0\r\n\r\nPUB none 0\r\n\r\n`,
       '',
@@ -122,6 +117,15 @@ describeBrokers('the protocol', (start) => {
     const wire = await open()
     const all = await wire.exchange(input)
     expect(all.replace(/^(\+OK\r\n)(?=.)/s, input.startsWith('CONNECT') ? '' : '$1')).toBe(expected)
+    expect(wire.isOpen).toBe(true)
+  })
+
+  test('a sender that enabled no_responders learns that a subject had no subscriber', async () => {
+    const wire = await open()
+    expect(await wire.exchange(`${modern}SUB r.* 7\r\nPUB none r.1 1\r\nx\r\n`)).toBeOneOf([
+      'HMSG r.1 7 16 16\r\nNATS/1.0 503\r\n\r\n\r\n',
+      'HMSG r.1 7 36 36\r\nNATS/1.0 503\r\nNats-Subject: none\r\n\r\n\r\n', // newer servers, such as 2.15, name the subject
+    ])
     expect(wire.isOpen).toBe(true)
   })
 

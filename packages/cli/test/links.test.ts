@@ -253,7 +253,7 @@ test('the doctor recommends a newer nats-server than 2.9 as advice, which is no 
   const running = (natsVersion: string): Observation => withReports(observe({}), () => ({ natsVersion }))
   expect(examine(running('2.9.10'))).toMatchObject({
     findings: [],
-    advice: [expect.stringMatching(/^a, b and c: Upgrade nats-server from 2\.9\.10 to 2\.10\.27 or later/)],
+    advice: [expect.stringMatching(/^a, b and c: Upgrade nats-server from 2\.9\.10 to 2\.15 or later/)],
   })
   expect(examine(running('2.10.27')).advice).toBeUndefined()
 })

@@ -36,6 +36,15 @@ const twoInstances: Partial<Day> = {
   load: bothKinds,
 }
 
+const upgrade: Day = {
+  failsNoOrder: true,
+  changesSite: true,
+  async begin(site) {
+    for (const server of site.servers) server.launcher = site.launcher
+    await restartEachServer(site)
+  },
+}
+
 export const layoutDays: Days = {
   ...mainDays('busy', { load: busy }),
   // The fault lasts longer than a lease, which is 10 seconds.
@@ -62,13 +71,7 @@ export const layoutDays: Days = {
   ...mixedDays('old-services', { hasPreviousServices: true }),
   ...mixedDays('old-servers', { previousServers: ['a', 'b', 'c'] }),
   ...mixedDays('one-old-server', { previousServers: ['a'] }),
-  'rolling-upgrade': {
-    layout: { previousServers: ['a', 'b', 'c'] },
-    failsNoOrder: true,
-    changesSite: true,
-    async begin(site) {
-      for (const server of site.servers) server.launcher = site.launcher
-      await restartEachServer(site)
-    },
-  },
+  'rolling-upgrade': { ...upgrade, layout: { previousServers: ['a', 'b', 'c'] } },
+  // The image of the previous release has another nats-server, so two versions of it form one cluster during the upgrade.
+  'rolling-upgrade-with-nats': { ...upgrade, layout: { previousServers: ['a', 'b', 'c'], previousNats: '2.10.27' } },
 }

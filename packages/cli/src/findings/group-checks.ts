@@ -45,7 +45,7 @@ export function natsAdvice(observed: Observation): readonly string[] {
       reports.map(({ server, replica }) => server?.name ?? replica),
       'and',
     )
-    return `${names}: Upgrade nats-server from ${version} to 2.10.27 or later, which reconnects servers much sooner after a broken link is repaired.`
+    return `${names}: Upgrade nats-server from ${version} to 2.15 or later, which reconnects servers much sooner after a broken link is repaired.`
   })
 }
 
