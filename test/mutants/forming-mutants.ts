@@ -124,10 +124,56 @@ export const formingMutants: readonly Mutant[] = [
   ),
   rule(
     'a restored store runs beside an old one',
-    'excludes(me, other) && excludes(other, me)',
-    'false',
+    'if (conflict !== undefined) return ask(conflict)',
+    '',
     'its restored store meets an old one',
   ),
+  rule(
+    'a server that does not report restores counts as never restored',
+    'if (own === 0 && theirs === 0) return undefined',
+    'if (!own && !theirs) return undefined',
+    'meets a restored one whose server does not report restores',
+  ),
+  rule(
+    'two restores in the same second count as one',
+    'if (own === 0 && theirs === 0) return undefined',
+    'if (own === theirs) return undefined',
+    'restored on two servers in the same second',
+  ),
+  rule(
+    'a store that has missed all replacements stops a group that was never restored',
+    'if (own === 0 && theirs === 0) return undefined',
+    '',
+    'does not stop a group that was never restored',
+  ),
+  rule(
+    'a replaced server and its successor stop each other although they share members',
+    'membersOf(me).some((id) => membersOf(other).includes(id))',
+    'lists(me, other) || lists(other, me)',
+    'meets its successor',
+  ),
+  {
+    fault: 'two stores that do not list each other are taken for a restore',
+    package: 'cli',
+    code: 'if (membersOf(me).some((id) => membersOf(other).includes(id))) return undefined',
+    replacement:
+      "if (lists(me, other) || lists(other, me)) return undefined\n  return { code: 'restored-beside-old', peer: other.name, restored: 'own', epoch: 1 }",
+    caughtBy: [cliTest('server/forming-search', '3 servers complete their group by themselves')],
+  },
+  {
+    fault: 'a server advises emptying the volumes while its group is still forming',
+    package: 'cli',
+    code: 'isLeaderless && !mayGetLeader(facts)',
+    replacement: 'isLeaderless',
+    caughtBy: [cliTest('server/forming-search', '3 servers complete their group by themselves')],
+  },
+  {
+    fault: 'a store that has not applied the log reports that its group was never restored',
+    package: 'cli',
+    code: '(restoreEpochOf(store) ?? 0) : undefined',
+    replacement: '(restoreEpochOf(store) ?? 0) : 0',
+    caughtBy: [cliTest('server/volume', 'does not deny a restore')],
+  },
   rule(
     'a server runs a store that is marked as an old copy',
     "if (isOutdated) return ask({ code: 'outdated' })",

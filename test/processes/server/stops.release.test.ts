@@ -132,6 +132,46 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server that needs an operato
     await ledgers.expectTransfers(2)
   })
 
+  test('a store from before a restore stays out, and learns of the restore from a server that joined later', async () => {
+    await using fleet = await Fleet.create('a', 'b', 'c')
+    const [a, b, c] = [fleet.server('a'), fleet.server('b'), fleet.server('c')]
+    const old = join(fleet.folder, 'old')
+    await fleet.start()
+    const backup = await save(fleet, a)
+    await c.stop()
+    cpSync(c.data, old, { recursive: true })
+    await loseVolumes(fleet.servers)
+    await verdict({}, 'group', 'restore', 'a', '--from', backup, '--folder', a.data, '--yes')
+    await fleet.start()
+    await a.stop()
+    await loseVolumes([c])
+    cpSync(old, c.data, { recursive: true })
+
+    c.start()
+
+    await expectStop(c, /The store of b comes from the restore at 20.* The store of this server does not/)
+    expect(b.said(/needs an operator/)).toBeUndefined()
+  })
+
+  test('a replaced server that was only cut off does not stop its successor, and nobody reports a restore', async () => {
+    await using fleet = await Fleet.create('a', 'b', 'c')
+    const [a, b, old] = [fleet.server('a'), fleet.server('b'), fleet.server('c')]
+    await fleet.start()
+    const successor = await fleet.machine('c')
+    old.freeze()
+    try {
+      successor.start({ peers: [a, b, successor] })
+      await successor.says(/^Voting as/)
+    } finally {
+      old.thaw()
+    }
+
+    await Promise.all([old, successor].map((server) => server.says(/Another running server is also named c/)))
+
+    await successor.ready()
+    for (const server of [a, b, old, successor]) expect(server.said(/restore|empty all/)).toBeUndefined()
+  })
+
   test('a lone server on an old copy of its volume does not abort a committed transfer, and a restore finishes it', async () => {
     await using fleet = await Fleet.create('a')
     const server = fleet.server('a')

@@ -4,6 +4,7 @@ import { loggableError } from '@verdict/protocol/internal'
 import type { RaftEvent } from '@verdict/raft'
 import { type NatsStatus, timers } from '@verdict/runtime'
 import type { Log } from '@verdict/telemetry'
+import { serverOwner } from '../server/access/roles.ts'
 import { outdatedStoreProblem } from './outdated-store.ts'
 
 type Line = readonly [level: 'debug' | 'info' | 'warn' | 'error' | 'fatal', fields: object, text: string]
@@ -53,11 +54,10 @@ const coordinatorLines: Lines<LoggedEvent> = {
     { transaction: id, outcome },
     'recovered an outcome that was missing from the backup',
   ],
-  reconfigured: ({ change, replica, as }) => [
-    'warn',
-    { change, peer: replica, as },
-    "an operator changed the group's members",
-  ],
+  reconfigured: ({ change, replica, as }) =>
+    as === serverOwner
+      ? ['info', { change, peer: replica, as }, "a server changed the group's members"]
+      : ['warn', { change, peer: replica, as }, "an operator changed the group's members"],
   forced: ({ id, outcome, by, as }) => [
     'warn',
     { transaction: id, outcome, by, as },

@@ -16,7 +16,7 @@ export function describeProblem(problem: Problem, { name, group, replica = name 
     case 'different-peers':
       return `The server ${problem.peer} has other names in --peers than this one. Start all servers with the same list. See ${manual}.`
     case 'same-name':
-      return `Another running server is also named ${name}. Stop it, or correct --name. See ${manual}.`
+      return `Another running server is also named ${name}. Stop the one that should not run, such as the old machine after a replacement, or correct --name. See ${manual}.`
     case 'old-secret':
       return `All volumes are empty, but the secret is over an hour old or comes from a rotation, so a group may have existed. Check --data, and that the volumes are mounted. If they are lost, restore the group from a backup: ${restore('BACKUP')}. If this is the first start, replace the secret with the output of \`verdict secret --renew\`, which keeps all tokens valid. See ${manual}.`
     case 'earlier-group':
@@ -27,8 +27,13 @@ export function describeProblem(problem: Problem, { name, group, replica = name 
       return `${data}/${name} has a store of the group ${group}, but ${data}/manifest.json is missing. Copy that file from another server or from a backup. If \`verdict group restore\` was interrupted, move the store away and repeat the command. See ${manual}.`
     case 'lost-majority':
       return `The stores of ${problem.lost.join(' and ')} are gone, so the group has no majority. If their volumes can be mounted again, do that. If they are lost, restore the group from the newest remaining store, such as this one: ${fromOwnStore}. See ${manual}.`
-    case 'restored-beside-old':
-      return `The stores of ${name} and ${problem.peer} do not know each other, so one of them is from before a restore. Give every server except the restored one an empty volume. See ${manual}.`
+    case 'restored-beside-old': {
+      const stores = ['The store of this server', `The store of ${problem.peer}`]
+      const [restored, old] = problem.restored === 'own' ? stores : stores.toReversed()
+      return `${restored} comes from the restore at ${new Date(problem.epoch * 1_000).toISOString()}. ${old} does not, so the two must not run together. If that restore was intended, give each server with a store from before it an empty volume. See ${manual}.`
+    }
+    case 'no-common-member':
+      return `The stores of this server and of ${problem.peer} have no member in common. Either the group was restored, or one of them has missed the replacement of all members. Keep all volumes until you know which store is current. See ${manual}.`
     case 'outdated':
       return `${outdatedStoreProblem} On this server, run: ${fromOwnStore}`
   }

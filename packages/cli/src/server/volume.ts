@@ -8,6 +8,7 @@ import { latestMembership } from '@verdict/raft/internal'
 import { describeDiskError, flushNames, Ownership } from '@verdict/runtime'
 import { z } from 'zod'
 import { installStore, type StoreLocation, storeLocation, withStagedStore } from '../commands/store-location.ts'
+import { readRestoreEpoch } from '../replica/last-restore.ts'
 import { hasName } from '../replica/replica-id.ts'
 import { readManifest } from '../requests/manifest.ts'
 import { CommandError } from '../terminal/exit-codes.ts'
@@ -29,7 +30,7 @@ export function isServerVolume(folder: string): boolean {
 }
 
 /** What a volume contains. */
-export type VolumeContent = Pick<Card, 'group' | 'replica' | 'voters' | 'learners' | 'counts'>
+export type VolumeContent = Pick<Card, 'group' | 'replica' | 'voters' | 'learners' | 'restoreEpoch' | 'counts'>
 
 /** The folder of a server. It has the layout of `verdict group add`, so a group of `verdict replica` processes can switch to servers. */
 export class Volume {
@@ -125,7 +126,9 @@ export class Volume {
   async #readStore(
     identity: StoreIdentity,
     group: string | undefined,
-  ): Promise<Pick<Card, 'voters' | 'learners'> & { readonly replica: string; readonly count: number }> {
+  ): Promise<
+    Pick<Card, 'voters' | 'learners' | 'restoreEpoch'> & { readonly replica: string; readonly count: number }
+  > {
     const { manifest, dataFolder } = this.location
     if (identity.group !== group || !hasName(identity.replica, this.#name))
       throw new CommandError(
@@ -138,7 +141,13 @@ export class Volume {
       // A count that cannot be read is 0, so the peers take the store for a copy.
       const count = (existsSync(file) && Number.parseInt(readFileSync(file, 'utf8'), 10)) || 0
       const { voters, learners } = latestMembership(store)
-      return { replica: identity.replica, voters, learners, count }
+      return {
+        replica: identity.replica,
+        voters,
+        learners,
+        restoreEpoch: readRestoreEpoch(store, identity.replica),
+        count,
+      }
     } finally {
       await store.close()
     }

@@ -56,6 +56,16 @@ test('a flood of messages of other replicas that cannot be used writes few lines
   expect(lines.map(({ dropped }) => dropped)).toEqual([1, 2, 4, 8, 16, 32, 64, 128, 256])
 })
 
+test('a change of the members is attributed to an operator only if no server has requested it', () => {
+  const { events, lines } = recorded()
+  for (const as of ['server', 'ops'] as OwnerName[])
+    events.write({ kind: 'reconfigured', change: 'add', replica: 'b-2bbbbbb', as })
+  expect(lines).toMatchObject([
+    { level: 30, msg: "a server changed the group's members" },
+    { level: 40, msg: "an operator changed the group's members" },
+  ])
+})
+
 test('single batches and decisions are not logged', () => {
   const { events, lines } = recorded()
   events.write({ kind: 'settled', count: 3 })

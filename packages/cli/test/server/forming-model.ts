@@ -3,7 +3,7 @@
 import type { SeededRandom } from '@verdict/runtime/simulated'
 import { newReplicaId } from '../../src/replica/replica-id.ts'
 import { type Card, mergeCounts } from '../../src/server/core/card.ts'
-import { type Facts, type Leadership, nextStep, type Step } from '../../src/server/core/next-step.ts'
+import { type Facts, type Leadership, nextStep, type Problem, type Step } from '../../src/server/core/next-step.ts'
 
 /** The time limits of a server, in the same order as the real ones. */
 const ticks = { heard: 3, silent: 4, peers: 5, settled: 7, listen: 9 }
@@ -15,6 +15,8 @@ const noMembers: Members = { voters: [], learners: [] }
 /** One consensus log. A restore begins another one with the same group id. */
 interface Log {
   readonly group: string
+  /** The time of the restore that began it, or 0. Two restores may have the same one. */
+  readonly restoreEpoch: number
   members: Members
   leader?: Machine | undefined
   /** When a leader last heard each member. */
@@ -42,9 +44,16 @@ export interface Volume {
 
 export const emptyVolume: Volume = { counts: {}, hasManifest: false, witnessed: {} }
 
+/** A card, and the store that its sender really had. */
+interface Heard {
+  readonly card: Card
+  readonly store: Store | undefined
+  readonly at: number
+}
+
 interface Process {
   card: Card
-  readonly heard: Map<string, { readonly card: Card; readonly votes: number; readonly at: number }>
+  readonly heard: Map<string, Heard>
   readonly startedAt: number
   newcomerAt: number
   leaderAt: number
@@ -72,6 +81,8 @@ export class FormingModel {
   crashRate = 0
   /** Whether a volume may have come back after the last restore had heard all peers. */
   mayHaveOldMajority = false
+  /** The servers whose cards lack the record of a restore, like those of release 0.5.0. */
+  readonly earlierRelease: Set<string> = new Set()
   readonly logs: Log[] = []
   /** The kinds of steps, and the codes of problems, that have occurred. */
   readonly seen = new Set<string>()
@@ -119,7 +130,7 @@ export class FormingModel {
   /** Does what `verdict group restore` does, on a stopped server. */
   restore(machine: Machine, group: string): void {
     machine.process = undefined
-    const store = this.#newLog(group, newReplicaId(machine.name, this.#random))
+    const store = this.#newLog(group, newReplicaId(machine.name, this.#random), 1 + Math.floor(this.#now / 30))
     machine.volume = { ...machine.volume, store, hasManifest: true }
   }
 
@@ -160,8 +171,8 @@ export class FormingModel {
     return machine.process === undefined
   }
 
-  #newLog(group: string, id: string): Store {
-    const log = { group, members: { voters: [id], learners: [] }, heardAt: new Map(), hasRun: false }
+  #newLog(group: string, id: string, restoreEpoch = 0): Store {
+    const log = { group, restoreEpoch, members: { voters: [id], learners: [] }, heardAt: new Map(), hasRun: false }
     this.logs.push(log)
     return { id, log, members: log.members, count: 0, votes: 0 }
   }
@@ -222,23 +233,24 @@ export class FormingModel {
     }
     if (this.#crashes(machine)) return
     const witnessed = { ...machine.volume.witnessed }
-    for (const { card, votes } of process.heard.values())
+    for (const { card, store: theirs } of process.heard.values())
       if (card.replica !== undefined && card.group === next.group)
-        witnessed[card.replica] = Math.max(witnessed[card.replica] ?? 0, votes)
+        witnessed[card.replica] = Math.max(witnessed[card.replica] ?? 0, theirs?.votes ?? 0)
     machine.volume = { ...machine.volume, group: next.group, counts, witnessed }
     this.#flushed.add(`${machine.name} ${next.group}`)
     if (next.group === undefined) this.#emptyAt.set(machine.name, this.#now)
     if (this.#crashes(machine)) return
     const wanted = next.group === undefined ? this.wanted : undefined
-    process.card = { ...next, ...(runs && store.members), counts, wanted }
+    process.card = { ...next, ...(runs && { ...store.members, restoreEpoch: restoreEpochOf(store) }), counts, wanted }
     this.#send(machine, process.card)
   }
 
   #send(from: Machine, card: Card): void {
+    const sent = this.earlierRelease.has(from.name) ? { ...card, restoreEpoch: undefined } : card
     for (const to of this.machines) {
       if (to === from || to.process === undefined || !this.#reaches(from, to)) continue
       if (!to.process.heard.has(card.process)) to.process.newcomerAt = this.#now
-      to.process.heard.set(card.process, { card, votes: from.volume.store?.votes ?? 0, at: this.#now })
+      to.process.heard.set(card.process, { card: sent, store: from.volume.store, at: this.#now })
     }
   }
 
@@ -274,6 +286,7 @@ export class FormingModel {
     const step = nextStep(this.#facts(machine, process, log))
     process.step = step
     this.seen.add(step.kind === 'ask' ? step.problem.code : step.kind)
+    if (step.kind === 'ask') this.#checkClaim(machine, process, step.problem)
     const stopsReplica = step.kind === 'set-aside' || (step.kind === 'ask' && !step.keepsRunning)
     if (stopsReplica && process.card.isRunning) this.#announce(machine, process, { isRunning: false })
     if (this.#crashes(machine)) return
@@ -337,6 +350,15 @@ export class FormingModel {
     throw new Error(`${store.id} votes twice, although ${witness.name} has seen its later state.`)
   }
 
+  /** A server reports a restore only if the two stores really have different logs. */
+  #checkClaim({ name, volume }: Machine, { heard }: Process, problem: Problem): void {
+    if (problem.code !== 'restored-beside-old') return
+    const isTrue = [...heard.values()].some(
+      ({ card, store }) => card.name === problem.peer && store?.log !== volume.store?.log,
+    )
+    if (!isTrue) throw new Error(`${name} reports a restore that never happened.`)
+  }
+
   /** Two logs of one group have leaders only if old volumes have come back, and only until the leaders hear each other. */
   #checkLeaders(): void {
     const led = this.logs.filter(({ leader }) => leader !== undefined)
@@ -349,10 +371,16 @@ export class FormingModel {
 }
 
 function cardOf(card: Pick<Card, 'name' | 'process' | 'peers'>, { group, counts, store }: Volume): Card {
-  const blank = { ...card, ...noMembers, replica: undefined, isRunning: false, group, counts }
+  const blank = { ...card, ...noMembers, replica: undefined, restoreEpoch: undefined, isRunning: false, group, counts }
   if (store === undefined) return blank
   const { id, log, members, count } = store
-  return { ...blank, ...members, group: log.group, replica: id, counts: { ...counts, [id]: count } }
+  const restoreEpoch = restoreEpochOf(store)
+  return { ...blank, ...members, group: log.group, replica: id, restoreEpoch, counts: { ...counts, [id]: count } }
+}
+
+/** A new store knows of a restore only when it has received the log. */
+function restoreEpochOf({ id, log, members }: Store): number | undefined {
+  return everyone(members).includes(id) ? log.restoreEpoch : undefined
 }
 
 function changeStore(machine: Machine, changes: Partial<Store>): void {

@@ -14,6 +14,9 @@ const restTicks = 80
 /** `single`: a volume is lost or goes back only while the group is complete, so no operator is ever needed. `any`: at any time, beside all other faults. */
 type Losses = 'single' | 'any'
 
+/** The problems whose remedy discards stores or decisions. */
+const drasticProblems = ['no-store', 'lost-majority', 'restored-beside-old', 'no-common-member']
+
 class History {
   readonly model: FormingModel
   readonly #random: SeededRandom
@@ -32,6 +35,7 @@ class History {
     const { model } = this
     const faultRate = this.#random.pick([0.03, 0.1, 0.3])
     model.crashRate = this.#random.pick([0, 0.003, 0.02])
+    if (this.#losses === 'any' && this.#random.chance(0.3)) model.earlierRelease.add(this.#random.pick(model.peers))
     for (let tick = 0; tick < faultTicks; tick += 1) {
       for (const machine of model.machines) if (!machine.process && this.#random.chance(0.3)) model.start(machine)
       if (this.#random.chance(faultRate)) this.#fault(this.#random.pick(model.machines))
@@ -39,7 +43,10 @@ class History {
       if (this.#random.chance(0.2)) this.#copies.push({ name, volume })
       model.tick()
     }
-    if (this.#rest()) return
+    const isComplete = this.#rest()
+    const needless = this.#losses === 'single' && drasticProblems.find((code) => model.seen.has(code))
+    if (needless) throw new Error(`A server reports ${needless}, although no operator is needed.`)
+    if (isComplete) return
     if (this.#losses === 'single') throw new Error('The group stays incomplete, although it has a majority.')
     if (!model.asksOperator) throw new Error('The group stays incomplete, and no server asks the operator.')
     this.#repair()
@@ -65,6 +72,8 @@ class History {
       () => model.cut(machine, random.pick(model.machines), random.integer(1, 30)),
       () => model.machines.map((other) => model.cut(other, machine, 12)),
       () => random.chance(0.3) && model.grow(Math.min(5, model.peers.length + 2)),
+      () => mayLose && this.#replaceCutOff(machine),
+      () => this.#stopTwin(),
       mount(emptyVolume),
       mount(copy.volume),
       mount(copy.volume),
@@ -92,6 +101,21 @@ class History {
     }
     const restore = (): unknown => group && model.restore(machine, group)
     random.pick([loseAll, startTwin, startTwin, loseManifest, restore, restore])()
+  }
+
+  /** The operator takes a machine for dead and replaces it, but it keeps running, and later meets its successor. */
+  #replaceCutOff(machine: Machine): void {
+    const { model } = this
+    if (machine === this.#twin) return
+    this.#stopTwin()
+    this.#twin = machine
+    model.machines.push({ name: machine.name, volume: emptyVolume })
+    model.mayHaveOldMajority ||= this.#losses === 'any'
+    const forTicks = this.#random.integer(5, 40)
+    for (const other of model.machines.filter((each) => each !== machine)) {
+      model.cut(machine, other, forTicks)
+      model.cut(other, machine, forTicks)
+    }
   }
 
   #stopTwin(): void {

@@ -12,6 +12,7 @@ const b1 = 'b-2bbbbbb'
 const b2 = 'b-3bbbbbb'
 const b3 = 'b-4bbbbbb'
 const c1 = 'c-2bbbbbb'
+const c2 = 'c-3bbbbbb'
 
 const voters = ['a', b1, c1]
 
@@ -22,7 +23,7 @@ function empty(name: string, more: Partial<Card> = {}): Card {
 const wiped = (name: string): Card => empty(name, { group })
 
 const stopped = (replica: string, more: Partial<Card> = {}): Card =>
-  empty(replica.charAt(0), { group, replica, voters, ...more })
+  empty(replica.charAt(0), { group, replica, voters, restoreEpoch: 0, ...more })
 
 const running = (replica: string, more: Partial<Card> = {}): Card => stopped(replica, { isRunning: true, ...more })
 
@@ -37,7 +38,8 @@ function facts(me: Card, others: readonly Card[], more: Partial<Facts> = {}): Fa
 
 const emptyPeers = [empty('b'), empty('c')]
 const runningPeers = [running(b1), running(c1)]
-const restored = stopped(a2, { voters: [a2] })
+const epoch = Date.UTC(2026, 5, 1) / 1_000
+const restored = stopped(a2, { voters: [a2], restoreEpoch: epoch })
 const learner = running(b2, { learners: [b2] })
 
 const problems: readonly (readonly [string, Facts, Problem])[] = [
@@ -91,18 +93,52 @@ const problems: readonly (readonly [string, Facts, Problem])[] = [
   [
     'its restored store meets an old one',
     facts(restored, [wiped('b'), stopped(c1)]),
-    { code: 'restored-beside-old', peer: 'c' },
+    { code: 'restored-beside-old', peer: 'c', restored: 'own', epoch },
   ],
   [
     'its running store meets a running restored one',
     facts(running(b1), [{ ...restored, isRunning: true }], led()),
-    { code: 'restored-beside-old', peer: 'a' },
+    { code: 'restored-beside-old', peer: 'a', restored: 'peer', epoch },
+  ],
+  [
+    'its restored store meets one whose server does not report restores',
+    facts(restored, [wiped('b'), stopped(c1, { restoreEpoch: undefined })]),
+    { code: 'no-common-member', peer: 'c' },
+  ],
+  [
+    'its store meets a restored one whose server does not report restores',
+    facts(stopped(c1), [{ ...restored, restoreEpoch: undefined }, wiped('b')]),
+    { code: 'no-common-member', peer: 'a' },
+  ],
+  [
+    'the group was restored on two servers in the same second',
+    facts(restored, [stopped(b2, { voters: [b2], restoreEpoch: epoch }), wiped('c')]),
+    { code: 'no-common-member', peer: 'b' },
   ],
 ]
 
 test.each(problems)('a server stops and asks the operator if %s', (_, given, problem) => {
   expect(nextStep(given)).toEqual({ kind: 'ask', problem })
   expect(describeProblem(problem, given.me, '/data')).toMatch(/docs\/operate\/runbooks\/[a-z-]+\.md/)
+})
+
+test.each([0, epoch, undefined])(
+  'a replaced server that was only cut off meets its successor, and neither reports a restore (record: %s)',
+  (restoreEpoch) => {
+    const members = { voters: ['a', b1, c2], restoreEpoch }
+    const [old, successor] = [running(c1, { restoreEpoch }), running(c2, members)]
+    const rest = [running('a', members), running(b1, members)]
+    const step = { kind: 'ask', problem: { code: 'same-name' }, keepsRunning: true }
+    expect(nextStep(facts(successor, [...rest, old], led({ voters: members.voters })))).toEqual(step)
+    expect(nextStep(facts(old, [...rest, successor], led({ voters: members.voters })))).toEqual(step)
+  },
+)
+
+test('the message about a restore says when it was made, and which store comes from it', () => {
+  const problem = { code: 'restored-beside-old', peer: 'a', restored: 'peer', epoch } as const
+  expect(describeProblem(problem, stopped(c1), '/data')).toContain(
+    'The store of a comes from the restore at 2026-06-01T00:00:00.000Z. The store of this server does not',
+  )
 })
 
 test('the command for a second restore does not use the folder that the first has left', () => {
@@ -174,6 +210,26 @@ const steps: readonly (readonly [string, Facts, Step | object])[] = [
     'the volume of another group does not stop a replica',
     facts(running('a'), [stopped(b1, { group: 'main_two', counts: { a: 9 } })], led()),
     { kind: 'ask', keepsRunning: true },
+  ],
+  [
+    'a store that has missed the replacement of all members does not stop a group that was never restored',
+    facts(running(b2, { voters: [a2, b2, c2] }), [running(c1)], led({ voters: [a2, b2, c2] })),
+    { kind: 'idle' },
+  ],
+  [
+    'an empty volume waits for a slow founder',
+    facts(wiped('b'), [stopped('a', { voters: ['a'] }), wiped('c')], { isLeaderless: true }),
+    waits('leader'),
+  ],
+  [
+    'an empty volume waits for the next card of the founder',
+    facts(wiped('b'), [empty('a'), wiped('c')], { isLeaderless: true }),
+    waits('leader'),
+  ],
+  [
+    'an empty volume waits for a slow election',
+    facts(wiped('a'), runningPeers, { isLeaderless: true }),
+    waits('leader'),
   ],
   ['a stopped restored store does not stop the old group', facts(running(b1), [restored], led()), { kind: 'idle' }],
   [

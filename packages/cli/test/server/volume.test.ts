@@ -2,9 +2,10 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { groupIdOf, makeManifest, restoreGroup } from '@verdict/coordinator'
-import { identifyLmdbStore, openLmdbStore, type ReplicaId } from '@verdict/raft'
+import { identifyLmdbStore, initLmdbStore, openLmdbStore, type ReplicaId } from '@verdict/raft'
 import { systemRandom } from '@verdict/runtime'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { restoreReplica } from '../../src/commands/backup.ts'
 import { Volume } from '../../src/server/volume.ts'
 
 const manifest = makeManifest('main', ['a'], systemRandom)
@@ -37,6 +38,22 @@ test('a store with a log keeps its group if the manifest is deleted', async () =
   rmSync(volume.location.manifest)
   expect(await volume.isUnfinished()).toBe(false)
   expect(await volume.read()).toMatchObject({ group, replica })
+})
+
+test('a volume reports the epoch of the restore that made its store', async () => {
+  expect(await volume.read()).toMatchObject({ restoreEpoch: 0 })
+  const old = join(data, 'a-old')
+  renameSync(volume.location.dataFolder, old)
+  const wallMs = Date.UTC(2026, 5, 1)
+  await restoreReplica(old, { name: 'a', folder: data }, { random: systemRandom, wallMs: () => wallMs })
+  expect(await volume.read()).toMatchObject({ restoreEpoch: wallMs / 1_000 })
+})
+
+test('a new store does not deny a restore before it has applied the log', async () => {
+  const path = volume.location.dataFolder
+  rmSync(path, { recursive: true })
+  await initLmdbStore({ path, group, replica: 'a-2bbbbbb' as ReplicaId, members: [] })
+  expect(await volume.read()).toMatchObject({ replica: 'a-2bbbbbb', restoreEpoch: undefined })
 })
 
 test('a volume with a store in another folder is not taken for empty', async () => {

@@ -14,6 +14,11 @@ export interface Card {
   /** The members according to its store. Both are empty without a store, and until a new store has received the log. */
   readonly voters: readonly string[]
   readonly learners: readonly string[]
+  /**
+   * The epoch in which the log of its store continued after its last restore, or 0 if it was never restored. Undefined without a store, until a new
+   * store has applied the log, and in the cards of release 0.5.0.
+   */
+  readonly restoreEpoch?: number | undefined
   /** Whether its replica is running. */
   readonly isRunning: boolean
   /** For each replica id, the highest count that this volume has heard of. A running replica raises its own. */
@@ -21,6 +26,9 @@ export interface Card {
   /** A group that a service has addressed lately, while this volume knew of none. */
   readonly wanted?: string | undefined
 }
+
+/** Epochs have 32 bits. */
+const maxEpoch = 2 ** 32
 
 const text = z.string().max(64)
 
@@ -37,6 +45,7 @@ export const cardSchema: z.ZodType<Card> = z.object({
   replica: text.optional(),
   voters: texts,
   learners: texts,
+  restoreEpoch: z.int().min(0).max(maxEpoch).optional(),
   isRunning: z.boolean(),
   counts: countsSchema,
   wanted: text.optional(),

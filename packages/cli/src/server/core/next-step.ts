@@ -35,7 +35,14 @@ export interface Facts {
 /** Why a server cannot continue without an operator. */
 export type Problem =
   | { readonly code: 'different-groups'; readonly groups: readonly string[] }
-  | { readonly code: 'different-peers' | 'restored-beside-old'; readonly peer: string }
+  | { readonly code: 'different-peers' | 'no-common-member'; readonly peer: string }
+  /** `restored` says which of the two stores comes from the later restore, and `epoch` is that of this restore. */
+  | {
+      readonly code: 'restored-beside-old'
+      readonly peer: string
+      readonly restored: 'own' | 'peer'
+      readonly epoch: number
+    }
   | { readonly code: 'same-name' | 'old-secret' | 'outdated' | 'no-store' | 'no-manifest' }
   | { readonly code: 'earlier-group'; readonly group: string }
   | { readonly code: 'lost-majority'; readonly lost: readonly string[] }
@@ -120,7 +127,7 @@ function joining(facts: Facts): Step {
   if (leadership === undefined) {
     const missing = missingPeers(facts)
     if (missing.length > 0) return wait({ code: 'all-peers', peers: missing })
-    return isLeaderless ? ask({ code: 'no-store' }) : wait({ code: 'leader' })
+    return isLeaderless && !mayGetLeader(facts) ? ask({ code: 'no-store' }) : wait({ code: 'leader' })
   }
   const former = formerSelves(me, [...leadership.voters, ...leadership.learners])
   const alive = former.find((id) => !leadership.silent.includes(id))
@@ -128,6 +135,14 @@ function joining(facts: Facts): Step {
   // A crash has interrupted an earlier attempt to join.
   const learner = former.find((id) => leadership.learners.includes(id))
   return learner === undefined ? { kind: 'join' } : { kind: 'remove', replica: learner }
+}
+
+/** Whether the stores that were heard can elect a leader, however long that takes. A peer that knows of no group yet may be founding it. */
+function mayGetLeader({ others }: Facts): boolean {
+  const isHeard = (id: string): boolean => others.some(({ replica }) => replica === id)
+  const hasMajority = (card: Card): boolean =>
+    knowsItself(card) && card.voters.filter(isHeard).length > card.voters.length / 2
+  return others.some((card) => card.group === undefined || hasMajority(card))
 }
 
 /** The other members with the name of this server. It never removes any others (rule 7). */
@@ -149,15 +164,27 @@ function findWitness({ me, others }: Facts): Card | undefined {
 /** Returns the step that keeps a store from running, if it must not run. */
 function checkStore({ me, others, leadership, isOutdated }: Facts, replica: string): Step | undefined {
   if (isOutdated) return ask({ code: 'outdated' })
-  // Rule 9. Only a restore makes two stores of one group that do not know each other.
-  const stranger = others.find(
-    (other) => (other.isRunning || !me.isRunning) && excludes(me, other) && excludes(other, me),
-  )
-  if (stranger !== undefined) return ask({ code: 'restored-beside-old', peer: stranger.name })
+  const [conflict] = others
+    .filter((other) => other.isRunning || !me.isRunning)
+    .flatMap((other) => findRestoreBetween(me, other) ?? [])
+  if (conflict !== undefined) return ask(conflict)
   if (leadership !== undefined || !knowsItself(me)) return undefined
   // The replica stops, so that an operator can restore the group from its store.
   const lost = me.voters.filter((id) => id !== replica && isLost(id, others))
   return lost.length > 0 && lost.length >= me.voters.length / 2 ? ask({ code: 'lost-majority', lost }) : undefined
+}
+
+/** Returns a problem unless two stores of one group certainly have the same log (rule 9). */
+function findRestoreBetween(me: Card, other: Card): Problem | undefined {
+  if (!knowsItself(me) || !knowsItself(other)) return undefined
+  // A restore keeps none of the members, and no id is used twice.
+  if (membersOf(me).some((id) => membersOf(other).includes(id))) return undefined
+  const [own, theirs] = [me.restoreEpoch, other.restoreEpoch]
+  if (own === 0 && theirs === 0) return undefined
+  // Two restores in the same second have the same epoch.
+  if (own === undefined || theirs === undefined || own === theirs) return { code: 'no-common-member', peer: other.name }
+  const restored = own > theirs ? 'own' : 'peer'
+  return { code: 'restored-beside-old', peer: other.name, restored, epoch: Math.max(own, theirs) }
 }
 
 /** Whether the server of a voter is heard, and has neither that store nor another one that votes. */
@@ -173,12 +200,12 @@ function knowsItself(card: Card): boolean {
   return lists(card, card)
 }
 
-function lists({ voters, learners }: Card, { replica = '' }: Card): boolean {
-  return voters.includes(replica) || learners.includes(replica)
+function lists(card: Card, { replica = '' }: Card): boolean {
+  return membersOf(card).includes(replica)
 }
 
-function excludes(card: Card, other: Card): boolean {
-  return knowsItself(card) && !lists(card, other)
+function membersOf({ voters, learners }: Card): readonly string[] {
+  return [...voters, ...learners]
 }
 
 /** A store runs once enough peers have had the chance to show that it is a copy (rules 4 and 8). */

@@ -68,6 +68,11 @@ export function skipToEpoch(space: StateSpace, epoch: Epoch, retainUntil: Epoch)
   restoreEpoch.put(space, epoch)
 }
 
+/** The epoch in which the group continued after its last restore, which is the time of that restore in seconds. Undefined if it was never restored. */
+export function restoreEpochOf(space: Pick<ReadableSpace, 'get'>): Epoch | undefined {
+  return restoreEpoch.get(space)
+}
+
 /** Whether a transaction is older than the last restore of the group: without a record it may have been decided after the backup. */
 export function isUnaccounted(space: ReadableSpace, id: TransactionId): boolean {
   const epoch = restoreEpoch.get(space)
