@@ -69,7 +69,7 @@ async function measureThroughput(site: Site): Promise<Figures> {
 }
 
 /** The processor time that all threads of a process have used. */
-function processorMs(pid: number): number {
+export function processorMs(pid: number): number {
   return readdirSync(`/proc/${pid}/task`)
     .map((task) => Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'), 10) / 1e6)
     .reduce((sum, ms) => sum + ms, 0)

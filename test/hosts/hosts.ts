@@ -12,6 +12,7 @@ import { whyNoHosts, whyNotDay } from './requirements.ts'
 import { type RunOptions, runDay } from './run-day.ts'
 import { runSync } from './run-sync.ts'
 import { Site, type SiteOptions } from './site.ts'
+import { measureSizing } from './sizing.ts'
 
 const usage = `Usage: npm run hosts -- DAY... [options]
 
@@ -28,7 +29,8 @@ to b, and a-b,stock-c are two cuts. each-link, each-two-links and all stand for 
   --previous        runs the days with servers and services of the previous release
   --share K/N       runs only the Kth of N equal parts of the days
   --costs           runs no day, but compares idle CPU and throughput with the previous release
-  --rounds N        how often --costs measures each release (default: 4)`
+  --rounds N        how often --costs measures each release (default: 4)
+  --sizing PROGRAM  runs no day, but measures the CPU time, memory and disk space of servers of this installed verdict`
 
 const warmUpMs = 10_000
 /** Longer than any pause that a day allows. */
@@ -48,6 +50,7 @@ function readArguments() {
       share: { type: 'string', default: '1/1' },
       costs: { type: 'boolean' },
       rounds: { type: 'string', default: '4' },
+      sizing: { type: 'string' },
     },
   })
   const [share = 0, shares = 0] = /^\d+\/\d+$/.test(values.share) ? values.share.split('/').map(Number) : []
@@ -121,11 +124,13 @@ function messageOf(error: unknown): string {
 
 async function main(args: Arguments): Promise<void> {
   if (args.list) return console.log(Object.keys(namedDays).join('\n'))
-  if (args.help || (args.days.length === 0 && !args.costs)) return console.log(usage)
+  if (args.help || (args.days.length === 0 && !args.costs && !args.sizing)) return console.log(usage)
   const whyNot = whyNoHosts() ?? (args.costs ? whyNotDay({ layout: layoutOfPreviousRelease }) : undefined)
   if (whyNot !== undefined) return console.log(`${whyNot}\n0 passed, 0 failed, ${args.days.length || 1} skipped`)
   console.log(runSync([natsProgram(), '--version']).trim())
   if (args.costs) await compareCosts(Number(args.rounds), siteOptions(args, 'costs'))
+  else if (args.sizing)
+    await measureSizing(resolve(process.env['INIT_CWD'] ?? '', args.sizing), siteOptions(args, 'sizing'))
   else if (!(await runDays(args))) process.exitCode = 1
 }
 
