@@ -360,6 +360,25 @@ describeBrokers('the NATS bus', (start) => {
   })
 })
 
+test('a connection that the server closes as stale is reported as lost, and not as an error', async () => {
+  const sockets: Socket[] = []
+  await using server = createServer((socket) => {
+    sockets.push(socket)
+    socket.on('error', () => {})
+    socket.on('data', (data) => data.includes('PING') && socket.writable && socket.write('PONG\r\n'))
+    socket.write(`INFO ${JSON.stringify({ version: '2.10.27', proto: 1, headers: true, max_payload: 1_048_576 })}\r\n`)
+  }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const servers = `nats://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const seen: string[] = []
+  const onStatus = (status: NatsStatus): void =>
+    void seen.push(status.kind === 'error' ? status.error.message : status.kind)
+  await using _bus = await connectNats({ servers, name: 'alice', onStatus })
+  sockets[0]?.end("-ERR 'Unknown Protocol Operation'\r\n-ERR 'Stale Connection'\r\n")
+  await until(() => seen.includes('reconnected'))
+  expect(seen).toEqual(['Unknown Protocol Operation', 'disconnected', 'reconnected'])
+})
+
 test('another program on the port is reported long before the attempt ends', async () => {
   const sockets: Socket[] = []
   await using other = createServer((socket) => void sockets.push(socket)).listen(0, '127.0.0.1')

@@ -155,6 +155,15 @@ export class Machine {
     this.log = log
   }
 
+  get pid(): number | undefined {
+    return this.#child?.pid
+  }
+
+  /** The lines since the last start that are warnings or errors, or are not from the log. */
+  get complaints(): string[] {
+    return this.log.filter((line) => !line.startsWith('{') || (JSON.parse(line) as { level: number }).level >= 40)
+  }
+
   /** The process id of its `nats-server`, once that has started. */
   get natsPid(): number | undefined {
     const found = /"natsPid":(\d+)/.exec(this.log.join('\n'))

@@ -32,10 +32,21 @@ interface NatsProcessOptions {
 
 /**
  * A shell script that kills the program when the pipe from this process closes, however this process ends. `$0` is the program, and `$@` its arguments. It
- * prints the program's process id.
+ * prints the program's process id, and its output closes when it has cleaned up.
+ *
+ * It runs in the background of a shell that exits at once, so a supervisor that signals all descendants of this process, such as PM2, finds neither the
+ * script nor the program. The pipe is descriptor 3, because Node closes the standard input of a child that has exited.
  */
-const guarded =
-  '"$0" "$@" >/dev/null & echo $!; exec 2>&-; cat >/dev/null; kill -9 $!; [ -z "$FOLDER" ] || rm -r "$FOLDER"'
+const guarded = `(
+  "$0" "$@" >/dev/null 3<&- &
+  trap '' HUP INT TERM PIPE
+  echo $!
+  exec 2>&-
+  read -r _ <&3
+  kill -9 $!
+  wait
+  [ -z "$FOLDER" ] || rm -r "$FOLDER"
+) &`
 
 /**
  * Starts `nats-server`, and resolves when it is ready.
@@ -50,8 +61,9 @@ export async function startNatsProcess(
   // NATS needs none of the variables, among which may be the secret.
   const env = isWindows ? process.env : { PATH: `${process.env['PATH']}:/usr/bin:/bin`, FOLDER: folder }
   // A separate process group, because Ctrl-C in a terminal must only reach this process, which stops its replicas first.
-  const child = spawn(command, given, { env, detached: true })
-  const ended = once(child, 'exit')
+  const child = spawn(command, given, { env, detached: true, stdio: ['pipe', 'pipe', 'pipe', 'pipe'] })
+  const lifeline = child.stdio[3]
+  const ended = once(child, 'close')
   const printed = isWindows ? [child.pid] : once(createInterface({ input: child.stdout }), 'line')
   const log = createInterface({ input: child.stderr })
   const { promise: ready, resolve } = Promise.withResolvers<void>()
@@ -64,7 +76,7 @@ export async function startNatsProcess(
   })
   const lost = once(log, 'close').then(() => {
     hasEnded = true
-    child.stdin.end()
+    lifeline?.destroy()
     throw new CommandError('failure', `${program} has exited. Its last log line was: ${lastLine}`)
   })
   lost.catch(() => {}) // avoids an unhandled rejection
@@ -74,11 +86,16 @@ export async function startNatsProcess(
     pid,
     lost,
     signal(name) {
-      if (!hasEnded) process.kill(pid, name)
+      try {
+        if (!hasEnded) process.kill(pid, name)
+      } catch (error) {
+        // The program may have ended a moment ago, by the signal that also stops this process.
+        if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH')) throw error
+      }
     },
     async kill() {
       if (isWindows) child.kill()
-      else child.stdin.end()
+      else lifeline?.destroy()
       await ended
     },
   }

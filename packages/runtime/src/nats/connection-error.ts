@@ -89,6 +89,11 @@ export function isRefusal(error: unknown): error is Error {
   return isRefusedLogin(error) || isAlert(codeOf(error))
 }
 
+/** Whether the server is closing a connection that has missed its pings. That needs no operator, and the loss of the connection is reported anyway. */
+export function isStaleConnection(error: Error): boolean {
+  return /^stale connection$/i.test(error.message)
+}
+
 function isRefusedLogin(error: unknown): boolean {
   return (
     error instanceof Error &&
