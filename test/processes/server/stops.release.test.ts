@@ -153,7 +153,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server that needs an operato
     expect(b.said(/needs an operator/)).toBeUndefined()
   })
 
-  test('a replaced server that was only cut off does not stop its successor, and nobody reports a restore', async () => {
+  test('a replaced server that was only cut off neither stops its successor nor reports a restore', async () => {
     await using fleet = await Fleet.create('a', 'b', 'c')
     const [a, b, old] = [fleet.server('a'), fleet.server('b'), fleet.server('c')]
     await fleet.start()

@@ -179,7 +179,8 @@ function findRestoreBetween(me: Card, other: Card): Problem | undefined {
   if (!knowsItself(me) || !knowsItself(other)) return undefined
   // A restore keeps none of the members, and no id is used twice.
   if (membersOf(me).some((id) => membersOf(other).includes(id))) return undefined
-  const [own, theirs] = [me.restoreEpoch, other.restoreEpoch]
+  const own = me.restoreEpoch
+  const theirs = other.restoreEpoch
   if (own === 0 && theirs === 0) return undefined
   // Two restores in the same second have the same epoch.
   if (own === undefined || theirs === undefined || own === theirs) return { code: 'no-common-member', peer: other.name }
