@@ -32,3 +32,12 @@ storage:
 env: []
 
 resources: {}
+
+# The pod that replaces the servers during an update. See "Updates" in README.md.
+updater:
+  # Without the updater, Kubernetes replaces the pods, and stops the group if a pod is down at that time.
+  enabled: true
+  # For example [{ name: registry }]. Empty means those of the default service account, which `helm template` cannot read.
+  imagePullSecrets: []
+  # Empty means requests of 10m and 64Mi, and limits of 500m and 256Mi.
+  resources: {}

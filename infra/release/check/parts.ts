@@ -51,7 +51,7 @@ const slowNatsTests = (): string[] =>
 
 const slowFolders = ['changing', 'server', 'end-to-end']
 const slowGroupOf = (file: string): string =>
-  slowFolders.find((folder) => file.startsWith(`test/processes/${folder}/`)) ?? 'other'
+  [...slowFolders, 'chart'].find((folder) => file.startsWith(`test/processes/${folder}/`)) ?? 'other'
 
 /** Runs the simulator of the whole system, with an equal share of the time for each mix. */
 function simulator(name: string, mixes: readonly Overrides[]): Part {
@@ -107,6 +107,7 @@ export const parts: readonly Part[] = [
   ...[...slowFolders, 'other'].map((group) =>
     tests(`slow-${group}`, 'test:slow', () => slowTests().filter((file) => slowGroupOf(file) === group)),
   ),
+  tests('chart', 'test:slow', () => slowTests().filter((file) => slowGroupOf(file) === 'chart')),
   ...natsVersions.flatMap((version) => [
     tests(`nats-${version}`, 'test', () => testsMatching(dependsOnNats), { NATS_VERSION: version }),
     tests(`nats-slow-${version}`, 'test:slow', slowNatsTests, { NATS_VERSION: version }),

@@ -88,22 +88,40 @@ describe.skipIf(!hasHelm)('a chart of servers', () => {
 describe.skipIf(!hasHelm)('a release of 0.4.0', () => {
   const released = objectsOf(readFileSync(join(import.meta.dirname, 'chart-0.4.0.yaml'), 'utf8'))
 
-  test('stays the same in an upgrade with its values', () => {
-    expect(chart(replicas)).toEqual(released)
+  const [byNode, byZone] = released.StatefulSet.spec.template.spec.topologySpreadConstraints
+  const withoutUpdater = structuredClone(released)
+  Object.assign(withoutUpdater.StatefulSet.spec.template.spec, {
+    topologySpreadConstraints: [{ ...byNode, nodeTaintsPolicy: 'Honor' }, byZone],
+  })
+  const upgraded = {
+    ...withoutUpdater,
+    StatefulSet: {
+      ...withoutUpdater.StatefulSet,
+      metadata: { ...released.StatefulSet.metadata, annotations: { 'verdict/checksum': expect.any(String) } },
+      spec: { ...withoutUpdater.StatefulSet.spec, updateStrategy: { type: 'OnDelete', rollingUpdate: null } },
+    },
+    ...Object.fromEntries(
+      ['ServiceAccount', 'Role', 'RoleBinding', 'Deployment'].map((kind) => [kind, expect.anything()]),
+    ),
+  }
+
+  test('gets only the updater and the policy for taints in an upgrade with its values', () => {
+    expect(chart(replicas)).toEqual(upgraded)
+    expect(chart({ ...replicas, updater: { enabled: false } })).toEqual(withoutUpdater)
   })
 
-  test('stays the same with --reuse-values, which ignores the defaults of the new chart', () => {
+  test('gets the same with --reuse-values, which ignores the defaults of the new chart', () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-chart-'))
     cpSync(chartFolder, folder.path, { recursive: true })
     const defaults = { replicas: 3, storage: { size: '20Gi', className: '' }, env: [], resources: {} }
     writeFileSync(join(folder.path, 'values.yaml'), stringify(defaults))
-    expect(chart(replicas, { folder: folder.path })).toEqual(released)
+    expect(chart(replicas, { folder: folder.path })).toEqual(upgraded)
   })
 
   test('keeps its volumes when it moves to servers', () => {
     const { metadata, spec } = chart(servers).StatefulSet
-    expect(metadata).toEqual(released.StatefulSet.metadata)
-    expect({ ...spec, template: undefined }).toEqual({ ...released.StatefulSet.spec, template: undefined })
+    expect(metadata).toEqual(upgraded.StatefulSet.metadata)
+    expect({ ...spec, template: undefined }).toEqual({ ...upgraded.StatefulSet.spec, template: undefined })
   })
 
   test('has settings that a replica of the current image can use', () => {

@@ -47,6 +47,7 @@ export interface Chart {
         readonly spec: {
           readonly terminationGracePeriodSeconds: number
           readonly securityContext: { readonly runAsUser: number; readonly runAsGroup: number }
+          readonly topologySpreadConstraints: readonly object[]
           readonly initContainers: readonly [Container]
           readonly containers: readonly [Container]
           readonly volumes: readonly object[]

@@ -22,3 +22,79 @@ Refuses values that do not say whether the pods run `verdict server` or `verdict
 {{ if $index }},{{ end }}{{ $.Release.Name }}-{{ $index }}.{{ $.Release.Name }}.{{ $.Release.Namespace }}.svc
 {{- end -}}
 {{- end -}}
+
+{{/* Not empty if the updater replaces the pods. A single server has no majority to protect. */}}
+{{- define "verdict.hasUpdater" -}}
+{{- if and (gt (int .Values.replicas) 1) (dig "enabled" true (.Values.updater | default dict)) -}}true{{- end -}}
+{{- end -}}
+
+{{/* Identifies a version of the release. Unlike the revision, it also changes with `helm template`. */}}
+{{- define "verdict.checksum" -}}
+{{- list .Chart.Version .Values | toJson | sha256sum -}}
+{{- end -}}
+
+{{/* The spec of a pod that runs files/updater.mjs. Takes the context as `root`, the `command`, and the name of the service `account`. */}}
+{{- define "verdict.updaterPod" -}}
+{{- $root := .root -}}
+{{- $options := $root.Values.updater | default dict -}}
+serviceAccountName: {{ .account }}
+enableServiceLinks: false
+{{- /* The servers get their pull secrets from the default service account, which this pod does not use. */}}
+{{- with $options.imagePullSecrets | default (lookup "v1" "ServiceAccount" $root.Release.Namespace "default").imagePullSecrets }}
+imagePullSecrets:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  seccompProfile:
+    type: RuntimeDefault
+containers:
+  - name: {{ .command }}
+    image: {{ $root.Values.image | quote }}
+    command:
+      - node
+      - --input-type=module
+      - --eval
+      - |
+        {{- $root.Files.Get "files/updater.mjs" | nindent 8 }}
+    args: [{{ .command }}]
+    env:
+      - name: RELEASE
+        value: {{ $root.Release.Name | quote }}
+      - name: NAMESPACE
+        valueFrom:
+          fieldRef:
+            fieldPath: metadata.namespace
+      - name: CHECKSUM
+        value: {{ include "verdict.checksum" $root | quote }}
+      - name: TOKEN_FILE
+        value: /var/run/secrets/kubernetes.io/serviceaccount/token
+      - name: NODE_EXTRA_CA_CERTS
+        value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
+      - name: STATE_FOLDER
+        value: /state
+    securityContext:
+      allowPrivilegeEscalation: false
+      readOnlyRootFilesystem: true
+      capabilities:
+        drop: [ALL]
+    volumeMounts:
+      - name: state
+        mountPath: /state
+    {{- if eq .command "update" }}
+    readinessProbe:
+      exec:
+        command: [test, -e, /state/done]
+      periodSeconds: 5
+      timeoutSeconds: 5
+      failureThreshold: 1
+    {{- end }}
+    resources:
+      {{- $defaults := dict "requests" (dict "cpu" "10m" "memory" "64Mi") "limits" (dict "cpu" "500m" "memory" "256Mi") }}
+      {{- toYaml ($options.resources | default $defaults) | nindent 6 }}
+volumes:
+  - name: state
+    emptyDir: {}
+{{- end -}}

@@ -6,11 +6,21 @@ metadata:
   labels: &labels
     app.kubernetes.io/name: verdict
     app.kubernetes.io/instance: {{ .Release.Name }}
+  {{- if include "verdict.hasUpdater" . }}
+  annotations:
+    verdict/checksum: {{ include "verdict.checksum" . | quote }}
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}
-  # The pods start together, because none is ready until a majority runs. Updates still replace one pod at a time.
+  # The pods start together, because none is ready until a majority runs.
   podManagementPolicy: Parallel
+  {{- if include "verdict.hasUpdater" . }}
+  # The updater replaces the pods. A rolling update would delete a pod even while another one is down.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null
+  {{- end }}
   selector:
     matchLabels: *labels
   template:
@@ -32,6 +42,8 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
+          # Otherwise a tainted node, such as the control plane, counts as an empty one, and no worker may take a second pod.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: *labels
         - topologyKey: topology.kubernetes.io/zone
