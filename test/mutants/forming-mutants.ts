@@ -150,7 +150,7 @@ export const formingMutants: readonly Mutant[] = [
     'a replaced server and its successor stop each other although they share members',
     'membersOf(me).some((id) => membersOf(other).includes(id))',
     'lists(me, other) || lists(other, me)',
-    'meets its successor',
+    'neither reports a restore (record: undefined)',
   ),
   {
     fault: 'two stores that do not list each other are taken for a restore',
@@ -158,21 +158,21 @@ export const formingMutants: readonly Mutant[] = [
     code: 'if (membersOf(me).some((id) => membersOf(other).includes(id))) return undefined',
     replacement:
       "if (lists(me, other) || lists(other, me)) return undefined\n  return { code: 'restored-beside-old', peer: other.name, restored: 'own', epoch: 1 }",
-    caughtBy: [cliTest('server/forming-search', '3 servers complete their group by themselves')],
+    caughtBy: [cliTest('server/forming-search', 'by themselves after crashes and single losses')],
   },
   {
     fault: 'a server advises emptying the volumes while its group is still forming',
     package: 'cli',
     code: 'isLeaderless && !mayGetLeader(facts)',
     replacement: 'isLeaderless',
-    caughtBy: [cliTest('server/forming-search', '3 servers complete their group by themselves')],
+    caughtBy: [cliTest('server/forming-search', 'by themselves after crashes and single losses')],
   },
   {
     fault: 'a store that has not applied the log reports that its group was never restored',
     package: 'cli',
     code: '(restoreEpochOf(store) ?? 0) : undefined',
     replacement: '(restoreEpochOf(store) ?? 0) : 0',
-    caughtBy: [cliTest('server/volume', 'does not deny a restore')],
+    caughtBy: [cliTest('server/volume', 'before it has applied the log')],
   },
   rule(
     'a server runs a store that is marked as an old copy',
