@@ -240,6 +240,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('the NATS of a server', () => {
     )
     await logIn(tokenOf(old, lone, { name: 'mail' }))
     expect(lines.join()).not.toContain('eyJ')
+    expect(lines.join()).not.toContain('will only fetch valid account keys')
   })
 
   describe('whose temporary files were deleted', () => {
