@@ -6,7 +6,7 @@ import { natsProgram } from '../../../infra/servers/nats.ts'
 import { cleanEnvironment, ended, Guard } from '../../../infra/servers/process.ts'
 import { readPeers } from '../../../packages/cli/src/server/peers.ts'
 import { type Fleet, type Machine, verdictArguments } from '../server/servers.ts'
-import { type Environment, image } from './files.ts'
+import { argumentsOfVerdict, type Environment, image } from './files.ts'
 
 /** Rewrites a list of peers to the ports that the fleet has reserved for their names. */
 export function onLoopback(peers: string, fleet: Fleet): string {
@@ -24,14 +24,15 @@ export class RunningContainer {
 
   /**
    * @param machine provides the ports
-   * @param command is the default command of the image if it is undefined
+   * @param command is passed to the entry point of the image
    */
-  constructor(machine: Machine, environment: Environment, command: readonly string[] = image().command) {
+  constructor(machine: Machine, environment: Environment, command?: readonly string[]) {
     this.#machine = machine
     const PATH = [dirname(natsProgram()), process.env['PATH']].join(delimiter)
     const health = { VERDICT_HTTP_HOST: '127.0.0.1', VERDICT_HTTP_PORT: this.#healthPort }
-    const haste = command[0] === 'server' ? ['--founding-wait', '2'] : []
-    this.#child = spawn(process.execPath, [...verdictArguments, ...command, ...haste], {
+    const args = argumentsOfVerdict(environment, command)
+    const haste = args[0] === 'server' ? ['--founding-wait', '2'] : []
+    this.#child = spawn(process.execPath, [...verdictArguments, ...args, ...haste], {
       env: cleanEnvironment({ ...environment, ...health, PATH }),
       stdio: ['ignore', 'pipe', 'inherit'],
     })

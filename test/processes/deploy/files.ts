@@ -1,4 +1,6 @@
-import { readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse } from 'yaml'
 import { sources, valueBehind } from '../../repository/sources.ts'
@@ -15,10 +17,8 @@ export type Environment = Readonly<Record<string, string>>
 
 /** What each instruction of the Dockerfile does, by name. If one occurs twice, the last counts. */
 export function image(): {
-  readonly instructions: Readonly<Record<'USER' | 'EXPOSE' | 'ENTRYPOINT' | 'CMD' | 'HEALTHCHECK', string>>
+  readonly instructions: Readonly<Record<'USER' | 'EXPOSE' | 'ENTRYPOINT' | 'HEALTHCHECK', string>>
   readonly environment: Environment & { readonly VERDICT_GROUP_FILE: string; readonly VERDICT_HTTP_PORT: string }
-  /** The default arguments of `verdict`. */
-  readonly command: readonly string[]
   /** The command of the health check. */
   readonly healthCheck: readonly string[]
 } {
@@ -32,9 +32,16 @@ export function image(): {
   return {
     instructions,
     environment: Object.fromEntries(variables.map((variable) => variable.split('=', 2))),
-    command: JSON.parse(instructions.CMD),
     healthCheck: JSON.parse(instructions.HEALTHCHECK.replace(/^.*? CMD /, '')),
   }
+}
+
+/** The arguments with which the entry point of the image starts `verdict`, in a container with these variables and this command. */
+export function argumentsOfVerdict(environment: Environment, command: readonly string[] = []): readonly string[] {
+  using bin = mkdtempDisposableSync(join(tmpdir(), 'verdict-entrypoint-'))
+  writeFileSync(join(bin.path, 'verdict'), `#!/bin/sh\nprintf '%s\\n' "$@"\n`, { mode: 0o755 })
+  const env = { ...environment, PATH: bin.path }
+  return execFileSync(join(folder, 'entrypoint.sh'), command, { env, encoding: 'utf8' }).split('\n').slice(0, -1)
 }
 
 /** The servers or replicas of the Compose files. */

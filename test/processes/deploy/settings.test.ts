@@ -97,16 +97,14 @@ test('every setting that a file or its manual names exists', () => {
   expect(named.filter((variable) => ![...known, ...others].includes(variable))).toEqual([])
 })
 
-test('the image has no secret, and runs `verdict replica` of the package that was packed', () => {
+test('the image has no secret, and installs the package that was packed', () => {
   const secrets = Object.values(settings).filter(({ flag }) => flag === undefined)
   expect(secrets.filter(({ variable }) => variable in ofImage)).toEqual([])
   expect(ofImage).not.toHaveProperty(secretVariable)
-  const command = [...JSON.parse(instructions.ENTRYPOINT), ...JSON.parse(instructions.CMD)]
-  expect(command).toEqual([Object.keys(manifest.bin)[0], 'replica'])
-  const [tarball = ''] = /"\/packed\/.*"/.exec(deployed('Dockerfile')) ?? []
+  const [tarball = ''] = /"\/source\/verdict-.*"/.exec(deployed('Dockerfile')) ?? []
   const file = join(import.meta.dirname, '../../../package.json')
-  const output = execFileSync('sh', ['-c', `echo ${tarball.replace('/package.json', file)}`], { encoding: 'utf8' })
-  expect(output).toBe(`/packed/${manifest.name}-${manifest.version}.tgz\n`)
+  const output = execFileSync('sh', ['-c', `echo ${tarball.replace('/source/package.json', file)}`], { encoding: 'utf8' })
+  expect(output).toBe(`/source/${manifest.name}-${manifest.version}.tgz\n`)
   const libraries = [...deployed('Dockerfile').matchAll(/@opentelemetry\/[\w-]+/g)].map(([name]) => name)
   expect(libraries.toSorted()).toEqual(
     Object.keys(manifest.peerDependenciesMeta).filter((name) => name.startsWith('@opentelemetry/')),
