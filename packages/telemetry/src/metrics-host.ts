@@ -1,4 +1,4 @@
-import { connect, createServer } from 'node:net'
+import { connect, createServer, isIPv6 } from 'node:net'
 import { type Environment, envValue } from './environment.ts'
 import type { Log } from './log.ts'
 
@@ -8,17 +8,21 @@ const defaultPort = 9464
 /** Connections that are forwarded at a time. A scraper needs one. */
 const maxConnections = 64
 
+const hostVariable = 'OTEL_EXPORTER_PROMETHEUS_HOST'
+
 /**
- * Makes `/metrics` answer on both loopback addresses, unless `OTEL_EXPORTER_PROMETHEUS_HOST` is set. The exporter listens on one address, so it
- * gets 127.0.0.1, and connections to ::1 are forwarded there. Call it before the SDK reads the environment.
+ * Makes `/metrics` answer on IPv6: on the address in `OTEL_EXPORTER_PROMETHEUS_HOST`, or by default on ::1 as well as 127.0.0.1. The exporter listens on
+ * one address, and answers every request with status 400 if that is an IPv6 address. It therefore gets an IPv4 address, and IPv6 connections are
+ * forwarded there. Call it before the SDK reads the environment.
  * @returns a function that starts the forwarding, which does not keep the process alive, and ends when `signal` is aborted
  */
-export function useBothLoopbacks(env: NodeJS.ProcessEnv, log: Log): (signal: AbortSignal) => void {
-  const isWanted = envValue(env, 'OTEL_EXPORTER_PROMETHEUS_HOST') === undefined && usesPrometheus(env)
-  env['OTEL_EXPORTER_PROMETHEUS_HOST'] ||= '127.0.0.1'
+export function prepareMetricsHost(env: NodeJS.ProcessEnv, log: Log): (signal: AbortSignal) => void {
+  const host = envValue(env, hostVariable) ?? '::1'
+  if (!isIPv6(host)) return () => {}
+  env[hostVariable] = host === '::' ? '0.0.0.0' : '127.0.0.1'
   const port = Number(envValue(env, 'OTEL_EXPORTER_PROMETHEUS_PORT') ?? defaultPort)
   return (signal) => {
-    if (isWanted) forward(port, log, signal)
+    if (usesPrometheus(env)) forward(host, port, log, signal)
   }
 }
 
@@ -26,7 +30,7 @@ function usesPrometheus(env: Environment): boolean {
   return /\bprometheus\b/i.test(envValue(env, 'OTEL_METRICS_EXPORTER') ?? '')
 }
 
-function forward(port: number, log: Log, signal: AbortSignal): void {
+function forward(host: string, port: number, log: Log, signal: AbortSignal): void {
   const server = createServer({ allowHalfOpen: true }, (scraper) => {
     const exporter = connect({ port, host: '127.0.0.1', allowHalfOpen: true }).unref()
     scraper.on('close', () => exporter.destroy())
@@ -36,12 +40,17 @@ function forward(port: number, log: Log, signal: AbortSignal): void {
   })
   server.maxConnections = maxConnections
   server.on('error', (err: NodeJS.ErrnoException) => {
-    // The other errors mean that the machine has no IPv6.
     if (err.code === 'EADDRINUSE')
       log.warn(
         { port },
-        `/metrics does not answer on [::1]:${port}, because the port is in use. Set OTEL_EXPORTER_PROMETHEUS_PORT to a free one`,
+        `/metrics does not answer on [${host}]:${port}, because the port is in use. Set OTEL_EXPORTER_PROMETHEUS_PORT to a free one`,
+      )
+    // For these two addresses, another error means that the machine has no IPv6.
+    else if (host !== '::' && host !== '::1')
+      log.warn(
+        { port, err },
+        `/metrics does not answer on [${host}]:${port}. Set ${hostVariable} to an address of this machine`,
       )
   })
-  server.listen({ port, host: '::1', signal }).unref()
+  server.listen({ port, host, ipv6Only: true, signal }).unref()
 }

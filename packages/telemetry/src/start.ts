@@ -9,7 +9,7 @@ import {
 } from './environment.ts'
 import type { Log } from './log.ts'
 import { skipTelemetryWarning } from './lost-telemetry.ts'
-import { useBothLoopbacks } from './metrics-host.ts'
+import { prepareMetricsHost } from './metrics-host.ts'
 
 /** Longest delay of a service's stop by the last export, also with a collector that hangs. */
 const maxStopMs = 2_000
@@ -56,7 +56,7 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
       `${variable} names ${found}, which is ignored: expected ${expected}`,
     )
   Object.assign(env, normalisedEnv(env)) // where the SDK reads them
-  const forwardMetrics = useBothLoopbacks(env, options.log)
+  const forwardMetrics = prepareMetricsHost(env, options.log)
   try {
     const { startSdk } = await import('./sdk.ts')
     const sdk = startSdk(env, options)

@@ -107,9 +107,13 @@ describe('the environment', () => {
     expect(collector).toMatchObject({ spans: [{ name: 'order' }], metrics: [], logs: [] })
   })
 
-  test('requests an endpoint for Prometheus, and nothing else', async () => {
+  test.each(['', '::1'])('requests an endpoint for Prometheus on the host %j, and nothing else', async (host) => {
     const port = await freePort()
-    const environment = { OTEL_METRICS_EXPORTER: 'prometheus', OTEL_EXPORTER_PROMETHEUS_PORT: String(port) }
+    const environment = {
+      OTEL_METRICS_EXPORTER: 'prometheus',
+      OTEL_EXPORTER_PROMETHEUS_PORT: String(port),
+      ...(host !== '' && { OTEL_EXPORTER_PROMETHEUS_HOST: host }),
+    }
     const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'))
     let page = ''
     let ipv6Page = ''
