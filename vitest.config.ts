@@ -109,6 +109,7 @@ const commands: Readonly<Record<string, () => TestProjectConfiguration[]>> = {
     ]
   },
   'test:versions': () => [part('versions', ['test/versions/**/*.test.ts'])],
+  'test:image': () => [part('image', ['test/deployment/image.test.ts'])],
 }
 const chosen = commands[command]
 

@@ -15,6 +15,8 @@ const tools = join(import.meta.dirname, '..', '..', '.tools')
 
 /** How long each step of a download may take, so that a machine without a network fails instead of hanging. */
 const maxStepMs = 170_000
+/** `debootstrap` downloads and installs about a hundred packages. */
+const maxDebootstrapMs = 600_000
 
 /** The real path of a program on `PATH`, or undefined if it is not there. */
 export function installedProgram(program: string): string | undefined {
@@ -47,16 +49,35 @@ export function debianProgram(packageName: string, path: string): string {
  */
 export function debianReleaseProgram(packageName: string, path: string, release: string, version: string): string {
   const home = cached(`${packageName}-${version}`, "Debian's packages", (draft) => {
-    const format = ['--no-release-info', '--format', '$(REPO_URI)', 'Component: main', 'Created-By: Packages']
-    const mirrors = execFileSync('apt-get', ['indextargets', ...format], { encoding: 'utf8' }).split('\n')
-    const mirror = mirrors.find((uri) => /\/debian\/?$/.test(uri))
-    if (mirror === undefined) throw new Error('apt knows no mirror of Debian')
+    const mirror = debianMirror()
     const list = join(draft, 'sources.list')
     writeFileSync(list, `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${mirror} ${release} main\n`)
     const sources = ['-o', `Dir::Etc::SourceList=${list}`, '-o', 'Dir::Etc::SourceParts=-']
     return dirname(unpacked(`${packageName}=${version}*`, draft, path, sources))
   })
   return join(home, basename(path))
+}
+
+/**
+ * A folder in .tools/ with the root file system of a minimal Debian. It needs root and `debootstrap`.
+ * @throws Error when it cannot be fetched.
+ */
+export function debianRootFolder(release: string): string {
+  return cached(`debian-${release}`, "Debian's packages", (draft) => {
+    const root = join(draft, 'root')
+    // In a separate namespace, so that a failure cannot leave /proc or /sys mounted in the draft.
+    const args = ['--mount', 'debootstrap', '--variant=minbase', release, root, debianMirror()]
+    execFileSync('unshare', args, { stdio: 'pipe', timeout: maxDebootstrapMs })
+    return root
+  })
+}
+
+function debianMirror(): string {
+  const format = ['--no-release-info', '--format', '$(REPO_URI)', 'Component: main', 'Created-By: Packages']
+  const mirrors = execFileSync('apt-get', ['indextargets', ...format], { encoding: 'utf8' }).split('\n')
+  const mirror = mirrors.find((uri) => /\/debian\/?$/.test(uri))
+  if (mirror === undefined) throw new Error('apt knows no mirror of Debian')
+  return mirror
 }
 
 /**

@@ -23,16 +23,20 @@ export class Host {
   readonly namespace: Namespace
   /** Its IPv4 address, which the network assigns. */
   address = ''
+  /** Its further names in DNS. */
+  readonly aliases: Set<string> = new Set()
   readonly #log: (line: string) => void
+  readonly #onNewAlias: () => void
   /** A process that keeps the host name and the mounts. */
   readonly #holder: Program
 
   /** `folder` contains the file `resolv.conf`. */
-  constructor(name: string, namespace: Namespace, folder: string, log: (line: string) => void) {
+  constructor(name: string, namespace: Namespace, folder: string, log: (line: string) => void, onNewAlias: () => void) {
     this.name = name
     this.fullName = `${name}.${domain}`
     this.namespace = namespace
     this.#log = log
+    this.#onNewAlias = onNewAlias
     // As on Debian, a machine's own name leads to a loopback address.
     writeFileSync(join(folder, `hosts-${name}`), `127.0.0.1 localhost\n127.0.1.1 ${this.fullName} ${name}\n`)
     const script = `set -e
@@ -48,6 +52,11 @@ export class Host {
 
   async booted(): Promise<void> {
     await this.#holder.line(/^ready$/)
+  }
+
+  addAlias(name: string): void {
+    this.aliases.add(name)
+    this.#onNewAlias()
   }
 
   /** The command that runs `command` on this host. */

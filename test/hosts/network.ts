@@ -58,7 +58,8 @@ export class Network implements AsyncDisposable {
 
   /** Adds a host, whose name has at most ten characters. */
   async addHost(name: string): Promise<Host> {
-    const host = new Host(name, this.#namespaces.add(name), this.folder, (line) => this.log(name, line))
+    const log = (line: string): void => this.log(name, line)
+    const host = new Host(name, this.#namespaces.add(name), this.folder, log, () => this.#writeRecords())
     this.#hosts.push(host)
     this.#hub.ip(`link add ${linkOf(host)} type veth peer name eth0 netns ${host.namespace.name}`)
     this.#hub.ip(`link set ${linkOf(host)} master bridge up`)
@@ -142,7 +143,9 @@ export class Network implements AsyncDisposable {
   /** Replaces the file that the DNS server reads for each query, and returns its path. */
   #writeRecords(): string {
     const file = join(this.folder, 'dns.json')
-    const records = Object.fromEntries(this.#hosts.map(({ fullName, address }) => [fullName, address]))
+    const records = Object.fromEntries(
+      this.#hosts.flatMap(({ fullName, aliases, address }) => [fullName, ...aliases].map((name) => [name, address])),
+    )
     writeFileSync(`${file}.draft`, JSON.stringify(records))
     renameSync(`${file}.draft`, file)
     return file

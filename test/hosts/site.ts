@@ -126,6 +126,11 @@ export class Site implements AsyncDisposable {
       )
   }
 
+  /** Gives a service a token that was made elsewhere, from its next start on. */
+  setToken(service: ServiceName, token: string): void {
+    this.#tokens.set(service, token)
+  }
+
   /** The servers that take themselves for the leader. */
   async leaders(): Promise<Server[]> {
     const statuses = await Promise.all(this.servers.map((server) => server.status()))

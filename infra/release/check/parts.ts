@@ -104,6 +104,7 @@ function seededTest(file: string, variable: string): (from: number, seeds: numbe
 export const parts: readonly Part[] = [
   ...['npm', 'pnpm'].map((installer) => tests(`previous-${installer}`, 'test:previous', () => [installer])),
   tests('versions', 'test:versions', () => []),
+  tests('image', 'test:image', () => []),
   ...[...slowFolders, 'other'].map((group) =>
     tests(`slow-${group}`, 'test:slow', () => slowTests().filter((file) => slowGroupOf(file) === group)),
   ),

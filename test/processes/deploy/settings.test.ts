@@ -103,7 +103,9 @@ test('the image has no secret, and installs the package that was packed', () => 
   expect(ofImage).not.toHaveProperty(secretVariable)
   const [tarball = ''] = /"\/source\/verdict-.*"/.exec(deployed('Dockerfile')) ?? []
   const file = join(import.meta.dirname, '../../../package.json')
-  const output = execFileSync('sh', ['-c', `echo ${tarball.replace('/source/package.json', file)}`], { encoding: 'utf8' })
+  const output = execFileSync('sh', ['-c', `echo ${tarball.replace('/source/package.json', file)}`], {
+    encoding: 'utf8',
+  })
   expect(output).toBe(`/source/${manifest.name}-${manifest.version}.tgz\n`)
   const libraries = [...deployed('Dockerfile').matchAll(/@opentelemetry\/[\w-]+/g)].map(([name]) => name)
   expect(libraries.toSorted()).toEqual(
