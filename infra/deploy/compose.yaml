@@ -32,7 +32,7 @@ services:
     volumes: ["n3:/data", "backup:/backup"]
     ports: ["127.0.0.1:4226:4222", "127.0.0.1:8083:8081"]
 
-  # A database for your services. The servers do not need it, so it starts only with `--profile postgres`.
+  # A database for your services. The servers do not need it, so start it with `docker compose up --detach postgres`.
   postgres:
     image: postgres:18
     profiles: [postgres]
