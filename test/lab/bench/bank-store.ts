@@ -14,6 +14,8 @@ export interface BankStore {
   readonly kind: string
   /** The program of a bank, from the root of the workspace. */
   readonly program: string
+  /** The names of the two services. The default is the names of the banks. */
+  readonly services?: readonly string[]
   /** Starts a server with all accounts of a bank. */
   start(): Promise<BankDatabase>
   /** All the money of a bank, and the branches that are still prepared in its database. */

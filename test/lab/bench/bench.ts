@@ -19,6 +19,7 @@ import { benchCounts } from './counts/counts.ts'
 import { Delays } from './delays/delays.ts'
 import type { Round } from './generator-process.ts'
 import { benchHttp } from './http/http.ts'
+import { benchMessages } from './http/messages.ts'
 import { walOfBranch } from './journal.ts'
 import { watchProcesses } from './machine.ts'
 import { mediansOf } from './median.ts'
@@ -39,6 +40,7 @@ const { values, tokens } = parseArgs({
     opposite: { type: 'boolean', default: false },
     snapshots: { type: 'boolean', default: false },
     http: { type: 'boolean', default: false },
+    rows: { type: 'string' },
     counts: { type: 'boolean', default: false },
     'by-file': { type: 'boolean', default: false },
     transfers: { type: 'string' },
@@ -75,14 +77,16 @@ checkCombination()
 using delays = values.help ? undefined : startDelays()
 
 if (values.help) process.stdout.write(usage)
-else if (values.counts) {
+else if (values.http && values.counts) {
+  const { rows, before, json } = values
+  await benchMessages({ rows, before, json, warmUp: Number(values['warm-up']), orders: countedTransfers() })
+} else if (values.counts) {
   const meters = values['by-file'] ? (['bytes', 'objects', 'files'] as const) : (['bytes', 'objects'] as const)
-  await benchCounts(
-    { warmUp: Number(values['warm-up']), transfers: Number(values.transfers ?? 1_000), meters },
-    values.json,
-  )
+  await benchCounts({ warmUp: Number(values['warm-up']), transfers: countedTransfers(), meters }, values.json)
 } else if (values.http) {
   await benchHttp({
+    rows: values.rows,
+    before: values.before,
     levels: numbersIn(values['in-flight'] ?? '1,8,32'),
     measureMs: Number(values.seconds) * 1_000,
     rounds: Number(values.rounds),
@@ -238,19 +242,28 @@ async function withVerdictAlone(
   await checkBooks('verdict', system, store)
 }
 
-/** @throws Error for an option that --http or --counts would ignore, or that needs --counts */
+/** @throws Error for an option that --http or --counts would ignore, or that needs one of them */
 function checkCombination(): void {
   const given: readonly string[] = tokens.flatMap((token) => (token.kind === 'option' ? [token.name] : []))
-  const accepted = {
-    http: ['in-flight', 'seconds', 'rounds', 'flush-ms', 'round-trip-ms', 'saga'],
-    counts: ['by-file', 'transfers'],
+  const accepted: Readonly<Record<string, readonly string[]>> = {
+    '--http': ['in-flight', 'seconds', 'rounds', 'flush-ms', 'round-trip-ms', 'saga', 'rows', 'before'],
+    '--counts': ['by-file', 'transfers'],
+    '--http --counts': ['transfers', 'rows', 'before'],
   }
-  for (const [mode, options] of Object.entries(accepted)) {
-    const other = given.find((name) => ![mode, ...options, 'json', 'warm-up', 'help'].includes(name))
-    if (given.includes(mode) && other !== undefined) throw new Error(`--${mode} cannot be combined with --${other}.`)
-  }
-  if (!values.counts && given.some((name) => accepted.counts.includes(name)))
+  const mode = [...(values.http ? ['--http'] : []), ...(values.counts ? ['--counts'] : [])].join(' ')
+  const options = accepted[mode]
+  const other =
+    options && given.find((name) => ![...options, 'http', 'counts', 'json', 'warm-up', 'help'].includes(name))
+  if (other !== undefined) throw new Error(`${mode} cannot be combined with --${other}.`)
+  if (!values.counts && (values['by-file'] || values.transfers !== undefined))
     throw new Error('--by-file and --transfers need --counts.')
+  if (!values.http && values.rows !== undefined) throw new Error('--rows needs --http.')
+}
+
+function countedTransfers(): number {
+  const transfers = Number(values.transfers ?? 1_000)
+  if (!Number.isInteger(transfers) || transfers < 1) throw new Error('--transfers must be a positive integer.')
+  return transfers
 }
 
 function startDelays(): Delays | undefined {

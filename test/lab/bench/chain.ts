@@ -15,9 +15,9 @@ import { accounts, openingCents } from './bank.ts'
 import { postgresStore } from './bank-store.ts'
 import type { Link } from './chain-service.ts'
 import { measure } from './closed-loop.ts'
+import { startReplicas } from './coordinators.ts'
 import { CpuTimes } from './machine.ts'
 import { median, spreadOf, textOf } from './median.ts'
-import { startGroup } from './system.ts'
 
 const usage = `npm run bench:chain -- [--short] [--only latency|choice|bodies|bursts] [--rounds 7] [--transactions 200] [--warm-up 1000] [--seconds 5] [--bursts 1,4]
 
@@ -103,7 +103,7 @@ async function bench(options: Options): Promise<void> {
 async function startChain(running: AsyncDisposableStack): Promise<Chain> {
   const { path: logFolder } = running.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-chain-')))
   const nats = running.use(await startNats())
-  for (const replica of await startGroup(nats, logFolder)) running.defer(() => replica.stop())
+  running.use(await startReplicas(nats, logFolder))
   const urls: Record<string, string> = {}
   const databaseUrls: string[] = []
   let next = {}

@@ -2,6 +2,9 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Spread, spreadOf, textOf } from './median.ts'
 
+/** The checkout that this file belongs to. */
+export const root: string = join(import.meta.dirname, '..', '..', '..')
+
 /** Where a checkout has a program. In those of 0.1.0, what is now in `lab` and `processes` lies in `test` itself. */
 export function programIn(checkout: string, path: string): string {
   const older = path.replace(/^test\/(lab|processes)\//, 'test/')

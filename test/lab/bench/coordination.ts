@@ -11,9 +11,9 @@ import { connect, type Verdict } from '@verdict/client'
 import { Etcd3 } from 'etcd3'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { ended, Guard, lineOf } from '../../../infra/servers/process.ts'
+import { startReplicas } from './coordinators.ts'
 import { Etcd, etcdProgram } from './etcd.ts'
 import { connectEtcd } from './etcd-client.ts'
-import { startGroup } from './system.ts'
 
 const usage = `npm run bench:coordination -- [--json] [--seconds 3] [--kills 20]
 
@@ -43,7 +43,7 @@ else await bench(Number(values.seconds) * 1_000, Number(values.kills))
 async function bench(measureMs: number, kills: number): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'verdict-coordination-'))
   await using nats = await startNats()
-  const replicas = await startGroup(nats, folder)
+  const replicas = await startReplicas(nats, folder)
   const verdict = await connect({ owner: 'bench', servers: nats.url })
   try {
     const set = (nth: number): Promise<unknown> => verdict.setting<number>(`s${nth % inFlight}`).set(nth)
@@ -58,7 +58,7 @@ async function bench(measureMs: number, kills: number): Promise<void> {
     await besideEtcd(folder, measureMs)
   } finally {
     await verdict.close()
-    await Promise.all(replicas.map((replica) => replica.stop()))
+    await replicas[Symbol.asyncDispose]()
     rmSync(folder, { recursive: true, force: true })
   }
 }

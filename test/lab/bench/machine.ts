@@ -37,10 +37,10 @@ export class CpuTimes {
     return new CpuTimes((user + nice + system + irq + softirq) / ticksPerSecond, switches, processes)
   }
 
-  /** Of one process with all its descendants. */
-  of(root: number): number {
+  /** Of these processes with all their descendants, each counted once. */
+  of(...roots: readonly number[]): number {
     const isBelow = (pid: number): boolean => {
-      if (pid === root) return true
+      if (roots.includes(pid)) return true
       const parent = this.#processes.get(pid)?.parent
       return parent !== undefined && parent > 1 && isBelow(parent)
     }

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { startNats } from '../../../infra/servers/nats.ts'
+import { startReplicas } from './coordinators.ts'
 import { type Ran, watchProcesses } from './machine.ts'
-import { startGroup } from './system.ts'
 
 const usage = `npm run bench:rest -- [--json] [--seconds 20] [--after 15]
 
@@ -29,17 +29,15 @@ else await bench(Number(values.seconds), Number(values.after))
 async function bench(seconds: number, after: number): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'verdict-rest-'))
   await using nats = await startNats()
-  const replicas = await startGroup(nats, folder)
+  const replicas = await startReplicas(nats, folder)
   try {
-    const processes = new Map(replicas.map(({ name, pid = 0 }) => [name, pid]))
-    if (nats.pid !== undefined) processes.set('nats-server', nats.pid)
     await new Promise((resolve) => setTimeout(resolve, after * 1_000))
-    const ran = await watchProcesses(processes, seconds)
+    const ran = await watchProcesses(replicas.pids, seconds)
     for (const [name, { cores, wakesPerSecond }] of ran) print(name, cores, wakesPerSecond)
     const sum = (of: keyof Ran): number => [...ran.values()].reduce((all, one) => all + one[of], 0)
     print('together', sum('cores'), sum('wakesPerSecond'))
   } finally {
-    await Promise.all(replicas.map((replica) => replica.stop()))
+    await replicas[Symbol.asyncDispose]()
     rmSync(folder, { recursive: true, force: true })
   }
 }

@@ -1,24 +1,18 @@
-import { execFile } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { promisify } from 'node:util'
-import type { NatsServer } from '../../../infra/servers/nats.ts'
 import { Service } from '../../../infra/shop/service-process.ts'
 import { banks, callsMade } from './bank.ts'
 import { type BankDatabase, type BankStore, postgresStore } from './bank-store.ts'
-import { programIn } from './checkout.ts'
+import { programIn, root } from './checkout.ts'
+import { type Coordinators, type Leader, type NatsAddress, startReplicas, startServers } from './coordinators.ts'
 import { Generator, type Measured, type Round } from './generator-process.ts'
 import { CpuTimes, flushProbeUs } from './machine.ts'
 
-const root = join(import.meta.dirname, '..', '..', '..')
-const replicaNames = ['n1', 'n2', 'n3'] as const
 /** V8 has compiled most of what is hot once so many have gone through: before, a transfer costs up to twice the CPU. */
 export const warmUpTransfers = 10_000
 /** The warm-up runs with many in flight, in turns of this length. */
 const [warmUpInFlight, warmUpTurnMs] = [64, 2_000]
 const longestRunMs = 60_000
-
-type NatsAddress = Pick<NatsServer, 'url' | 'pid'>
 
 /** What was measured of one system at one load. */
 export interface Figures {
@@ -39,13 +33,13 @@ export interface Figures {
   readonly foreignCpu: number
 }
 
-/** Processes by what they are counted as. */
-const parts = {
-  clientMs: ['client'],
-  banksMs: banks,
-  replicasMs: replicaNames.map((name) => `coordinator-${name}`),
-  postgresMs: banks.map((bank) => `postgres-${bank}`),
-  natsMs: ['nats-server'],
+/** How the names of processes begin, by what they are counted as. */
+const prefixes = {
+  clientMs: 'client',
+  banksMs: 'bank-',
+  replicasMs: 'coordinator-',
+  postgresMs: 'postgres-',
+  natsMs: 'nats-server',
 } as const
 
 /** What was measured, and of how much. */
@@ -67,61 +61,67 @@ export interface SystemOptions {
   readonly beside?: ReadonlyMap<string, number>
   /** Where the banks store their money. The default is PostgreSQL. */
   readonly store?: BankStore
+  /** The number of Verdict's replicas on a given NATS server. The default is 3. */
+  readonly replicas?: 1 | 3
 }
 
 /**
- * One of those that are compared: two PostgreSQL servers, two banks, a generator, and for Verdict three replicas.
+ * One of those that are compared: two PostgreSQL servers, two banks, a generator, and for Verdict its replicas.
  */
 export class System {
   readonly databases: readonly BankDatabase[]
-  readonly #nats: NatsAddress
+  readonly #coordinators: Coordinators
   readonly #services: readonly Service[]
   readonly #generator: Generator
   readonly #beside: ReadonlyMap<string, number>
 
   private constructor(
-    nats: NatsAddress,
+    coordinators: Coordinators,
     databases: readonly BankDatabase[],
     services: readonly Service[],
     generator: Generator,
     beside: ReadonlyMap<string, number>,
   ) {
-    this.#nats = nats
+    this.#coordinators = coordinators
     this.databases = databases
     this.#services = services
     this.#generator = generator
     this.#beside = beside
   }
 
+  /** @param nats a running NATS server, or `servers` to start this checkout's `verdict server` three times */
   static async start(
     name: 'floor' | 'saga' | 'verdict',
-    nats: NatsAddress,
+    nats: NatsAddress | 'servers',
     parent: string,
-    { environment = {}, checkout = root, beside = new Map(), store = postgresStore }: SystemOptions = {},
+    { environment = {}, checkout = root, beside = new Map(), store = postgresStore, replicas = 3 }: SystemOptions = {},
   ): Promise<System> {
     const folder = mkdtempSync(join(parent, `${name}-`))
     const databases = await Promise.all(banks.map(() => store.start()))
-    const common = { NATS_URL: nats.url, SYSTEM: name, ...environment }
-    const service = (of: string, path: string, own: Readonly<Record<string, string>>): Service =>
-      new Service({
-        name: of,
-        program: join(relative(root, checkout), programIn(checkout, path)),
-        environment: { ...common, ...own },
-        logFolder: folder,
-      })
-    const replicas = name === 'verdict' ? await initialiseGroup(nats, folder, checkout) : []
-    const urls = databases.map(({ url }) => url)
-    const services = [
-      ...replicas.map(([replica, own]) => service(replica, 'services/coordinator/src/main.ts', own)),
-      ...urls.map((url, index) => {
-        const bank = banks[index] ?? ''
-        return service(bank, store.program, { DATABASE_URL: url, BANK: bank })
+    const coordinators =
+      nats === 'servers'
+        ? await startServers(environment)
+        : await startReplicas(nats, folder, { replicas: name === 'verdict' ? replicas : 0, checkout, environment })
+    const environmentOf = async (service: string, database: number): Promise<Record<string, string>> => {
+      const address = await coordinators.addressFor(service)
+      const own = { NATS_URL: address, VERDICT_NATS_URL: address, DATABASE_URL: databases[database]?.url ?? '' }
+      return { ...own, SYSTEM: name, ...environment }
+    }
+    const services = await Promise.all(
+      banks.map(async (bank, index) => {
+        const service = new Service({
+          name: bank,
+          program: join(relative(root, checkout), programIn(checkout, store.program)),
+          environment: { ...(await environmentOf(store.services?.[index] ?? bank, index)), BANK: bank },
+          logFolder: folder,
+        })
+        await service.start()
+        return service
       }),
-    ]
-    await Promise.all(services.map((started) => started.start()))
+    )
     const program = join(checkout, programIn(checkout, 'test/lab/bench/generator.ts'))
-    const generator = await Generator.start(program, { ...common, DATABASE_URL: urls[0] ?? '' })
-    return new System(nats, databases, services, generator, beside)
+    const generator = await Generator.start(program, await environmentOf('bench', 0))
+    return new System(coordinators, databases, services, generator, beside)
   }
 
   /** Lets at least so many transfers through, so that what is measured next runs warm. */
@@ -158,19 +158,13 @@ export class System {
   }
 
   /** The process that reports itself as the leader, if there is one. */
-  async leader(): Promise<{ readonly name: string; readonly term: number } | undefined> {
-    for (const { name, port } of this.#services.filter((service) => parts.replicasMs.includes(service.name))) {
-      const response = await fetch(`http://127.0.0.1:${port}/status`)
-      const { role, term } = (await response.json()) as { role: string; term: number }
-      if (role === 'leader') return { name, term }
-    }
-    return undefined
+  leader(): Promise<Leader | undefined> {
+    return this.#coordinators.leader()
   }
 
-  /** The replicas and their NATS server, by name. */
+  /** The replicas and their NATS servers, by name. */
   get group(): ReadonlyMap<string, number> {
-    const members: readonly string[] = [...parts.replicasMs, ...parts.natsMs]
-    return new Map(this.#processes().filter(([name]) => members.includes(name)))
+    return this.#coordinators.pids
   }
 
   /** @param load what the client does, unless it is a transfer with `wait: 'decided'` */
@@ -190,17 +184,19 @@ export class System {
     if (load.work === 'deferring') await callsMade(this.databases.map(({ url }) => url))
     const after = CpuTimes.read()
     if (refused > 0) console.error(`bench: ${refused} transfers were refused`)
-    const taken = (pid: number): number => after.of(pid) - before.of(pid)
+    const taken = (...pids: readonly number[]): number => after.of(...pids) - before.of(...pids)
     // Transfers of the warm-up cost CPU too: the whole time is counted against the whole time's transfers.
     const transfers = perSecond * seconds
     const per1000 = (cpuSeconds: number): number => (cpuSeconds / transfers) * 1_000
-    const ours = taken(process.pid)
+    // The NATS of a server is not in the tree of this process.
+    const ours = taken(process.pid, ...this.group.values())
     const cpuOf = new Map(this.#processes().map(([name, pid]) => [name, per1000(taken(pid))]))
-    const msOf = (part: keyof typeof parts): number =>
-      parts[part].reduce((sum, name) => sum + (cpuOf.get(name) ?? 0), 0)
+    const msOf = (part: keyof typeof prefixes): number =>
+      [...cpuOf].reduce((sum, [name, ms]) => (name.startsWith(prefixes[part]) ? sum + ms : sum), 0)
     return {
       ...measured,
-      cpuSecondsPer1000: per1000(ours),
+      // The other systems of a run are idle meanwhile, but their heartbeats must not be charged to this one.
+      cpuSecondsPer1000: per1000(taken(...this.pids.values())),
       clientMs: msOf('clientMs'),
       banksMs: msOf('banksMs'),
       replicasMs: msOf('replicasMs'),
@@ -217,6 +213,7 @@ export class System {
   async stop(): Promise<void> {
     await this.#generator.stop()
     await Promise.all(this.#services.map((service) => service.stop()))
+    await this.#coordinators[Symbol.asyncDispose]()
     await Promise.all(this.databases.map((database) => database.stop()))
   }
 
@@ -226,40 +223,8 @@ export class System {
       ['client', pid],
       ...this.#services.map(({ name, pid = 0 }) => [name, pid] as [string, number]),
       ...this.databases.map(({ pid = 0 }, index) => [`postgres-${banks[index]}`, pid] as [string, number]),
-      ['nats-server', this.#nats.pid ?? 0],
+      ...this.group,
       ...this.#beside,
     ]
   }
-}
-
-/** A group alone: its replicas, started. */
-export async function startGroup(nats: NatsAddress, folder: string): Promise<readonly Service[]> {
-  const replicas = (await initialiseGroup(nats, folder, root)).map(
-    ([name, environment]) =>
-      new Service({ name, program: 'services/coordinator/src/main.ts', environment, logFolder: folder }),
-  )
-  await Promise.all(replicas.map((replica) => replica.start()))
-  return replicas
-}
-
-/** Creates a group with the programs of a checkout, and returns how each of its replicas is started. */
-async function initialiseGroup(
-  nats: NatsAddress,
-  folder: string,
-  checkout: string,
-): Promise<[name: string, environment: Record<string, string>][]> {
-  const group = join(folder, 'group')
-  const args = ['group', 'init', '--name', 'main', '--replicas', replicaNames.join(','), '--folder', group]
-  const cli = join(checkout, 'packages', 'cli', 'src', 'main.ts')
-  await promisify(execFile)(process.execPath, ['--conditions=@verdict/source', cli, ...args], { cwd: checkout })
-  return replicaNames.map((name) => [
-    `coordinator-${name}`,
-    {
-      VERDICT_REPLICA: name,
-      VERDICT_GROUP_FILE: join(group, 'manifest.json'),
-      VERDICT_DATA_FOLDER: join(group, name),
-      VERDICT_NATS_URL: nats.url,
-      VERDICT_HTTP_PORT: '0',
-    },
-  ])
 }

@@ -32,7 +32,7 @@ export function printRows(inFlight: number, measured: ReadonlyMap<string, readon
 }
 
 function print(system: string, inFlight: number, figures: Figures, baselineRate: number, json: boolean): void {
-  const ratioToFloor = figures.perSecond / baselineRate
+  const ratioToFloor = baselineRate > 0 ? figures.perSecond / baselineRate : undefined
   if (json) {
     console.log(JSON.stringify({ system, inFlight, ...figures, ratioToFloor }))
     return
@@ -42,7 +42,7 @@ function print(system: string, inFlight: number, figures: Figures, baselineRate:
     String(inFlight).padStart(9),
     system.padEnd(11),
     figures.perSecond.toFixed(0).padStart(10),
-    ms(ratioToFloor, 8),
+    (ratioToFloor?.toFixed(2) ?? '').padStart(8),
     ms(figures.p50Ms, 7),
     ms(figures.p99Ms, 7),
     ms(figures.cpuSecondsPer1000, 6),

@@ -1,7 +1,7 @@
 import { warmUpTransfers } from './system.ts'
 
 /** The text of `npm run bench -- --help`. */
-export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http | --counts [--by-file] [--transfers 1000]] [--flush-ms 1] [--round-trip-ms 0.5]
+export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
 
 The row visible has the default options: the client waits until plain reads see the transfer. The row verdict waits only for the decision (wait: 'decided').
 Prints for each number of transfers in flight: rate, its ratio to the floor's, median and 99th percentile, milliseconds of CPU for a transfer
@@ -28,8 +28,12 @@ prints their rate as a share of the same transfers in an order that cannot deadl
 the rate in one direction.
 --snapshots measures only transfers without snapshots and with one snapshot per second, with 32 in flight by default. It prints the ratio of their rates,
 their latencies, how long commits were held, and the attempts per snapshot. It exits with 1 if a sum is wrong, a snapshot fails or the ratio is below 0.9.
---http measures only the README's example, with Express, pg and fetch: without a transaction (floor), as a saga, and with Verdict's default options.
---counts counts the work of a transfer with the default options and one in flight: NATS messages, and each process's allocated kB, promises and timers.
+--http measures only the README's example, with Express, pg and fetch, and Verdict's default options. Its rows are floor (without a transaction), saga,
+verdict (three replicas on one NATS server), single (one replica) and servers (three processes of verdict server, with TLS and tokens; it needs
+nats-server). --rows chooses some of them. --before adds the row before, which is the row verdict of a checkout of release 0.5.0 or later.
+--http --counts prints the NATS messages of an order with one in flight: those between replicas, and the others by their kind of subject. It takes
+--before, --rows verdict,single and --transfers, which is the number of counted orders.
+--counts alone counts the work of a transfer with the default options and one in flight: NATS messages, and each process's allocated kB, promises and timers.
 --by-file adds the files that allocate most. The counts include heartbeats, so they are higher on a busy machine.
 --flush-ms adds this time to every flush of PostgreSQL and the replicas, and --round-trip-ms to every query, HTTP request and NATS message, in all systems.
 Both need Linux and a C compiler. The column "flush µs" still shows the disk without the delay.

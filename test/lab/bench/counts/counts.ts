@@ -4,8 +4,6 @@ const listedFiles = 20
 
 /** Prints the work of one transfer for the baseline and for Verdict. */
 export async function benchCounts(options: CountOptions, json: boolean): Promise<void> {
-  if (!Number.isInteger(options.transfers) || options.transfers < 1)
-    throw new Error('--transfers must be a positive integer.')
   const floor = await countWork('floor', { ...options, meters: options.meters.filter((meter) => meter !== 'files') })
   const verdict = await countWork('verdict', options)
   if (json) {

@@ -9,6 +9,8 @@ type Times = Readonly<Record<'flushMs' | 'roundTripMs', number>>
 /** With longer delays, the benchmark would measure timeouts and elections. */
 const maxDelayMs = 20
 const checkedTransfers = 40
+/** A follower may handle many transfers in one batch, so its count can be far below the number of transfers. */
+const minDelayed = 4
 /** The processes that flush, and that send on connections which they have opened, for every transfer. The order is that of the library's counters. */
 const delayed = [
   { time: 'flushMs', what: 'flushes', names: /^(postgres|coordinator)-/ },
@@ -67,8 +69,7 @@ export class Delays implements Disposable {
     await system.runExactly(checkedTransfers)
     for (const { name, what, pid, index, before } of counters) {
       const count = this.#read(pid, index) - before
-      // A follower that lags handles several transfers at once.
-      if (count < checkedTransfers / 4)
+      if (count < minDelayed)
         throw new Error(
           `Only ${count} ${what} of ${name} were delayed in ${checkedTransfers} transfers, so the comparison would be unfair. The program must be dynamically linked, and must not use io_uring.`,
         )

@@ -1,16 +1,12 @@
-import { mkdtempDisposableSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { startNats } from '../../../../infra/servers/nats.ts'
-import { freePort } from '../../../../infra/servers/port.ts'
 import { checkBooks } from '../books.ts'
 import { reportRatios } from '../checkout.ts'
 import type { Delays } from '../delays/delays.ts'
-import { type Figures, System } from '../system.ts'
+import type { Figures, System } from '../system.ts'
 import { printHeadings, printRows } from '../table.ts'
+import { chooseRows, legends, type Row, type RowOptions, startRow } from './rows.ts'
 import { shopStore } from './shop-store.ts'
 
-interface HttpOptions {
+interface HttpOptions extends RowOptions {
   readonly levels: readonly number[]
   readonly measureMs: number
   readonly rounds: number
@@ -19,45 +15,46 @@ interface HttpOptions {
   readonly delays: Delays | undefined
 }
 
+/** The pairs of rows whose ratios are printed, if both were measured. */
+const comparisons = [
+  ['verdict', 'floor'],
+  ['verdict', 'before'],
+  ['before', 'saga'],
+  ['verdict', 'saga'],
+  ['single', 'saga'],
+  ['servers', 'saga'],
+] as const
+
 /**
  * Measures the README's example in turns without a transaction, as a saga and with Verdict, and prints the results.
  * @throws Error if a measured order fails, or the books do not balance
  */
-export async function benchHttp({ levels, measureMs, rounds, warmUp, json, delays }: HttpOptions): Promise<void> {
+export async function benchHttp(options: HttpOptions): Promise<void> {
+  const { levels, measureMs, rounds, warmUp, json, delays, before } = options
+  const rows = chooseRows(options)
   await using stack = new AsyncDisposableStack()
-  const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-bench-')))
-  const nats = stack.use(await startNats())
-  const systems: (readonly [keyof Rounds, System])[] = []
-  for (const name of ['floor', 'saga', 'verdict'] as const) {
-    const environment = {
-      ...delays?.environment,
-      NODE_ENV: 'production',
-      VERDICT_NATS_URL: nats.url,
-      ORDERS_URL: `http://127.0.0.1:${await freePort()}`,
-      STOCK_URL: `http://127.0.0.1:${await freePort()}`,
-    }
-    const system = await System.start(name, nats, folder, { store: shopStore, environment })
-    stack.defer(() => system.stop())
+  const systems: (readonly [Row, System])[] = []
+  for (const row of rows) {
+    const { system } = await startRow(stack, row, before, delays?.environment)
     await delays?.check(system)
     await system.warmUp(warmUp)
-    systems.push([name, system])
+    systems.push([row, system])
   }
-  if (!json)
-    printHeadings('floor: plain HTTP without a transaction. saga: DBOS. verdict: the default options.', shopStore.kind)
+  if (!json) printHeadings(rows.map((row) => `${row}: ${legends[row]}.`).join('\n'), shopStore.kind)
   for (const inFlight of levels) {
-    const measured: Rounds = { floor: [], saga: [], verdict: [] }
+    const measured = new Map<Row, Figures[]>(rows.map((row) => [row, []]))
     for (let round = 0; round < rounds; round += 1) {
-      for (const [name, system] of round % 2 === 0 ? systems : systems.toReversed()) {
+      for (const [row, system] of round % 2 === 0 ? systems : systems.toReversed()) {
         const figures = await system.measure(inFlight, measureMs)
-        if (figures.refused > 0) throw new Error(`${figures.refused} orders of ${name} failed.`)
-        measured[name].push(figures)
+        if (figures.refused > 0) throw new Error(`${figures.refused} orders of ${row} failed.`)
+        measured.get(row)?.push(figures)
       }
     }
-    printRows(inFlight, new Map(Object.entries(measured)), json)
-    for (const other of ['floor', 'saga'] as const)
-      reportRatios({ system: 'verdict', inFlight, json }, measured.verdict, measured[other], other)
+    printRows(inFlight, measured, json)
+    for (const [row, other] of comparisons) {
+      const [ours, theirs] = [measured.get(row), measured.get(other)]
+      if (ours && theirs) reportRatios({ system: row, inFlight, json }, ours, theirs, other)
+    }
   }
-  for (const [name, system] of systems) await checkBooks(name, system, shopStore)
+  for (const [row, system] of systems) await checkBooks(row, system, shopStore)
 }
-
-type Rounds = Record<'floor' | 'saga' | 'verdict', Figures[]>

@@ -17,6 +17,7 @@ const books = `
 export const shopStore: BankStore = {
   kind: 'PostgreSQL',
   program: 'test/lab/bench/http/service.ts',
+  services: ['orders', 'stock'],
   async start() {
     const server = await startPostgres()
     await query(server, schema)

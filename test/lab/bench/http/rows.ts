@@ -1,0 +1,81 @@
+import { existsSync, mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { type NatsServer, startBroker, whyNoNatsServer } from '../../../../infra/servers/nats.ts'
+import { freePort } from '../../../../infra/servers/port.ts'
+import { System } from '../system.ts'
+import { shopStore } from './shop-store.ts'
+
+/** The systems that can place the README's order, in the order of the table. */
+export const legends = {
+  floor: 'plain HTTP without a transaction',
+  saga: 'DBOS',
+  before: 'the older checkout, like verdict',
+  verdict: 'three replicas on one NATS server',
+  single: 'one replica',
+  servers: 'three processes of verdict server, with TLS and tokens',
+} as const
+
+export type Row = keyof typeof legends
+
+const allRows = Object.keys(legends) as readonly Row[]
+
+/** The values of `--rows` and `--before`. */
+export interface RowOptions {
+  readonly rows: string | undefined
+  readonly before: string | undefined
+}
+
+/**
+ * Returns the rows to run. `--before` always adds its row.
+ * @throws Error if a row is not among those offered, or the older checkout cannot be used
+ */
+export function chooseRows(
+  { rows, before }: RowOptions,
+  offered: readonly Row[] = allRows,
+  usual: readonly Row[] = offered,
+): readonly Row[] {
+  const named = rows?.split(',').map((row) => row.trim())
+  const unknown = named?.find((row) => !offered.some((each) => each === row))
+  if (unknown !== undefined) throw new Error(`--rows has "${unknown}": expected some of ${offered.join(', ')}.`)
+  if (before === undefined && named?.includes('before')) throw new Error('The row before needs --before FOLDER.')
+  if (before !== undefined && !existsSync(join(before, shopStore.program)))
+    throw new Error(`${resolve(before)} has no ${shopStore.program}: expected a checkout of release 0.5.0 or later.`)
+  const chosen = offered.filter((row) => (row === 'before' ? before !== undefined : (named ?? usual).includes(row)))
+  if (!chosen.includes('servers') || whyNoNatsServer() === undefined) return chosen
+  console.error('bench: the row servers is skipped, because verdict server needs nats-server')
+  return chosen.filter((row) => row !== 'servers')
+}
+
+export interface StartedRow {
+  readonly system: System
+  /** Its only NATS server. The row `servers` has none. */
+  readonly nats: NatsServer | undefined
+}
+
+/** Starts the system of a row, which the stack stops again. */
+export async function startRow(
+  stack: AsyncDisposableStack,
+  row: Row,
+  before: string | undefined,
+  variables: Readonly<Record<string, string>> = {},
+): Promise<StartedRow> {
+  const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-bench-')))
+  // The server of NATS_URL is not used, because the rows have the same names of groups and services.
+  const broker = whyNoNatsServer() === undefined ? 'nats-server' : 'own'
+  const nats = row === 'servers' ? undefined : stack.use(await startBroker(broker))
+  const environment = {
+    ...variables,
+    NODE_ENV: 'production',
+    ORDERS_URL: `http://127.0.0.1:${await freePort()}`,
+    STOCK_URL: `http://127.0.0.1:${await freePort()}`,
+  }
+  const system = await System.start(row === 'floor' || row === 'saga' ? row : 'verdict', nats ?? 'servers', folder, {
+    store: shopStore,
+    environment,
+    ...(row === 'single' && { replicas: 1 }),
+    ...(row === 'before' && before !== undefined && { checkout: resolve(before) }),
+  })
+  stack.defer(() => system.stop())
+  return { system, nats }
+}
