@@ -17,6 +17,9 @@ const saveMs = 30 * 60_000
 /** A server that has started has this long to make up for a backup that it has missed, or to make its first. */
 const startMs = 5 * 60_000
 
+/** A supervisor that signals all processes of a server may reach NATS or a backup this much earlier than the server. Only then is their end reported. */
+export const signalDelayMs = 500
+
 export interface BackupSchedule {
   readonly folder: string
   readonly everyMs: number
@@ -78,6 +81,7 @@ export class ScheduledBackups {
     try {
       if (state.phase === 'serving') await this.#saveIfDue(state.coordinator.status().group, isReady)
     } catch (error) {
+      await new Promise((resolve) => setTimeout(resolve, signalDelayMs).unref())
       if (this.#signal.aborted) return
       const failure = describeFailure(error)
       this.#failure = cutText(failure)
