@@ -30,6 +30,9 @@ export interface History {
   readonly traceHash: string
 }
 
+/** From this seed on, each even one has spare followers. The seeds that tests and mutants name are lower, and keep their histories. */
+export const firstSeedWithSpares = 1_000_000
+
 /**
  * Runs one history of a group, which its seed determines: first faults, then a time without, in which everything is decided.
  * @throws Error when a promise of Raft was broken; its message explains how to repeat the history.
@@ -50,7 +53,9 @@ export async function runHistory(
 
 async function run(seed: number, consensus: ConsensusName, print?: (line: string) => void): Promise<History> {
   const simulation = simulationOf(seed, print)
-  const config = drawHistoryConfig(simulation.random.fork('circumstances'), consensus)
+  const drawn = drawHistoryConfig(simulation.random.fork('circumstances'), consensus)
+  const hasSpares = seed >= firstSeedWithSpares && seed % 2 === 0
+  const config = hasSpares ? { ...drawn, settings: { ...drawn.settings, spareBatchMs: drawn.timeoutMs / 6 } } : drawn
   simulation.note('circumstances', JSON.stringify(config))
   const group = new Group(simulation, config, consensus)
   const clients = new Clients(group)

@@ -4,6 +4,7 @@ import type { Progress } from './state.ts'
 export function createProgress(lastIndex: LogIndex): Progress {
   return {
     matchIndex: 0 as LogIndex,
+    matchOrder: 0,
     nextIndex: plus(lastIndex, 1),
     mode: 'probe',
     inFlight: [],

@@ -8,6 +8,7 @@ import { adaptPageSize, takePage } from './page-size.ts'
 import { acknowledged, hasRoom, probeFrom, refused, sent, sentIndexOf } from './progress.ts'
 import { isQuiescent, noteRestReply, planQuiescence, trackIdleTime } from './quiescence.ts'
 import { reachedByVoters } from './quorum.ts'
+import { chooseSpares } from './spare-followers.ts'
 import { type Leader, type Progress, type RaftState, send } from './state.ts'
 import { completeStateImage, continueStateImage, overtakeChunk, readNextChunk } from './state-image-send.ts'
 import { resign } from './transfer.ts'
@@ -63,7 +64,9 @@ export function appendOwn({ log }: RaftState, role: Leader, kind: Entry['kind'],
 /** Sends each follower all entries that wait for it in one append, if fewer than `maxAppendsInFlight` are in flight (Raft dissertation, section 10.2.2). */
 export function replicate(state: RaftState, effects: Effect[]): void {
   if (state.role.kind !== 'leader') return
+  const spares = chooseSpares(state, state.role)
   for (const [to, progress] of state.role.followers) {
+    if (spares.has(progress)) continue
     if (progress.matchIndex >= state.role.noopIndex) progress.pages = undefined
     if (progress.mode === 'state-image') readNextChunk(state, to, progress, effects)
     while (hasRoom(progress, state.settings.maxAppendsInFlight) && needsAppend(progress, lastIndexOf(state.log))) {
@@ -125,6 +128,7 @@ export function sendLoaded(state: RaftState, event: Event & { readonly kind: 'lo
 export function receiveAppendReply(state: RaftState, from: ReplicaId, reply: AppendReply, effects: Effect[]): void {
   const progress = recordReply(state, from, effects)
   if (progress === undefined || !isPossible(state, from, reply, effects)) return
+  if (state.role.kind === 'leader' && reply.matchIndex > progress.matchIndex) progress.matchOrder = ++state.role.matches
   acknowledged(progress, reply.receivedIndex, reply.matchIndex)
   if (progress.mode === 'state-image') completeStateImage(state, from, progress, effects)
 }
@@ -176,6 +180,7 @@ export function heartbeatWhenDue(state: RaftState, elapsedMs: number, effects: E
   const { role, settings } = state
   if (role.kind !== 'leader') return
   role.sinceHeartbeatMs += elapsedMs
+  role.sinceBatchMs += elapsedMs
   trackIdleTime(state, role, elapsedMs)
   if (role.sinceHeartbeatMs >= settings.heartbeatMs && !isQuiescent(role)) sendHeartbeats(state, role, effects)
 }

@@ -88,6 +88,13 @@ export interface RaftSettings {
   readonly applyFlushEntries: number
   /** The longest time before the applied state is written to disk. */
   readonly applyFlushMs: number
+  /**
+   * If set, a follower that no majority needs receives its entries in batches, after this time at the latest. That saves its messages and flushes, and a
+   * stalled follower then delays a commit by up to this time.
+   * @default no batches
+   * @since 0.6
+   */
+  readonly spareBatchMs?: number
 }
 
 /** The default settings of a replica. */

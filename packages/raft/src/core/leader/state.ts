@@ -104,6 +104,12 @@ export interface Leader {
   /** Bytes of entries that are not on the leader's own disk, committed or not. */
   unflushedBytes: number
   sinceHeartbeatMs: number
+  /** The time since the spare followers were last sent their entries. */
+  sinceBatchMs: number
+  /** The end of the log when the spare followers were last chosen. */
+  offeredIndex: LogIndex
+  /** How often the `matchIndex` of a follower has risen. */
+  matches: number
   /** How long the leader has been idle. */
   quietMs: number
   /** The pause that the last heartbeats announced, and the first round that announced it. Undefined while there is work. */
@@ -347,6 +353,8 @@ export interface Progress {
    * acknowledged, so a lower value comes from a stale message.
    */
   matchIndex: LogIndex
+  /** The leader's `matches` when the follower reached its `matchIndex`. Of two followers with the same index, the one with the lower number was faster. */
+  matchOrder: number
   /** The next entry to send. */
   nextIndex: LogIndex
   /**
