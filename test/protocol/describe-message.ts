@@ -51,6 +51,8 @@ export function describeMessage(mail: ModelMessage, listName: ListName): string 
       return `answer ${message.answer.kind} of ${message.token}`
     case 'commit':
     case 'abort':
+    case 'seal':
+    case 'applied':
       return `${message.type} ${listName(message.digest)}`
     case 'alone':
       return `alone ${listName(message.digest)}${message.lastCall === undefined ? '' : ' with its last call'}`

@@ -1,4 +1,4 @@
-import { interactiveOnes, loneOnes, oneWriters } from './scenarios.ts'
+import { interactiveOnes, loneOnes, oneWriters, shortPaths } from './scenarios.ts'
 import { testEach } from './test-scenarios.ts'
 
-testEach([...interactiveOnes, ...loneOnes, ...oneWriters])
+testEach([...interactiveOnes, ...shortPaths, ...loneOnes, ...oneWriters])

@@ -296,6 +296,8 @@ export function violationOfMail(
     case 'run': {
       const { message } = mail
       if (message.type === 'result') return undefined
+      if (message.type === 'applied')
+        return violationOfApplied(mail.participant, message.digest, record, world.participants(after))
       if (message.type === 'finished') return violationOfEndReadOnly(message, world.participants(after))
       if (message.type === 'loneDecided') return violationOfOnePhase(message, world.participants(after))
       if (message.type === 'looked') return violationOfLookup(message.found[0], record, world.record(before))
@@ -312,6 +314,18 @@ export function violationOfMail(
 function violationOfOutcome(record: DecisionRecord | undefined, outcome: string, digest: string): string | undefined {
   if (record?.outcome === outcome && record.digest === digest) return undefined
   return `${outcome} is reported, and ${record === undefined ? 'nothing' : `${record.outcome} of another list`} is recorded`
+}
+
+/** A branch reports to the owner only a commit that is recorded, and that it has applied (rule R36). */
+function violationOfApplied(
+  name: ParticipantName | undefined,
+  digest: string,
+  record: DecisionRecord | undefined,
+  participants: readonly Participant[],
+): string | undefined {
+  const row = participants.find((participant) => participant.name === name)?.resource.row
+  if (row?.state !== 'committed') return `${name} reports a commit to the owner, and has ${row?.state}`
+  return violationOfOutcome(record, 'committed', digest)
 }
 
 /** Only a branch that has ended with its locks until then replies that it had only read. */

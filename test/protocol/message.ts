@@ -22,7 +22,7 @@ import type {
   Release,
   VoteMessage,
 } from '@verdict/protocol'
-import type { DelegationReply } from '@verdict/protocol/internal'
+import type { AppliedReport, DelegationReply, Seal } from '@verdict/protocol/internal'
 
 /** A command that a leader proposes. It may reach the log late, or never, whichever replica leads by then. */
 export interface Proposal {
@@ -52,7 +52,16 @@ export interface ToParticipant {
   readonly to: 'participant'
   readonly participant: ParticipantName
   readonly instance: InstanceId | 'all' | undefined
-  readonly message: Prepare | OutcomeMessage | InquiryAnswer | Call | DelegationReply | Release | EndReadOnly | Alone
+  readonly message:
+    | Prepare
+    | Seal
+    | OutcomeMessage
+    | InquiryAnswer
+    | Call
+    | DelegationReply
+    | Release
+    | EndReadOnly
+    | Alone
   /** The run that gets the reply. */
   readonly run?: number
 }
@@ -61,7 +70,7 @@ export interface ToRun {
   readonly to: 'run'
   readonly run: number
   readonly participant?: ParticipantName
-  readonly message: Decided | Looked | CallResult | ReadOnlyEnded | LoneDecided
+  readonly message: Decided | Looked | CallResult | ReadOnlyEnded | LoneDecided | AppliedReport
 }
 
 /** A message in transit, with the sender and the recipient of its subject. */
@@ -100,6 +109,7 @@ function describeDetail(message: Exclude<ModelMessage, Proposal>['message']): st
     case 'inquiryAnswer':
       return ` ${message.answers.map(({ answer }) => answer).join()}`
     case 'prepare':
+    case 'seal':
       return shortDigest(message)
     case 'call':
       return ` ${message.n}${message.relays ? ` (${message.operation})` : ''}`

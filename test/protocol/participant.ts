@@ -181,11 +181,14 @@ class InstanceShell {
         if (instance === 'all') this.#taken(message)
         else this.#prepare(message)
         return
+      case 'seal':
+        this.#prepare({ ...message, leftMs: 0 })
+        return
       case 'alone':
         this.#alone(message, run ?? 0)
         return
       case 'outcome':
-        this.#end({ kind: message.outcome, digest: message.digest, token: message.token })
+        this.#end({ kind: message.outcome, digest: message.digest, token: message.token }, message.reportTo?.inbox)
         return
       case 'inquiryAnswer':
         for (const answer of message.answers) {
@@ -226,7 +229,7 @@ class InstanceShell {
     this.#at.send({ to: 'run', run, participant: participant.name, message })
   }
 
-  #prepare({ list, digest, operations, leftMs }: Prepare): void {
+  #prepare({ list, digest, operations, leftMs }: Pick<Prepare, 'list' | 'digest' | 'operations' | 'leftMs'>): void {
     const { participant, instance, id } = this.#at
     const { branch } = instance
     const listed = branchOf(list, participant.name)
@@ -388,7 +391,7 @@ class InstanceShell {
       if (!isFreeToPass(participant)) return { kind: 'ran', n, result: { kind: 'refused', reason: refusal } }
       call.passing.takenBy = token
     }
-    const value = { kind: 'value', value: returned, ...(n === 1 && { takesLastCall: true }) } as const
+    const value = { kind: 'value', value: returned, takesSeal: true, ...(n === 1 && { takesLastCall: true }) } as const
     if (behavior.calls === undefined) return { kind: 'ran', n, result: value }
     const does = choose(...behavior.calls)
     const { written } = participant.resource
@@ -441,7 +444,7 @@ class InstanceShell {
   }
 
   /** Applies the table of rule R8. The action `later` is retried when the outcome is delivered again. */
-  #end(groupAnswer: GroupAnswer): void {
+  #end(groupAnswer: GroupAnswer, reportTo?: string): void {
     const { participant, instance } = this.#at
     const known = instance.branch && rowOf(instance.branch)
     const row = known !== undefined && canDecideFromMemory(known, groupAnswer) ? known : this.#look()
@@ -451,13 +454,13 @@ class InstanceShell {
         const finished = finishIn(participant.resource, ending.branch, ending.ending)
         if (finished === 'absent') {
           this.#notPrepared()
-          this.#end(groupAnswer)
+          this.#end(groupAnswer, reportTo)
         } else if (ending.ending === 'discarded' || ending.ending === 'released') this.#notPrepared()
-        else this.#acknowledge(groupAnswer, ending.ending)
+        else this.#acknowledge(groupAnswer, ending.ending, reportTo)
         return
       }
       case 'acknowledge':
-        this.#acknowledge(groupAnswer, ending.applied)
+        this.#acknowledge(groupAnswer, ending.applied, reportTo)
         return
       case 'tombstone': {
         this.#drop()
@@ -477,9 +480,13 @@ class InstanceShell {
     }
   }
 
-  #acknowledge(groupAnswer: GroupAnswer, applied: Outcome): void {
-    const { instance, id } = this.#at
+  #acknowledge(groupAnswer: GroupAnswer, applied: Outcome, reportTo?: string): void {
+    const { instance, id, participant } = this.#at
     this.#ended()
+    if (reportTo !== undefined && applied === 'committed') {
+      const message = { type: 'applied', id, digest: groupAnswer.digest } as const
+      this.#at.send({ to: 'run', run: Number(reportTo), participant: participant.name, message })
+    }
     this.#sendToGroup({ type: 'ack', id, digest: groupAnswer.digest, instance: instance.name, applied })
   }
 

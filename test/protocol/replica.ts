@@ -15,6 +15,7 @@ import {
   epochOf,
   horizonOf,
   lookUp,
+  mayReportToOwner,
   newCommit,
   newDelivery,
   newestFormat,
@@ -55,6 +56,7 @@ interface Waiter {
   readonly run: number
   readonly digest: Digest
   readonly oneShot: boolean
+  readonly reportTo?: number
 }
 
 /** What a leader knows of the one transaction beside the log. */
@@ -198,11 +200,12 @@ class Leader {
     }
   }
 
-  begin(record: DecisionRecord, results?: Delivery['results']): void {
+  /** @param reportTo the run to which the branches report that they have applied the commit */
+  begin(record: DecisionRecord, results?: Delivery['results'], reportTo?: number): void {
     if (record.settled || this.#leading.delivery !== undefined) return
     this.#leading.delivery = newDelivery(record)
     if (results !== undefined) this.#leading.delivery.results = results
-    this.#deliver({ kind: 'timer', heldBack: [] })
+    this.#deliver({ kind: 'timer', heldBack: [] }, reportTo)
   }
 
   #requested({ run, message }: Request, confirmed: boolean): void {
@@ -229,7 +232,8 @@ class Leader {
 
   #take(run: number, message: CommitRequest | Abort): void {
     const { list, digest } = message
-    const waiter: Waiter = { run, digest, oneShot: list[0]?.kind === 'oneShot' }
+    const reportTo = message.type === 'commit' ? message.reportTo : undefined
+    const waiter: Waiter = { run, digest, oneShot: list[0]?.kind === 'oneShot', ...(reportTo && { reportTo }) }
     const record = this.#record
     if (record !== undefined) {
       this.#replyFromRecord(record, waiter)
@@ -241,7 +245,14 @@ class Leader {
     if (message.type === 'commit') {
       const { operations, steps = logOperationsOf(list, operations) } = message
       const sealed = { list, digest, operations, logOperations: steps }
-      this.#advance({ kind: 'commitRequested', sealed, begunAtMs: 0, endsAtMs: budgetMs, trace: undefined })
+      this.#advance({
+        kind: 'commitRequested',
+        sealed,
+        begunAtMs: 0,
+        endsAtMs: budgetMs,
+        trace: undefined,
+        isAsked: message.asked,
+      })
     } else {
       const sealed = { list, digest, operations: undefined }
       this.#advance({ kind: 'abortRequested', sealed, reason: message.reason, trace: undefined })
@@ -354,13 +365,14 @@ class Leader {
     }
     if (result.kind !== 'recorded') throw new Error(`The search proposes nothing that is applied as ${result.kind}.`)
     const { record } = result
-    this.begin(record, results)
+    const [only, ...others] = waiters
+    this.begin(record, results, only && others.length === 0 && mayReportToOwner(record, only) ? only.run : undefined)
     // The hazards of the record may have changed.
     this.#deliver({ kind: 'hazardsChanged', record })
     for (const waiter of waiters) this.#replyFromRecord(record, waiter)
   }
 
-  #deliver(event: DeliveryEvent): void {
+  #deliver(event: DeliveryEvent, reportTo?: number): void {
     const { delivery } = this.#leading
     if (delivery === undefined) return
     const { digest, outcome } = delivery.record
@@ -370,7 +382,8 @@ class Leader {
         const { participant, instance, token } = effect
         const horizon = horizonOf(over(this.#replica.space))
         const named = token === undefined ? {} : { token }
-        const message = { type: 'outcome', id: this.#id, digest, outcome, horizon, ...named } as const
+        const report = reportTo === undefined ? {} : { reportTo: { inbox: String(reportTo), request: 1 } }
+        const message = { type: 'outcome', id: this.#id, digest, outcome, horizon, ...named, ...report } as const
         this.#send({ to: 'participant', participant, instance, message })
       }
     }

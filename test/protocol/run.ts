@@ -3,6 +3,7 @@ import {
   type BranchEnd,
   beginCall,
   branchesLeft,
+  branchesToAsk,
   branchesToEnd,
   branchForLastCall,
   calledBranches,
@@ -65,6 +66,8 @@ export interface Plan {
   readonly isUnderLease: boolean
   /** Whether it makes the calls that operations delegate (rule C6). `first results lost`: only the repetition of a delegated call's result can arrive. */
   readonly relays?: true | 'first results lost'
+  /** Whether it asks for the votes itself, and lets the branches report to it (rules R35, R36). A leader of 0.5 ignores both in its request. */
+  readonly shortPath?: true | 'with a leader of 0.5'
 }
 
 /** The final result that the caller gets. */
@@ -395,6 +398,7 @@ class ClientShell {
     const [only] = sealed?.list ?? []
     if (sealed === undefined || only === undefined || !isOnePhase(this.#id, sealed.list)) {
       this.#request('commit')
+      if (this.#plan.shortPath !== undefined) this.#askForVotes()
       return
     }
     const { participant } = only
@@ -405,6 +409,20 @@ class ClientShell {
     // If the instance with the branch is gone, any other one can reply.
     const instance = only.kind === 'called' && !again ? only.instance : undefined
     this.#send({ to: 'participant', participant, instance, run: number, message })
+  }
+
+  /** Sends the first attempt of the short path. Its repetitions lack `asked`, like the plain request, and any of them may arrive first. */
+  #askForVotes(): void {
+    const { sealed, number: run, branches } = this.#run
+    const askable = sealed === undefined ? [] : branchesToAsk(sealed.list, branches)
+    if (sealed === undefined || askable.length === 0) return
+    const of = { id: this.#id, ...sealed }
+    if (this.#plan.shortPath === true) {
+      const message = { type: 'commit', ...of, leftMs: budgetMs, wait: 'decided', asked: true, reportTo: 1 } as const
+      this.#send({ to: 'group', from: 'run', run, message })
+    }
+    for (const { participant, instance } of askable)
+      this.#send({ to: 'participant', participant, instance, run, message: { type: 'seal', ...of } })
   }
 
   #request(type: 'commit' | 'abort'): void {

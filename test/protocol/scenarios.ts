@@ -156,6 +156,65 @@ const unsureAtP: Scenario['participants'][number] = {
   dies: 'at any time',
 }
 
+const asking: Plan = { ...interactive, shortPath: true }
+
+/** The owner asks for the votes, and the branches report to it (rules R35, R36). */
+export const shortPaths: readonly Scenario[] = [
+  {
+    ...plain,
+    name: 'asked',
+    shows:
+      'the owner asks for the votes, its request may never arrive, and the leader is deposed; it ends without the client',
+    runs: [asking],
+    faults: oneElection,
+    mustEnd: 'without its clients',
+  },
+  {
+    ...plain,
+    name: 'asked, and aborted',
+    shows: 'the owner requests the abort while its seals are on their way, and a branch may refuse',
+    participants: [{ ...atP, prepares: ['prepared', 'refused'], isSlow: true }, atQ],
+    runs: [{ ...asking, mayAbort: true }],
+  },
+  {
+    ...plain,
+    name: 'asked, instance gone',
+    shows: 'an instance dies before or after its seal',
+    participants: [{ ...atP, dies: 'at any time' }, atQ],
+    runs: [asking],
+    faults: { ...none, instanceCrashes: 1 },
+  },
+  {
+    ...plain,
+    name: 'asked, out of time',
+    shows: 'the client gives up at any moment, and a branch may turn out to have only read',
+    reaches: ['committed, settled', 'returned committed', 'returned gave up', 'returned in doubt'],
+    participants: [atP, { ...atQ, prepares: ['prepared', 'read-only'] }],
+    runs: [{ ...asking, timesOut: true }],
+    isCalled: false,
+  },
+  {
+    ...plain,
+    name: 'asked twice',
+    shows: 'two runs of one idempotency key send their seals to the same participant',
+    reaches: ['committed, settled', 'returned committed', 'returned replayed'],
+    mark: 'kept',
+    participants: [twiceAtP],
+    runs: [
+      { ...asking, participants: [p] },
+      { ...asking, participants: [p] },
+    ],
+    isCalled: false,
+  },
+  {
+    ...plain,
+    name: 'asked, old leader',
+    shows: 'a leader of 0.5 asks for the votes as well',
+    runs: [{ ...interactive, shortPath: 'with a leader of 0.5' }],
+    mustEnd: 'without its clients',
+  },
+]
+
 export const loneOnes: readonly Scenario[] = [
   {
     ...plain,
@@ -497,6 +556,7 @@ export const chains: readonly Scenario[] = [
 /** Small enough that all of them together are searched whenever the tests run. */
 export const scenarios: readonly Scenario[] = [
   ...interactiveOnes,
+  ...shortPaths,
   ...loneOnes,
   ...oneWriters,
   ...oneShots,

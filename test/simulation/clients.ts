@@ -1,7 +1,6 @@
 import {
   ClientError,
   CommittedWithHazards,
-  connect,
   type Doubt,
   InDoubt,
   LeaseLost,
@@ -15,6 +14,7 @@ import type { SeededRandom, SimulatedProcess, SimulatedWorld, Simulation } from 
 import { type AppendedEntries, settingName } from './appended-setting.ts'
 import { accounts, type Bank, type BankContract, type NumberedCall } from './bank.ts'
 import { InvariantError } from './invariant-error.ts'
+import { connectOwner } from './short-path.ts'
 
 const textEncoder = new TextEncoder()
 const textDecoder = new TextDecoder()
@@ -184,7 +184,7 @@ export class Client {
   }
 
   async #main(world: SimulatedWorld): Promise<void> {
-    const verdict = await connect({ world, owner: 'teller', group: 'main', leaseTtlMs: 2_000 })
+    const verdict = await connectOwner(this.#simulation, { world, owner: 'teller', group: 'main', leaseTtlMs: 2_000 })
     for (const [key, value] of world.disk.list('kept/')) {
       const transfer = JSON.parse(textDecoder.decode(value)) as Transfer
       await this.#repeat(verdict, world, key.slice('kept/'.length) as TransactionId, transfer)

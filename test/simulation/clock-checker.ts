@@ -22,8 +22,8 @@ export class ClockChecker {
     const { network } = simulation
     network.observeArrivals((arriving) => {
       const message = readMessage(arriving)
-      if (message?.type !== 'prepare' && message?.type !== 'outcome') return
-      const key = nameOf(arriving.to, message, message.sentMs)
+      if (message?.type !== 'prepare' && message?.type !== 'seal' && message?.type !== 'outcome') return
+      const key = nameOf(arriving.to, message, message.type === 'seal' ? 0 : message.sentMs)
       this.#arrivals.set(key, [...(this.#arrivals.get(key) ?? []), simulation.nowMs])
     })
     network.observe((departing) => {
@@ -42,6 +42,6 @@ export class ClockChecker {
 
 /** Names a request at its receiver, and the reply to it. */
 function nameOf(receiver: string, message: Message & { readonly id: string }, requestMs: number | undefined): string {
-  const isVoting = message.type === 'prepare' || message.type === 'vote'
+  const isVoting = message.type !== 'outcome' && message.type !== 'ack'
   return `${receiver} ${message.id} ${isVoting ? 'prepare' : 'outcome'} ${requestMs}`
 }

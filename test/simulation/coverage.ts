@@ -71,6 +71,7 @@ export class Coverage {
       case 'release':
         return [`R3 release × ${row(message.id)}`]
       case 'prepare':
+      case 'seal':
         return [`R4 prepare × ${this.#rows.at(bank, message.id, { digest: message.digest })}`]
       case 'alone':
         return [`R9 alone × ${row(message.id)}`]

@@ -24,10 +24,18 @@ export type Overrides = readonly (readonly [name: string, value: number])[]
 /** The name that gives a history of any kind this many replicas, each with its own NATS server. */
 export const serversName = 'servers'
 
-/** Applies the given number of servers, if there is one. */
-export function withServers(size: Size, given: Overrides = []): Size {
-  const [, servers = 0] = given.find(([name]) => name === serversName) ?? []
-  return servers > 0 ? { ...size, replicas: servers, hasServers: true } : size
+/** The name of the share of clients that use the short path. */
+const shortPathName = 'shortPath'
+
+/** Whether histories of every kind take a value of this name. */
+export function isCommonName(name: string): boolean {
+  return name === serversName || name === shortPathName
+}
+
+/** Applies the given number of servers and share of the short path, if there are any. */
+export function withCommonValues(size: Size, given: Overrides = []): Size {
+  const { [serversName]: servers = 0, [shortPathName]: shortPath } = Object.fromEntries(given)
+  return { ...size, ...(shortPath && { shortPath }), ...(servers > 0 && { replicas: servers, hasServers: true }) }
 }
 
 /** @throws Error when there is no value of that name. */
@@ -39,11 +47,11 @@ export function drawConfig(random: SeededRandom, given: Overrides = []): History
   })
   const { faultRates, workload, size } = drawn
   const unknown = given.find(
-    ([name]) => name !== serversName && ![faultRates, workload, size].some((part) => name in part),
+    ([name]) => !isCommonName(name) && ![faultRates, workload, size].some((part) => name in part),
   )
   if (unknown !== undefined)
     throw new Error(`There is no fault and no value of the workload or the size named ${unknown[0]}.`)
-  return { ...drawn, faultRates: of(faultRates), workload: of(workload), size: withServers(of(size), given) }
+  return { ...drawn, faultRates: of(faultRates), workload: of(workload), size: withCommonValues(of(size), given) }
 }
 
 function drawMix(random: SeededRandom): HistoryConfig {

@@ -49,19 +49,18 @@ export interface History {
   readonly traceHash: string
 }
 
+export interface HistoryOptions {
+  readonly print?: (line: string) => void
+  readonly given?: Overrides
+  /** Called before anything happens, to observe the system. */
+  readonly observe?: (system: System) => void
+}
+
 /**
  * Runs the whole system through one history that the seed decides, and checks every invariant after each step.
  * @throws SimulationError with the seed, the moment, and the last events.
  */
-export async function runHistory(
-  seed: number,
-  options: {
-    readonly print?: (line: string) => void
-    readonly given?: Overrides
-    /** Called before anything happens, to observe the system. */
-    readonly observe?: (system: System) => void
-  } = {},
-): Promise<History> {
+export async function runHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
   localInstances.clear() // simulated processes that were killed have left theirs
   const trace = { describe: describePayload, ...(options.print === undefined ? {} : { print: options.print }) }
   const simulation = new Simulation({ seed, trace })

@@ -95,6 +95,8 @@ function statements(message: Message): SentOutcome[] {
       return message.answers.flatMap(({ id, digest, answer }) =>
         answer === 'committed' || answer === 'aborted' ? [{ id, digest, outcome: answer, by: 'group' as const }] : [],
       )
+    case 'applied':
+      return [{ id: message.id, digest: message.digest, outcome: 'committed', by: 'participant' }]
     case 'ack':
       return [{ id: message.id, digest: message.digest, outcome: message.applied, by: 'participant' }]
     default:

@@ -11,6 +11,7 @@ const maxCommands = 1_000
 const commands: ReadonlySet<Message['type']> = new Set([
   'outcome',
   'prepare',
+  'seal',
   'commit',
   'alone',
   'operate',

@@ -54,7 +54,7 @@ export class ReportChecker {
   #arrived(arriving: ArrivingMessage): void {
     const message = readMessage(arriving)
     const ids =
-      message?.type === 'prepare' || message?.type === 'outcome'
+      message?.type === 'prepare' || message?.type === 'seal' || message?.type === 'outcome'
         ? [message.id]
         : message?.type === 'inquiryAnswer'
           ? message.answers.map(({ id }) => id)

@@ -13,11 +13,14 @@ import { Members } from './members.ts'
 import { Operator } from './operator.ts'
 import type { RoleSettings } from './role-settings.ts'
 import { Cluster } from './servers/cluster.ts'
+import { setShortPathShare } from './short-path.ts'
 
 export interface Size {
   readonly replicas: number
   /** Whether each replica has its own NATS server, instead of one broker for all. */
   readonly hasServers?: boolean
+  /** The share of clients that ask for votes themselves, and let the branches report to them. With any, the log has spare followers too. */
+  readonly shortPath?: number
   /** Whether the group is on Paxos, above 0, or on Raft, the default. */
   readonly paxos: number
   readonly banks: number
@@ -83,11 +86,12 @@ export class System {
   constructor(simulation: Simulation, size: Size, workload: Workload | CustomWorkload, roles: RoleSettings) {
     this.simulation = simulation
     this.#roles = roles
+    setShortPathShare(simulation, size.shortPath ?? 0)
     const { changesPerSecond, backupsPerSecond } = size
     const areReplaced = changesPerSecond > 0 || backupsPerSecond > 0
     // If replicas join, some get the log, and others a state image.
     const raft = areReplaced ? { retainedEntries: simulation.random.fork('log').pick([1, 20, 100_000]) } : {}
-    this.group = new Group(simulation, size, roles, raft)
+    this.group = new Group(simulation, size, roles, { ...raft, ...(size.shortPath && { spareBatchMs: 50 }) })
     if (size.hasServers && areReplaced)
       throw new Error('A group with servers cannot change its members or be restored.')
     this.cluster = size.hasServers ? new Cluster(simulation, this.group) : undefined

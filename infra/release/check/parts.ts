@@ -28,6 +28,8 @@ const mutantShares = 6
 /** Each share has about 22 days, which take less than a minute each. */
 const hostShares = 6
 const natsVersions = ['2.9.10', '2.15']
+/** Most clients use the short path, and meet others that do not. */
+const shortPath = ['shortPath', 0.8] as const
 const search = { usesSeed: true, isTimed: true }
 
 function tests(name: string, script: string, args: () => readonly string[], env: Command['env'] = {}): Part {
@@ -123,6 +125,13 @@ export const parts: readonly Part[] = [
   simulator('system', [[]]),
   simulator('mixes', [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
   ...['chains', 'http', 'deadlocks', 'bursts', 'snapshots'].map((kind) => simulator(kind, [[[kind, 1]]])),
+  simulator('short-path', [
+    [shortPath],
+    [shortPath, ['oneShots', 0], ['lone', 0]],
+    [shortPath, ['servers', 3]],
+    [shortPath, ['backupsPerSecond', 2]],
+    ...['chains', 'http', 'deadlocks', 'snapshots'].map((kind): Overrides => [shortPath, [kind, 1]]),
+  ]),
   simulator('servers', [
     [['servers', 3]],
     [['servers', 5]],

@@ -364,6 +364,7 @@ export class CallQueue {
     // The callback may use this database directly later, which it can do only if the branch is in this process.
     const own = branches.byParticipant.has(participant) ? undefined : context.ambientInstance(participant)
     const { branch, n } = beginCall(branches, participant, here ?? own?.instance)
+    if (n === 1 && branches.byParticipant.size === 2) plan.onSecondBranch?.()
     const onOpening = (opening: Opening, report: BranchReport): void => {
       noteAnswer(branch, opening, report)
       context.heldOpenings.add(opening.token)

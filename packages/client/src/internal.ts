@@ -5,6 +5,7 @@ export {
   newDelegations,
   readDelegationReply,
 } from './chain/core/delegations.ts'
+export { connectClient } from './connect.ts'
 export { readDecided, readFound, readLone, type TransactionResult } from './core/answer.ts'
 export {
   beginCall,
@@ -17,6 +18,7 @@ export {
 } from './core/enlisted-branches.ts'
 export { type BranchEnd, branchesLeft, branchesToEnd, branchForLastCall } from './core/read-only-branches.ts'
 export { advanceResending, newResending, type Resending, type ResendTiming } from './core/resend.ts'
+export { branchesToAsk } from './core/short-path.ts'
 export { connectCallPassing } from './outbox/relay.ts'
 export { PendingClient } from './pending-client.ts'
 export { type BackupSnapshotOptions, onLogPosition } from './snapshots/snapshot-api.ts'

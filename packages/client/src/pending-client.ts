@@ -1,5 +1,5 @@
 import { describeError } from '@verdict/protocol'
-import { inRootContext, PendingBus } from '@verdict/runtime/internal'
+import { inRootContext, type LocalLink, PendingBus } from '@verdict/runtime/internal'
 import { pause } from './abort-signal.ts'
 import { type ClientParts, type ConnectOptions, createParts, readSetup, Verdict } from './connect.ts'
 import { ClientError } from './core/errors.ts'
@@ -28,10 +28,12 @@ export class PendingClient<R extends Registry<R>> {
   #unavailableSinceMs: number | undefined
 
   /** @throws ProtocolError, ClientError for options that cannot be used */
-  constructor(options: ConnectOptions) {
+  constructor(options: ConnectOptions, link?: LocalLink) {
     const setup = readSetup(options)
     this.#ownBus = new PendingBus(setup.nats)
-    this.#parts = inRootContext(() => createParts(setup, setup.given?.bus ?? this.#ownBus, true))
+    this.#parts = inRootContext(() =>
+      createParts(setup, setup.given?.bus ?? this.#ownBus, { link, usesShortPath: true }),
+    )
     const { context, group, connection } = this.#parts
     const disconnect = (): Promise<void> => {
       this.#closed.abort()

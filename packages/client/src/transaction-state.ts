@@ -35,6 +35,8 @@ export interface TransactionPlan {
   readonly metadata?: Payload | undefined
   /** The participants of a snapshot, which may call no others. */
   readonly only?: readonly ParticipantName[]
+  /** Called when a second participant is called for the first time. */
+  readonly onSecondBranch?: () => void
 }
 
 /** Advice for a callback that has caught the error of a call. */

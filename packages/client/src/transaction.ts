@@ -21,6 +21,7 @@ import {
   whyLogged,
 } from './core/read-only-branches.ts'
 import { emptyReceipt, type Receipt, withReaders, withReason } from './core/receipt.ts'
+import { branchesToAsk } from './core/short-path.ts'
 import { InteractiveTransaction } from './interactive-transaction.ts'
 import {
   commitWithinLimit,
@@ -86,7 +87,15 @@ async function runPlanned<T>(
     : undefined
   if (before?.replayed) return replayed(before)
 
-  const state = new TransactionState(context, { id, begunAtMs, endsAtMs, costs, metadata: plan.metadata })
+  const onSecondBranch = (): void => group.expectCommit()
+  const state = new TransactionState(context, {
+    id,
+    begunAtMs,
+    endsAtMs,
+    costs,
+    metadata: plan.metadata,
+    onSecondBranch,
+  })
   const interactive = new InteractiveTransaction(state, group, holds)
   let value: T
   try {
@@ -119,7 +128,16 @@ async function runPlanned<T>(
     const leave = acquireWaitLimit(state, interactive)
     const how = { wait, begunAtMs, endsAtMs, signal, about, costs, before }
     const { lastCall, delegated } = state.branches
-    const sealed = { id, list, ...(logOperations.length > 0 && { logOperations }), lastCall, delegated, ...how }
+    const askable = context.usesShortPath ? branchesToAsk(list, state.branches) : []
+    const sealed = {
+      id,
+      list,
+      askable,
+      ...(logOperations.length > 0 && { logOperations }),
+      lastCall,
+      delegated,
+      ...how,
+    }
     const committed = await commitWithinLimit(context, group, sealed, leave).catch(async (error: unknown) => {
       if (wasNeverRequested(error)) throw interactive.giveUp(error)
       if (isCommittedWithHazards(error)) await interactive.committed()

@@ -33,6 +33,6 @@ export {
 export { checkFormat, firstFormat, formatOf, newestFormat, raiseFormat } from './core/machine/format.ts'
 export { recordOf, unsettled } from './core/machine/records.ts'
 export { epochOf, horizonOf, restoreEpochOf } from './core/machine/retention.ts'
-export { replyFrom } from './core/waiter.ts'
+export { mayReportToOwner, replyFrom } from './core/waiter.ts'
 export { restoreIn } from './restore.ts'
 export { type ReplayResult, replayLog } from './snapshots/replay-log.ts'

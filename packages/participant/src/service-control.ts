@@ -1,4 +1,5 @@
 import { sharedSymbol } from '@verdict/protocol/internal'
+import type { LocalLink } from '@verdict/runtime/internal'
 
 /** How `startService` controls an instance, beyond the public options of `serve`. */
 export interface ServiceControl {
@@ -8,6 +9,8 @@ export interface ServiceControl {
   readonly isShuttingDown: () => boolean
   /** Whether the instance takes new work only while the server of its routes listens. */
   readonly needsListening: boolean
+  /** Carries the messages to the client of the same service. */
+  readonly link: LocalLink | undefined
 }
 
 const key = sharedSymbol('service control')

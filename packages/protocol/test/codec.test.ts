@@ -121,7 +121,7 @@ describe('a packet', () => {
 /** Fields that may be any text. */
 const freeTexts = [
   ...['message', 'note', 'operation', 'code', 'version', 'store', 'place', 'owner'],
-  ...['behind', 'because', 'by', 'process', 'startedBy', 'lacking', 'about', 'text'],
+  ...['behind', 'because', 'by', 'process', 'startedBy', 'lacking', 'about', 'text', 'natsVersion', 'key'],
 ]
 
 /** Replaces the member that a path of positions leads to. `undefined` removes it, and a position behind the last member adds one. */

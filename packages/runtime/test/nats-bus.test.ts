@@ -107,6 +107,19 @@ describeBrokers('the NATS bus', (start) => {
     expect(seen.length).toBe(3)
   })
 
+  test('a message that may wait is not sent with one to another subject, which would wake its receiver for nothing', async () => {
+    const bus = await open('bus')
+    const received: string[] = []
+    bus.subscribe('waits.*', ({ payload }) => void received.push(text(payload)))
+    await bus.flush()
+    bus.publish('waits.leader', bytes('acknowledgement'), { patienceMs: 60_000 })
+    bus.publish('waits.owner', bytes('report'))
+    await until(() => received.length > 0)
+    bus.publish('waits.leader', bytes('vote'))
+    await until(() => received.length === 3)
+    expect(received).toEqual(['report', 'acknowledgement', 'vote'])
+  })
+
   test('each NATS message that expects "no responders" has a unique reply subject', async () => {
     const bus = await open('alice')
     const seen = await spy('a')

@@ -44,8 +44,8 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     rule: 'R15',
     fault: 'the words of any group end a branch',
     package: 'participant',
-    code: `return groupOf(message.id) === group ? { kind: 'outcome',`,
-    replacement: `return group !== undefined ? { kind: 'outcome',`,
+    code: `return groupOf(message.id) === group ? readOutcome(`,
+    replacement: `return group !== undefined ? readOutcome(`,
     caughtBy: [
       test('participant/outcomes', 'an outcome of another group, or of an earlier group of that name, is ignored'),
     ],

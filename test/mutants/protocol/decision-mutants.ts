@@ -216,8 +216,8 @@ export const decisionMutants: readonly ProtocolMutant[] = [
     rule: 'R6',
     fault: 'the owner that comes back brings no operations',
     package: 'coordinator',
-    code: 'if (!bringsOperations && !bringsLogOperations) return []',
-    replacement: 'return []',
+    code: 'if (!bringsOperations && !bringsLogOperations) return',
+    replacement: 'return',
     caughtBy: [test('coordinator/commit', 'an owner that returns supplies its budget and the operations')],
   },
   {

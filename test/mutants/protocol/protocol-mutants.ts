@@ -16,6 +16,7 @@ import { resourceMutants } from './resource-mutants.ts'
 import { restoringMutants } from './restoring-mutants.ts'
 import type { ProtocolMutant } from './rule.ts'
 import { scheduleMutants } from './schedule-mutants.ts'
+import { shortPathMutants } from './short-path-mutants.ts'
 import { unpreparedMutants } from './unprepared-mutants.ts'
 
 /** Rules of the commit protocol, each taken out. */
@@ -25,6 +26,7 @@ export const protocolMutants: readonly ProtocolMutant[] = [
   ...callerMutants,
   ...outcomeMutants,
   ...loneMutants,
+  ...shortPathMutants,
   ...oneWriterMutants,
   ...deferredCallMutants,
   ...jobQueueMutants,

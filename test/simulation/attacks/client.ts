@@ -1,7 +1,6 @@
 import {
   ClientError,
   CommittedWithHazards,
-  connect,
   InDoubt,
   LeaseLost,
   LeaseUnavailable,
@@ -10,6 +9,7 @@ import {
 } from '@verdict/client'
 import type { TransactionId } from '@verdict/protocol'
 import type { SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
+import { connectOwner } from '../short-path.ts'
 import type { ServiceContract } from './service.ts'
 
 /** A connected client that a script may kill. */
@@ -22,7 +22,7 @@ export class Client {
     this.owner = owner
     this.process = simulation.process(name, async (world) => {
       this.#verdict = undefined
-      this.#verdict = await connect({ world, owner, group: 'main' })
+      this.#verdict = await connectOwner(simulation, { world, owner, group: 'main' })
     })
   }
 

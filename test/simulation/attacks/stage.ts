@@ -3,6 +3,7 @@ import { type DepartingMessage, type SimulatedProcess, Simulation } from '@verdi
 import { describePayload } from '../describe-payload.ts'
 import { outcomesIn } from '../read-message.ts'
 import { Cluster, type ClusterOptions } from '../servers/cluster.ts'
+import { setShortPathShare } from '../short-path.ts'
 import { Client } from './client.ts'
 import { Group, type GroupOptions } from './group.ts'
 import { Service, type ServiceOptions } from './service.ts'
@@ -27,6 +28,8 @@ export interface Cast extends GroupOptions {
   readonly seed?: number
   /** Called before any process starts. */
   readonly onSimulation?: (simulation: Simulation) => void
+  /** Whether the clients use the short path, as those of `startService` do. */
+  readonly usesShortPath?: boolean
   /** Gives each replica its own NATS server. The default is one broker for all. */
   readonly servers?: ClusterOptions
   /** Names of services, with what is special about each. */
@@ -49,8 +52,9 @@ export class Stage {
   #failure: unknown
   readonly #lone = new Set<TransactionId>()
 
-  private constructor({ seed = 1, servers, services = { alpha: {}, beta: {} }, ...group }: Cast) {
+  private constructor({ seed = 1, usesShortPath, servers, services = { alpha: {}, beta: {} }, ...group }: Cast) {
     this.simulation = new Simulation({ seed, trace: { describe: describePayload } })
+    setShortPathShare(this.simulation, usesShortPath ? 1 : 0)
     this.wire = new Wire(this.simulation)
     this.group = new Group(this.simulation, 'main', 'n', group)
     this.#cluster = servers && new Cluster(this.simulation, this.group, servers)

@@ -83,6 +83,15 @@ export class Wire {
     return this.#intercept(phrase, when, () => {})
   }
 
+  /** Every such message arrives changed from now on. */
+  rewrite(phrase: Phrase, change: (message: Message) => Message): void {
+    this.#intercept(
+      phrase,
+      () => true,
+      (sent) => this.again({ ...sent, payload: encodePacket({ ...sent, message: change(sent.message) }) }),
+    )
+  }
+
   /** Those that left so far. */
   all(phrase: Phrase): Sent[] {
     return this.sent.filter(matcher(phrase))

@@ -1,6 +1,6 @@
 import type { SeededRandom } from '@verdict/runtime/simulated'
 import { type DelegationFaultRates, drawFaultRates, type FaultRates, lossless } from '../fault-rates.ts'
-import { type Overrides, serversName } from '../history-config.ts'
+import { isCommonName, type Overrides } from '../history-config.ts'
 import { drawRoleSettings, type RoleSettings } from '../role-settings.ts'
 import type { Size } from '../system.ts'
 import { drawTreeMix } from './call-tree.ts'
@@ -71,7 +71,7 @@ export function drawHttpConfig(random: SeededRandom, given: Overrides = []): Cha
 export function drawChainConfig(random: SeededRandom, given: Overrides = []): ChainConfig {
   const isMild = random.chance(mildShare) && given.length === 0
   const drawn = drawRates(random.fork('rates'), isMild)
-  const unknown = given.find(([name]) => name !== serversName && (!(name in drawn) || name in lossless))
+  const unknown = given.find(([name]) => !isCommonName(name) && (!(name in drawn) || name in lossless))
   if (unknown !== undefined) throw new Error(`Histories of call chains have no fault named ${unknown[0]}.`)
   const mix = drawTreeMix(random.fork('mix'))
   const budgetMs = isMild ? mildBudgetMs : random.pick([1_500, 6_000, 12_000])

@@ -1,8 +1,8 @@
 import { localInstances } from '@verdict/protocol/internal'
 import { Simulation } from '@verdict/runtime/simulated'
 import { describePayload } from '../describe-payload.ts'
-import { type History, rest, restWithinMs } from '../history.ts'
-import { type Overrides, withServers } from '../history-config.ts'
+import { type History, type HistoryOptions, rest, restWithinMs } from '../history.ts'
+import { withCommonValues } from '../history-config.ts'
 import { Invariants } from '../invariants.ts'
 import { Nemesis } from '../nemesis.ts'
 import { System } from '../system.ts'
@@ -16,11 +16,6 @@ import { injectHttpFaults } from './http-faults.ts'
 
 /** How long an idle system runs on, so that late messages arrive and the checks that follow an abort run. */
 const afterglowMs = Math.max(lateMs[1], releasedWithinMs)
-
-interface HistoryOptions {
-  readonly print?: (line: string) => void
-  readonly given?: Overrides
-}
 
 /** Runs a history of call trees in which most calls are HTTP requests. */
 export function runHttpHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
@@ -43,7 +38,7 @@ export async function runChainHistory(
   const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined, rates.delegationLost > 0)
   const system = new System(
     simulation,
-    withServers(size, options.given),
+    withCommonValues(size, options.given),
     new ChainWorkload(simulation, checker, workload),
     roles,
   )
@@ -55,6 +50,7 @@ export async function runChainHistory(
     invariants.step()
   })
   const nemesis = new Nemesis(system, rates)
+  options.observe?.(system)
   system.start()
   // Faults begin with the first tree, because those before it would only delay the start.
   await simulation.runUntil(() => checker.trees.size > 0, { withinMs: restWithinMs })

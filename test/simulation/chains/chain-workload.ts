@@ -1,4 +1,4 @@
-import { connect, InDoubt, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
+import { InDoubt, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
 import { type CallContext, type DeferringContext, defineParticipant, refuse } from '@verdict/participant'
 import type { LocalParticipant, OperationContract } from '@verdict/protocol'
 import { currentContext } from '@verdict/protocol/internal'
@@ -6,6 +6,7 @@ import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runt
 import type { SimulatedSession } from '@verdict/testing'
 import { type Bank, type CustomService, counting, customer } from '../bank.ts'
 import type { ClientResult, ObservedClient } from '../clients.ts'
+import { connectOwner } from '../short-path.ts'
 import { bankNames, type CustomWorkload } from '../system.ts'
 import {
   type Caller,
@@ -120,7 +121,12 @@ export class ChainWorkload implements CustomWorkload {
     const owner = this.#owners.find(({ process }) => process.name === world.name)
     if (owner === undefined || owner.isDone) return
     let metadata = {}
-    const verdict = await connect({ world, owner: owner.name, group: 'main', metadata: () => metadata })
+    const verdict = await connectOwner(this.#simulation, {
+      world,
+      owner: owner.name,
+      group: 'main',
+      metadata: () => metadata,
+    })
     while (owner.treesLeft > 0) {
       const key = `${world.name}/${owner.treesLeft}`
       owner.treesLeft -= 1

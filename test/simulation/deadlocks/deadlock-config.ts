@@ -1,7 +1,7 @@
 import { defaultSettings } from '@verdict/coordinator'
 import type { SeededRandom } from '@verdict/runtime/simulated'
 import { type DetectorFaultRates, drawFaultRates, type FaultRates, lossless } from '../fault-rates.ts'
-import { type Overrides, serversName } from '../history-config.ts'
+import { isCommonName, type Overrides } from '../history-config.ts'
 import type { RoleSettings } from '../role-settings.ts'
 import { bankNames, type Size } from '../system.ts'
 import { drawPlans, type Plan } from './plans.ts'
@@ -30,7 +30,7 @@ const faultlessShare = 0.6
 export function drawDeadlockConfig(random: SeededRandom, given: Overrides = []): DeadlockConfig {
   const isFaultless = random.chance(faultlessShare) && given.length === 0
   const rates = drawRates(random.fork('rates'), isFaultless)
-  const unknown = given.find(([name]) => name !== serversName && (!(name in rates) || name in lossless))
+  const unknown = given.find(([name]) => !isCommonName(name) && (!(name in rates) || name in lossless))
   if (unknown !== undefined) throw new Error(`Histories of deadlocks have no fault named ${unknown[0]}.`)
   const services = bankNames.slice(0, 3)
   // Of two groups, the one with the lower id breaks a cycle.

@@ -3,8 +3,8 @@ import { type Fate, Simulation } from '@verdict/runtime/simulated'
 import { describePayload } from '../describe-payload.ts'
 import type { DetectorFaultRates } from '../fault-rates.ts'
 import { Group } from '../group.ts'
-import { type History, rest, restWithinMs } from '../history.ts'
-import { type Overrides, withServers } from '../history-config.ts'
+import { type History, type HistoryOptions, rest, restWithinMs } from '../history.ts'
+import { withCommonValues } from '../history-config.ts'
 import { Invariants } from '../invariants.ts'
 import { Nemesis } from '../nemesis.ts'
 import { readMessage } from '../read-message.ts'
@@ -25,17 +25,14 @@ const lateMs = [5, 600] as const
  * histories know only one group, so they are checked unless there is a second one.
  * @throws SimulationError or Error, with the seed
  */
-export async function runDeadlockHistory(
-  seed: number,
-  options: { readonly print?: (line: string) => void; readonly given?: Overrides } = {},
-): Promise<History> {
+export async function runDeadlockHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
   localInstances.clear() // simulated processes that were killed have left theirs
   const trace = { describe: describePayload, ...(options.print && { print: options.print }) }
   const simulation = new Simulation({ seed, trace })
   const config = drawDeadlockConfig(simulation.random.fork('deadlocks'), options.given)
   const { size, roles, rates, otherGroup } = config
   const workload = new DeadlockWorkload(simulation, config.plans)
-  const system = new System(simulation, withServers(size, options.given), workload, roles)
+  const system = new System(simulation, withCommonValues(size, options.given), workload, roles)
   const other = otherGroup === undefined ? undefined : new Group(simulation, size, roles, {}, otherGroup)
   const checker = new DeadlockChecker(system, workload, config.isFaultless)
   const invariants = other === undefined ? new Invariants(system) : undefined
@@ -48,6 +45,7 @@ export async function runDeadlockHistory(
     for (const replica of other?.replicas ?? []) if (!replica.running) replica.start()
   }
   startOther()
+  options.observe?.(system)
   system.start()
   const users = [...system.banks.flatMap(({ instances }) => instances), ...system.clients.map(({ process }) => process)]
   await simulation.runUntil(() => users.every(({ name }) => workload.isReady(name)), { withinMs: restWithinMs })

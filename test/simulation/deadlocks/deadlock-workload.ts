@@ -1,4 +1,4 @@
-import { connect, InDoubt, type Receipt, TransactionAborted, type Verdict } from '@verdict/client'
+import { InDoubt, type Receipt, TransactionAborted, type Verdict } from '@verdict/client'
 import { defineParticipant, type OperationContext } from '@verdict/participant'
 import type { OperationContract, TransactionId } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
@@ -6,6 +6,7 @@ import type { SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import type { SimulatedSession } from '@verdict/testing'
 import type { CustomService } from '../bank.ts'
 import type { ClientResult, ObservedClient } from '../clients.ts'
+import { connectOwner } from '../short-path.ts'
 import type { CustomWorkload } from '../system.ts'
 import type { Plan, Step } from './plans.ts'
 
@@ -91,7 +92,7 @@ export class DeadlockWorkload implements CustomWorkload {
       Map.groupBy(this.#plans, ({ group }) => group),
       ([group, plans]) => {
         const process = this.#simulation.process(`teller-${group}`, async (world) => {
-          const verdict = await connect({ world, owner: 'teller', group })
+          const verdict = await connectOwner(this.#simulation, { world, owner: 'teller', group })
           this.#ready.add(world.name)
           await this.#begin.promise
           const left = plans.filter((plan) => !this.runs.has(plan))

@@ -1,7 +1,7 @@
 import { defaultSettings } from '@verdict/coordinator'
 import type { SeededRandom } from '@verdict/runtime/simulated'
 import { drawFaultRates, type FaultRates, lossless, type SnapshotFaultRates } from '../fault-rates.ts'
-import { type Overrides, serversName } from '../history-config.ts'
+import { isCommonName, type Overrides, serversName } from '../history-config.ts'
 import { drawRoleSettings, type RoleSettings } from '../role-settings.ts'
 import type { Size } from '../system.ts'
 
@@ -47,7 +47,7 @@ export function drawSnapshotConfig(random: SeededRandom, given: Overrides = []):
   const drawn = random.pick(['none', 'readers', 'readers', 'aimed', 'aimed', 'aimed', 'aimed', 'aimed', 'all'] as const)
   const level = given.length > 0 && drawn !== 'all' ? 'aimed' : drawn
   const rates = drawRates(random.fork('rates'), level)
-  const unknown = given.find(([name]) => name !== serversName && (!(name in rates) || name in lossless))
+  const unknown = given.find(([name]) => !isCommonName(name) && (!(name in rates) || name in lossless))
   if (unknown !== undefined) throw new Error(`Histories of snapshots have no fault named ${unknown[0]}.`)
   Object.assign(rates, Object.fromEntries(given))
   const roles = drawRoleSettings(random.fork('roles'), { budgetMs, deferring: 0, faultyJobs: 0 })

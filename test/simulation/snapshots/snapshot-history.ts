@@ -2,8 +2,8 @@ import { localInstances } from '@verdict/protocol/internal'
 import { type SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import { noFaults } from '@verdict/testing'
 import { describePayload } from '../describe-payload.ts'
-import { type History, restWithinMs } from '../history.ts'
-import { type Overrides, withServers } from '../history-config.ts'
+import { type History, type HistoryOptions, restWithinMs } from '../history.ts'
+import { withCommonValues } from '../history-config.ts'
 import { Nemesis } from '../nemesis.ts'
 import { System } from '../system.ts'
 import { SnapshotChecker } from './snapshot-checker.ts'
@@ -19,10 +19,7 @@ const faultPeriodMs = 1_500
  * Takes snapshots beside writes in one history that the seed decides, and checks them with `SnapshotChecker`.
  * @throws SimulationError with the seed, the moment, and the last events
  */
-export async function runSnapshotHistory(
-  seed: number,
-  options: { readonly print?: (line: string) => void; readonly given?: Overrides } = {},
-): Promise<History> {
+export async function runSnapshotHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
   localInstances.clear() // simulated processes that were killed have left theirs
   const trace = { describe: describePayload, ...(options.print && { print: options.print }) }
   const simulation = new Simulation({ seed, trace })
@@ -30,7 +27,7 @@ export async function runSnapshotHistory(
   const { size, roles, rates, level } = config
   const checker = new SnapshotChecker(simulation, level === 'none' || level === 'readers')
   const workload = new SnapshotWorkload(simulation, checker, config)
-  const system = new System(simulation, withServers(size, options.given), workload, roles)
+  const system = new System(simulation, withCommonValues(size, options.given), workload, roles)
   const nemesis = new Nemesis(system, rates)
   const faults = new SnapshotFaults(system, nemesis, rates, (lateBank) => workload.cue(lateBank))
   checker.banks = system.banks
@@ -44,6 +41,7 @@ export async function runSnapshotHistory(
     for (const { database } of system.banks) database.setFaults({ latencyMs: [0, 0] })
   }
   removeLatency()
+  options.observe?.(system)
   system.start()
   await simulation.runUntil(() => workload.isReady && leaders.length > 0, { withinMs: restWithinMs })
   faults.start()

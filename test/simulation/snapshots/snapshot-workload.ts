@@ -6,6 +6,7 @@ import type { SeededRandom, SimulatedWorld, Simulation } from '@verdict/runtime/
 import { ConnectionLostError, type SimulatedSession, SimulatedSqlError } from '@verdict/testing'
 import type { Bank, CustomService } from '../bank.ts'
 import type { ObservedClient } from '../clients.ts'
+import { connectOwner, hasShortPath } from '../short-path.ts'
 import type { CustomWorkload } from '../system.ts'
 import { secondGroupName, startSecondGroup } from './second-group.ts'
 import type { SnapshotChecker, Write, WriteKind } from './snapshot-checker.ts'
@@ -181,7 +182,11 @@ export class SnapshotWorkload implements CustomWorkload {
     const { name: row, random } = world
     const isOfSecondGroup = row === secondGroupName
     this.#idle.delete(row)
-    const verdict = await connect({ world, owner: 'shop', group: isOfSecondGroup ? secondGroupName : 'main' })
+    const verdict = await connectOwner(this.#simulation, {
+      world,
+      owner: 'shop',
+      group: isOfSecondGroup ? secondGroupName : 'main',
+    })
     this.#started.add(row)
     while (writer.begun < this.#config.workload.writesPerWriter) {
       const lateBank = await new Promise<string | undefined>((resolve) => this.#idle.set(row, resolve))
@@ -203,7 +208,8 @@ export class SnapshotWorkload implements CustomWorkload {
 
   async #write(verdict: Verdict, world: SimulatedWorld, write: Write): Promise<void> {
     const { row, bit, banks, kind } = write
-    const options = { budgetMs, wait: world.random.pick(['decided', 'applied'] as const) }
+    const longWait = hasShortPath(this.#simulation) ? 'visible' : 'applied'
+    const options = { budgetMs, wait: world.random.pick(['decided', longWait] as const) }
     this.#checker.writeBegan(write)
     try {
       if (kind === 'plain') await this.#writePlainly(world, write)

@@ -81,6 +81,8 @@ class Timeline {
         return participant && called
           ? [{ kind: 'message', at, arrived: at, from: participant, to: called, text: `called earlier: ${detail}` }]
           : []
+      case 'seal':
+        return participant === undefined ? [] : [this.#seal(note, participant)]
       case 'prepare':
       case 'outcome':
         return participant === undefined ? [] : [this.#request(note, participant)]
@@ -126,6 +128,18 @@ class Timeline {
       lanes.set(lane, { at, until: holdsOn ? last : this.#timeOf(instance, sentMs) })
     }
     return [...lanes].map(([lane, held]) => ({ kind: 'work', ...held, lane, what: 'locks', text: 'holds locks' }))
+  }
+
+  /** The owner's request for a vote. It was sent together with the commit request, and may have arrived before that. */
+  #seal({ atMs }: TransactionNote, participant: ParticipantName): PictureEvent {
+    const message = { kind: 'message', from: this.#client, text: 'seal' } as const
+    const reply = this.#replies.find(
+      (one) => one.participant === participant && one.what === 'vote' && one.times[0] === 0,
+    )
+    if (reply === undefined)
+      return { ...message, at: atMs, to: this.#laneOf(participant, undefined), missing: 'no reply' }
+    const arrived = this.#timeOf(reply.instance, reply.times[1])
+    return { ...message, at: Math.min(atMs, arrived), arrived, to: this.#laneOf(participant, reply.instance) }
   }
 
   #request({ atMs: at, what, detail }: TransactionNote, participant: ParticipantName): PictureEvent {

@@ -34,6 +34,8 @@ export interface OpenedBranch {
   written: boolean | undefined
   /** Whether its instance takes the last call of the branch with the request for a one-phase commit. */
   takesLastCall: boolean
+  /** Whether its last reply says that its instance accepts `seal`. */
+  takesSeal?: boolean
   /** Whether its last reply has asked for the outcome. A branch that has only read does not get it from the group. */
   wantsOutcome?: boolean
   /** Whether several copies of its first call were sent. The others may hold locks until they are released. */
@@ -118,10 +120,11 @@ export function noteDelegated(
 
 /** Records that a call took effect. */
 export function noteAnswer(branch: OpenedBranch, opening: Opening, report: BranchReport): void {
-  const { written, takesLastCall, wantsOutcome } = report
+  const { written, takesLastCall, takesSeal, wantsOutcome } = report
   branch.opening ??= opening
   branch.answered += 1
   branch.written = written
+  branch.takesSeal = takesSeal === true
   branch.wantsOutcome = wantsOutcome === true
   branch.takesLastCall ||= takesLastCall === true // only the first reply says it
 }

@@ -51,7 +51,10 @@ const nothing = encodePayload(undefined, 'Nothing')
 export async function connectCallPassing({ participant, group, ...others }: PassingOptions): Promise<CallPassing> {
   const owner = relayOwnerOf(participant)
   // Jobs that wait for a service that is down are no failed transactions, so this client reports no activity.
-  const connected = await connectClient({ ...others, owner, ...(group !== undefined && { group }) }, false)
+  const connected = await connectClient(
+    { ...others, owner, ...(group !== undefined && { group }) },
+    { reportsActivity: false },
+  )
   const { context, client } = connected
   const probe = (to: ParticipantName) => findInstance(context, connected.group, to)
   return {

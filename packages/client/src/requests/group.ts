@@ -53,12 +53,20 @@ const raisingLooks = 5
 
 const raisingPauseMs = 50
 
+/**
+ * How recently the leader must have replied for the client to ask for votes itself. A branch that is prepared just after the group has failed keeps its
+ * locks until the group is back, and this time limits how many do (rule R35).
+ */
+const responsiveForMs = 250
+
 /** What all requests of one client share. */
 export interface ClientContext {
   readonly world: World
   readonly inbox: Inbox
   readonly subjects: Subjects
   readonly owner: OwnerName
+  /** Whether the client asks for votes itself, and lets the branches report to it (rules R35, R36). */
+  readonly usesShortPath: boolean
   /** The `metadata` option. */
   readonly metadata?: (() => unknown) | undefined
   /** Openings of running transactions. A late reply with any other one makes the client release that branch. */
@@ -93,6 +101,8 @@ export class Group {
   #id: GroupId | undefined
   #epoch = 0 as Epoch
   #learntAtMs = Number.NEGATIVE_INFINITY
+  /** When the leader last replied, unless it has turned a commit away since. */
+  #repliedAtMs = Number.NEGATIVE_INFINITY
   #retentionMs = Number.POSITIVE_INFINITY
   #format = 1
   #pendingWelcome: Promise<unknown> | undefined
@@ -163,6 +173,9 @@ export class Group {
     )
       this.#learntAtMs = Number.NEGATIVE_INFINITY
     if (!this.isMember(by) || !('epoch' in answer)) return
+    const isTurnedAway =
+      answer.type === 'decided' && (answer.answer.kind === 'refused' || answer.answer.kind === 'pending')
+    this.#repliedAtMs = isTurnedAway ? Number.NEGATIVE_INFINITY : this.#context.world.clock.nowMs()
     if (answer.type === 'welcome') {
       this.#retentionMs = answer.retentionMs
       this.#format = answer.format ?? 1
@@ -170,6 +183,17 @@ export class Group {
     if (answer.epoch < this.#epoch) return
     this.#epoch = answer.epoch
     this.#learntAtMs = this.#context.world.clock.nowMs()
+  }
+
+  /** Whether the leader has replied so recently that it will probably take a commit now. */
+  get isResponsive(): boolean {
+    return this.#context.world.clock.nowMs() - this.#repliedAtMs < responsiveForMs
+  }
+
+  /** A transaction will probably need the group. A client that has been idle checks meanwhile that the leader replies, and nothing waits for that. */
+  expectCommit(): void {
+    const isRecent = this.#context.world.clock.nowMs() - this.#repliedAtMs < responsiveForMs / 2
+    if (this.#context.usesShortPath && !isRecent) this.#requestWelcome().catch(() => undefined)
   }
 
   /** Requests the epoch if the known one is too old for a new id. */

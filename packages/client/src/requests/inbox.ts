@@ -18,7 +18,9 @@ import {
   senderOf,
   WireError,
 } from '@verdict/protocol'
+import type { Seal } from '@verdict/protocol/internal'
 import type { Bus, BusMessage, Clock, PublishOptions, Subscription, World } from '@verdict/runtime'
+import type { LocalLink } from '@verdict/runtime/internal'
 import { ClientError } from '../core/errors.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
 
@@ -66,10 +68,11 @@ export class Inbox {
   readonly counters: AnswerCounters = { malformed: 0, foreign: 0, late: 0 }
   /** Subject of the subscription. */
   readonly filter: string
-  readonly #bus: Bus
+  readonly #publish: Bus['publish']
   readonly #subject: string
   readonly #subjectOf: (participant: ParticipantName, instance: InstanceId) => string
   readonly #subscription: Subscription
+  readonly #localSubscription: Subscription | undefined
   readonly #regained: Subscription | undefined
   readonly #waiting = new Map<number, Receiver>()
   readonly #listeners: AnswerListeners
@@ -85,9 +88,10 @@ export class Inbox {
     owner: OwnerName,
     listeners: AnswerListeners,
     instrumentation: Instrumentation,
+    link?: LocalLink,
   ) {
     const token = makeToken<InboxToken>(random.bytes(12))
-    this.#bus = bus
+    this.#publish = link?.before(bus) ?? ((subject, payload, options) => bus.publish(subject, payload, options))
     this.#clock = clock
     this.#listeners = listeners
     this.#instrumentation = instrumentation
@@ -97,6 +101,7 @@ export class Inbox {
     this.#subscription = bus.subscribe(this.filter, (message) => this.#receive(message), {
       onForeign: (from) => this.#misread(from, foreignMessage()),
     })
+    this.#localSubscription = link?.listen(`${this.#subject}.`, (message) => this.#receive(message))
     this.#regained = bus.whenRegained?.(() => {
       for (const receiver of [...this.#waiting.values()]) receiver.onReconnected()
     })
@@ -127,22 +132,29 @@ export class Inbox {
   send(request: number, subject: string, message: Request, isFirst: boolean): void {
     this.#instrumentation.requestSent(request, message)
     const handlers = deliveryHandlers(this.#waiting, request, isFirst)
-    this.#bus.publish(subject, encodePacket({ request, message }), { replyTo: this.#subject, ...handlers })
+    this.#publish(subject, encodePacket({ request, message }), { replyTo: this.#subject, ...handlers })
+  }
+
+  /** Sends a message that belongs to a request, but is not answered to this client. A missing receiver counts as one of the request. */
+  sendAlong(request: number, subject: string, message: Seal): void {
+    this.#instrumentation.sentAlong(request, message)
+    const { onNoResponders } = deliveryHandlers(this.#waiting, request, false)
+    this.#publish(subject, encodePacket({ request: 0, message }), { replyTo: this.#subject, onNoResponders })
   }
 
   /** Sends a message that has no reply. */
   notify(subject: string, message: Request): void {
-    this.#bus.publish(subject, encodePacket({ request: 0, message }))
+    this.#publish(subject, encodePacket({ request: 0, message }))
   }
 
   /** Sends a `hello` whose reply is ignored. It has a reply subject, because a leader rejects a request without one. */
   greet(subject: string, message: Extract<Request, { type: 'hello' }>): void {
-    this.#bus.publish(subject, encodePacket({ request: 0, message }), { replyTo: this.#subject })
+    this.#publish(subject, encodePacket({ request: 0, message }), { replyTo: this.#subject })
   }
 
   /** Sends a question without waiting for its replies, which go to `onOffer`. */
   askForOffers(subject: string, message: Request): void {
-    this.#bus.publish(subject, encodePacket({ request: this.#nextRequest(), message }), { replyTo: this.#subject })
+    this.#publish(subject, encodePacket({ request: this.#nextRequest(), message }), { replyTo: this.#subject })
   }
 
   /** Ends a request: replies that still arrive are late. */
@@ -157,6 +169,7 @@ export class Inbox {
 
   stop(): void {
     this.#subscription.unsubscribe()
+    this.#localSubscription?.unsubscribe()
     this.#regained?.unsubscribe()
   }
 
@@ -194,7 +207,7 @@ export class Inbox {
   /** An instance needs this reply to tell a client that was killed from one that is blocked (rule R7). */
   #answerProbe(participant: ParticipantName, instance: InstanceId): void {
     const packet = encodePacket({ request: this.#nextRequest(), message: { type: 'present' } })
-    this.#bus.publish(this.#subjectOf(participant, instance), packet, { replyTo: this.#subject })
+    this.#publish(this.#subjectOf(participant, instance), packet, { replyTo: this.#subject })
   }
 
   #read(subject: string, payload: Uint8Array): { request: number; message: Answer } | undefined {
@@ -232,7 +245,11 @@ export class Inbox {
 }
 
 /** Handlers that the bus keeps for seconds after a message. They are made here, so that they do not hold the message itself in memory. */
-function deliveryHandlers(waiting: ReadonlyMap<number, Receiver>, request: number, isFirst: boolean): PublishOptions {
+function deliveryHandlers(
+  waiting: ReadonlyMap<number, Receiver>,
+  request: number,
+  isFirst: boolean,
+): Required<Pick<PublishOptions, 'onNoResponders' | 'onRefused'>> {
   return {
     onNoResponders: () => waiting.get(request)?.onNoResponders(),
     onRefused: (error) => waiting.get(request)?.onRefused(error, isFirst),
@@ -246,6 +263,7 @@ function isAnswer(message: { readonly type: string }): message is Answer {
     'finished',
     'loneDecided',
     'decided',
+    'applied',
     'looked',
     'statusReport',
     'entered',

@@ -37,6 +37,8 @@ export interface RequestSpec<T> {
   readonly isBrief?: () => boolean
   /** Makes the message for each attempt, since the rest of the budget shrinks. */
   readonly message: (sending: SendAttempt) => Request
+  /** Called with the number of the request once its first attempt is on its way, so that it can no longer fail without a doubt. It must not throw. */
+  readonly onFirstSent?: ((request: number) => void) | undefined
   /** Whether the request went to this sender. Replies of others are ignored (rule R15). */
   readonly from: (answerer: Answerer) => boolean
   readonly read: (message: Answer, answerer: Answerer) => ReplyMeaning<T>
@@ -136,6 +138,7 @@ export function request<T>({ clock, random }: World, inbox: Inbox, spec: Request
       // Only a failed first attempt proves that the request was not delivered. Later failures count as lost messages.
       if (sending.attempt === 1) throw error
     }
+    if (sending.attempt === 1) spec.onFirstSent?.(requestNumber)
   }
 
   const advance = (event: ResendEvent): void => {

@@ -193,6 +193,11 @@ export class Instrumentation {
     }
   }
 
+  /** Gives a message the trace context of the request that it is sent with. */
+  sentAlong(request: number, message: Request): void {
+    Object.assign(message, this.#calls.get(request)?.trace)
+  }
+
   requestClosed(request: number): void {
     this.metrics.requestClosed()
     this.#calls.delete(request)

@@ -46,6 +46,8 @@ export interface BranchProgress {
   reason: Reason | undefined
   /** How many prepares were sent. */
   sent: number
+  /** The owner has sent it `seal` (rule R35). */
+  isAskedByOwner: boolean
   resendAtMs: number
   /** Which instances have a copy of a one-shot, or offer to run one. */
   copies: RequestCopies
@@ -151,6 +153,8 @@ export type CommitEvent =
       readonly begunAtMs: number
       readonly trace: TraceContext | undefined
       readonly about?: string | undefined
+      /** Whether the owner sends `seal` to the branches together with this request. */
+      readonly isAsked?: boolean | undefined
     }
   /** The owner has requested the abort. */
   | {
@@ -235,9 +239,12 @@ export function awaitedVotes({ branches }: Commit): readonly ParticipantName[] {
   return branches.filter(({ vote }) => vote === 'awaited').map(({ listed }) => listed.participant)
 }
 
-/** Whether a prepare was sent to a participant that has not voted. */
+/** Whether a participant was asked for its vote, and has not voted. */
 export function lacksVoteOf({ branches }: Commit, participant: ParticipantName): boolean {
-  return branches.some(({ listed, vote, sent }) => listed.participant === participant && vote === 'awaited' && sent > 0)
+  return branches.some(
+    ({ listed, vote, sent, isAskedByOwner }) =>
+      listed.participant === participant && vote === 'awaited' && (sent > 0 || isAskedByOwner),
+  )
 }
 
 /**
@@ -279,7 +286,9 @@ function onRequest(
     commit.budgetMs = budgetOf(event, nowMs)
     seal(commit, event.sealed)
     // A transaction without calls needs no votes.
-    return whenAllVoted(commit) ?? prepareAll(commit, nowMs, timing)
+    return (
+      whenAllVoted(commit) ?? (event.isAsked ? expectVotes(commit, nowMs, timing) : prepareAll(commit, nowMs, timing))
+    )
   }
   if (commit.sealed.digest !== event.sealed.digest) return []
   // The owner has returned: its budget counts, and it brings the operations that the participant could not know.
@@ -291,9 +300,24 @@ function onRequest(
   const { operations, logOperations } = commit.sealed
   const bringsOperations = operations === undefined && event.sealed.operations !== undefined
   const bringsLogOperations = logOperations === undefined && event.sealed.logOperations !== undefined
-  if (!bringsOperations && !bringsLogOperations) return []
+  if (!bringsOperations && !bringsLogOperations) return event.isAsked ? [] : prepareUnsent(commit, nowMs, timing)
   commit.sealed = event.sealed
   return whenAllVoted(commit) ?? prepareAll(commit, nowMs, timing)
+}
+
+/** Waits for the votes that the owner has asked for. A branch whose vote is late gets a `prepare` (rule R35). */
+function expectVotes(commit: Commit, nowMs: number, timing: CommitTiming): CommitEffect[] {
+  for (const branch of commit.branches) {
+    branch.isAskedByOwner = true
+    branch.resendAtMs = nowMs + timing.resendMs
+  }
+  return []
+}
+
+/** The owner repeats its request at once if a `seal` had no receiver. The leader then asks the branches that only the owner has asked so far. */
+function prepareUnsent(commit: Commit, nowMs: number, timing: CommitTiming): CommitEffect[] {
+  const unsent = branchesToPrepare(commit).filter(({ isAskedByOwner, sent }) => isAskedByOwner && sent === 0)
+  return unsent.map((branch) => prepareBranch(commit, branch, nowMs, timing))
 }
 
 /** The whole budget. A request that arrives after the budget's end carries only the age of the transaction. */
@@ -330,6 +354,7 @@ function seal(commit: Commit, sealed: SealedList): void {
     locksOnly: false,
     reason: undefined,
     sent: 0,
+    isAskedByOwner: false,
     resendAtMs: 0,
     copies: newCopies(),
     absentSinceMs: undefined,
@@ -651,10 +676,10 @@ function withinBudget({ actor, budgetMs, begunAtMs, isOutlived }: Commit, nowMs:
 
 /** What the leader knows of a participant that has not voted. */
 function describeMissingVote(
-  { listed, sent, hasNoResponders, isAbsent, namedGone, copies }: BranchProgress,
+  { listed, sent, isAskedByOwner, hasNoResponders, isAbsent, namedGone, copies }: BranchProgress,
   operations: NonNullable<SealedList['operations']>[number] | undefined,
 ): string {
-  if (sent === 0) return 'was not asked yet'
+  if (sent === 0 && !isAskedByOwner) return 'was not asked yet'
   const isConnected = listed.kind === 'called' && !isAbsent && !namedGone
   if (hasNoResponders && !isConnected) return 'could not be reached: no instance of it was connected'
   if (operations === undefined) return 'did not answer'

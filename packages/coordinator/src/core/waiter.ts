@@ -21,6 +21,8 @@ export interface Waiter {
   readonly holdMs?: number | undefined
   /** Since when it does. */
   readonly heldSinceMs?: number
+  /** The request in the client's inbox to which the branches may report `applied`. */
+  readonly reportTo?: number | undefined
   readonly oneShot: boolean
   /** What its commit has cost, once this leader has decided it. */
   readonly cost?: CommitCost | undefined
@@ -63,6 +65,22 @@ export function replyFrom(
     ...(record.revision === undefined ? {} : { revision: record.revision }),
   }
   return { kind: 'committed', applied, hazards, ...details }
+}
+
+/**
+ * Whether the branches can report to this client instead of the leader (rule R36). Every branch of its list must get the outcome at once: one that has
+ * voted `read-only` gets none, and one with only locks gets it after the acknowledgements of the others (rule R7).
+ */
+export function mayReportToOwner(
+  record: DecisionRecord,
+  { digest, reportTo }: Pick<Waiter, 'digest' | 'reportTo'>,
+): boolean {
+  const isOwnCommit = record.outcome === 'committed' && record.digest === digest && record.hazards.length === 0
+  return (
+    reportTo !== undefined &&
+    isOwnCommit &&
+    record.branches.every(({ vote, locksOnly }) => vote === 'prepared' && !locksOnly)
+  )
 }
 
 const unexplained = { code: reasonCodes.clientAborted, message: 'The transaction was aborted.', retryable: true }

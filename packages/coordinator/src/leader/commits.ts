@@ -39,6 +39,7 @@ import {
   voteMismatch,
   wakeAtMs,
 } from '../core/commit.ts'
+import { EarlyVotes } from '../core/early-votes.ts'
 import { trustedList } from '../core/inquiry.ts'
 import type { Command } from '../core/machine/command.ts'
 import type { Applied } from '../core/machine/decisions.ts'
@@ -84,6 +85,7 @@ export class Commits {
    * copy of the request would run again.
    */
   readonly #readOnly: RecentResults<Digest>
+  readonly #earlyVotes = new EarlyVotes()
   readonly #decodeErrors = new DecodeErrors<ParticipantName>()
 
   constructor(
@@ -148,8 +150,16 @@ export class Commits {
   /** Handles the owner's request to commit. `bytes` is the size of its message. */
   commit(message: CommitRequest, replyTo: ReplyAddress, bytes: number): void {
     const { id, list, digest, operations, leftMs, ageMs = 0, ordered, isolation, wait, thenApplied } = message
-    const { holdMs, trace, about } = message
-    const waiter: Waiter = { replyTo, digest, wait, thenApplied, holdMs, oneShot: list[0]?.kind === 'oneShot' }
+    const { holdMs, reportTo, asked: isAsked, trace, about } = message
+    const waiter: Waiter = {
+      replyTo,
+      digest,
+      wait,
+      thenApplied,
+      holdMs,
+      reportTo,
+      oneShot: list[0]?.kind === 'oneShot',
+    }
     const nowMs = this.#context.clock.nowMs()
     const endsAtMs = nowMs + Math.min(leftMs, this.#maxBudgetMs)
     const logOperations = message.steps ?? logOperationsOf(list, operations)
@@ -158,9 +168,14 @@ export class Commits {
     this.#handleRequest(
       id,
       waiter,
-      { kind: 'commitRequested', sealed, endsAtMs, begunAtMs: nowMs - ageMs, trace, about },
+      { kind: 'commitRequested', sealed, endsAtMs, begunAtMs: nowMs - ageMs, trace, about, isAsked },
       bytes,
     )
+    if (!isAsked || !this.#pending.has(id)) return
+    for (const { participant, message: vote } of this.#earlyVotes.take(id, digest)) {
+      this.#context.instrumentation.received(participant, vote)
+      this.voted(participant, vote, 0)
+    }
   }
 
   /** Handles the owner's request to abort a transaction whose commit it requested before. `bytes` is the size of its message. */
@@ -218,9 +233,13 @@ export class Commits {
   }
 
   /** Handles a vote. `bytes` is the size of its message. */
-  voted(participant: ParticipantName, { id, digest, vote }: VoteMessage, bytes: number): void {
+  voted(participant: ParticipantName, message: VoteMessage, bytes: number): void {
+    const { id, digest, vote } = message
     const pending = this.#pending.get(id)
-    if (pending === undefined) return
+    if (pending === undefined) {
+      this.#earlyVotes.keep(participant, message)
+      return
+    }
     pending.messages += 1
     const why = voteMismatch(pending.commit, { participant, digest, vote })
     if (why !== undefined) this.#context.reportMismatch(participant, why)
@@ -482,6 +501,9 @@ export class Commits {
         const { record } = applied
         const results = record.digest === commit.sealed?.digest ? resultsOf(commit) : undefined
         const cost = costOf(pending, this.#context.clock.nowMs())
+        const [only, ...others] = waiters
+        if (only !== undefined && others.length === 0 && this.#deliveries.beginWithReports(record, { ...only, cost }))
+          break
         const isUrgent = waiters.some(({ wait, thenApplied }) => wait === 'applied' || thenApplied === true)
         this.#deliveries.begin(record, results, !isUrgent)
         for (const waiter of waiters) {

@@ -6,6 +6,7 @@ import {
   type Outcome,
   ownerOf,
   type ParticipantName,
+  type ReplyAddress,
   type TransactionId,
 } from '@verdict/protocol'
 import type { LogIndex } from '@verdict/raft'
@@ -29,7 +30,7 @@ import { formatOf } from '../core/machine/format.ts'
 import { recordOf, type StoredRecord, unsettled, unsettledAt } from '../core/machine/records.ts'
 import { epochOf, horizonOf } from '../core/machine/retention.ts'
 import { RecentResults } from '../core/recent-results.ts'
-import { bytesOf, joinWaiters, type Results, replyFrom, type Waiter } from '../core/waiter.ts'
+import { bytesOf, joinWaiters, mayReportToOwner, type Results, replyFrom, type Waiter } from '../core/waiter.ts'
 import type { Coordination } from './coordination.ts'
 import { earlierTries, type InstanceRouter } from './instance-router.ts'
 import type { LeaderContext } from './leader-context.ts'
@@ -41,6 +42,8 @@ interface PendingDelivery {
   readonly waiters: Waiter[]
   /** Bytes of its results. */
   bytes: number
+  /** The request of the owner, to which the branches report `applied`. */
+  reportTo?: ReplyAddress
 }
 
 /**
@@ -192,6 +195,24 @@ export class Deliveries {
     const fresh = this.#add(record, delivery)
     if (results !== undefined) this.#retainResults(fresh, results)
     this.#advance(record.id, { kind: 'timer', heldBack: [] })
+  }
+
+  /**
+   * Replies with a commit at once, and sends it to the branches, which report to the client when they have applied it (rule R36). Returns false, and does
+   * nothing, if the client has to wait here.
+   */
+  beginWithReports(record: StoredRecord, waiter: Waiter): boolean {
+    const { publisher, space, settings } = this.#context
+    const { id, digest, settled, restored } = record
+    const { replyTo, reportTo } = waiter
+    const isNew = !settled && !restored && !this.#pending.has(id)
+    if (reportTo === undefined || !isNew || !mayReportToOwner(record, waiter)) return false
+    if (this.#pending.size >= settings.maxDelivering || !this.#keepsUp(record)) return false
+    this.#add(record, newDelivery(record, { isUnhurried: true })).reportTo = { inbox: replyTo.inbox, request: reportTo }
+    this.#advance(id, { kind: 'timer', heldBack: [] })
+    const answer = { ...replyFrom(record, waiter, false, undefined), reporting: true as const }
+    publisher.reply(replyTo, { type: 'decided', id, digest, epoch: epochOf(space), answer })
+    return true
   }
 
   /** Replies with the outcome, now or once every branch has applied it. `results` came with the votes, if they are known. */
@@ -350,6 +371,7 @@ export class Deliveries {
   ): void {
     const { id, digest, outcome, trace } = record
     const { publisher, space } = this.#context
+    const reportTo = first ? this.#pending.get(id)?.reportTo : undefined
     const message = () =>
       ({
         type: 'outcome',
@@ -358,6 +380,7 @@ export class Deliveries {
         outcome,
         horizon: horizonOf(space),
         ...(isUnhurried && first ? { unhurried: true as const } : {}),
+        ...(reportTo === undefined ? {} : { reportTo }),
         ...(token === undefined ? {} : { token }),
         ...(trace === undefined ? {} : { trace }),
       }) as const

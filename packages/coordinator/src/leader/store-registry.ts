@@ -1,6 +1,7 @@
 import type { KnownStore, Move, OwnerName, ParticipantName, Recall, ReplyAddress, Token } from '@verdict/protocol'
 import { formatOf, leftStoresFormat } from '../core/machine/format.ts'
 import { hasLeftStore, leftStoresOf, otherStoreOf, storeOf } from '../core/machine/participant-stores.ts'
+import { epochOf, horizonOf } from '../core/machine/retention.ts'
 import { type LeaderContext, unanswered } from './leader-context.ts'
 import type { RefusedStores } from './refused-stores.ts'
 
@@ -34,7 +35,14 @@ export function recallStore(
     const conflict = found && { other: { mark: found.mark, text: found.text }, ...(wasLeft && { wasLeft }) }
     if (found === undefined) refusedStores.accepted(participant, store.text)
     else if (!isRunning) noteRefusal(found)
-    publisher.recalled(participant, instance, { type: 'recalled', group, detectsDeadlocks: true, ...conflict })
+    const epochs = { epoch: epochOf(space), horizon: horizonOf(space) }
+    publisher.recalled(participant, instance, {
+      type: 'recalled',
+      group,
+      detectsDeadlocks: true,
+      ...epochs,
+      ...conflict,
+    })
   }
   const isNewStore = storeOf(space, participant)?.mark !== store.mark && other() === undefined
   if (isNewStore && settings.rememberStores && formatOf(space) >= 2) {

@@ -79,6 +79,14 @@ export class CommitTracing {
     return prepare.trace
   }
 
+  /** The owner has asked for the votes. The span of each prepare then covers the wait for its vote. */
+  expectingVotes(): void {
+    for (const { listed, vote, isAskedByOwner } of this.commit.branches) {
+      if (isAskedByOwner && vote === 'awaited' && !this.#prepares.has(listed.participant))
+        this.sendingPrepare(listed.participant, undefined)
+    }
+  }
+
   /** Links the span of a request with the commit, if that began under another span. */
   joined({ span, context: parent }: RequestSpan): void {
     const under = trace.getSpanContext(this.context)

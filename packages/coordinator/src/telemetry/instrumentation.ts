@@ -117,8 +117,10 @@ export class Instrumentation {
   /** The core of a commit has processed an event. Its effects are not carried out yet. */
   commitStepped(commit: Commit, event: CommitEvent, effects: readonly CommitEffect[]): void {
     this.#notes?.stepped(commit.id, event, effects, this.#delegated)
+    if (event.kind === 'commitRequested' && event.isAsked) this.#notes?.asked(commit)
     const tracing = this.#commitOf(commit, event)
     if (tracing === undefined) return
+    if (event.kind === 'commitRequested' && event.isAsked) tracing.expectingVotes()
     if (event.kind === 'voted') {
       this.#metrics.voted(event.participant, event.vote)
       tracing.voted(event.participant)

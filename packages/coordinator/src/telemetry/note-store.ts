@@ -10,7 +10,7 @@ import {
 import type { DelegatedCalls } from '@verdict/protocol/internal'
 import type { Clock } from '@verdict/runtime'
 import { BoundedMap } from '@verdict/runtime/internal'
-import type { CommitEffect, CommitEvent } from '../core/commit.ts'
+import type { Commit, CommitEffect, CommitEvent } from '../core/commit.ts'
 import type { StoredRecord } from '../core/machine/records.ts'
 
 /** Transactions whose notes are retained after their end. */
@@ -67,6 +67,12 @@ export class NoteStore {
     else if (event.kind === 'abortRequested') this.#begin(id, { what: 'abort' })
     else if (event.kind === 'inquired') this.#begin(id, { what: 'resume', participant: event.holder.participant }, true)
     if (effects.some(({ kind }) => kind === 'readOnly')) this.end(id)
+  }
+
+  /** The owner has asked the branches for their votes. */
+  asked({ id, branches }: Commit): void {
+    for (const { listed, vote, isAskedByOwner } of branches)
+      if (isAskedByOwner && vote === 'awaited') this.add(id, { what: 'seal', participant: listed.participant })
   }
 
   /** The decision was applied. Without a record, or a branch to send the outcome to, the transaction has ended. */

@@ -29,7 +29,7 @@ import {
   type TransactionId,
   WireError,
 } from '@verdict/protocol'
-import type { DelegationReply, Victim } from '@verdict/protocol/internal'
+import type { DelegationReply, Seal, Victim } from '@verdict/protocol/internal'
 import type { BusMessage } from '@verdict/runtime'
 
 /** The instance that a message was received by. */
@@ -60,6 +60,7 @@ export type Inbound =
   | { readonly kind: 'relayed'; readonly message: DelegationReply }
   | { readonly kind: 'present'; readonly inbox: string }
   | { readonly kind: 'release'; readonly message: Release }
+  | { readonly kind: 'seal'; readonly message: Seal; readonly listed: ListedBranch }
   | { readonly kind: 'end-read-only'; readonly message: EndReadOnly; readonly replyTo: ReplyAddress }
   | {
       readonly kind: 'one-phase'
@@ -104,7 +105,14 @@ export function readClient(to: Addressee, arrived: BusMessage, audience: 'any' |
   const refuse = (why: string): Inbound => withReplyTo(rejected('malformed-message', why), replyTo)
   const { type } = message
   if (type === 'present') return replyTo === undefined ? noInbox : { kind: 'present', inbox: replyTo.inbox }
-  if (type !== 'call' && type !== 'relayed' && type !== 'release' && type !== 'finish' && type !== 'alone')
+  if (
+    type !== 'call' &&
+    type !== 'relayed' &&
+    type !== 'release' &&
+    type !== 'finish' &&
+    type !== 'alone' &&
+    type !== 'seal'
+  )
     return refuse(`clients may not send ${message.type} on this subject`)
   if (parseId(message.id).owner !== owner) return refuse('the transaction belongs to another owner')
   if (message.type === 'release')
@@ -114,6 +122,11 @@ export function readClient(to: Addressee, arrived: BusMessage, audience: 'any' |
   if (message.type === 'finish') {
     if (audience !== 'instance') return refuse('finish must be sent to the instance that holds the branch')
     return replyTo === undefined ? noInbox : { kind: 'end-read-only', message, replyTo }
+  }
+  if (message.type === 'seal') {
+    const listed = branchOf(message.list, to.participant)
+    const isNamed = audience === 'instance' && listed?.kind === 'called' && listed.instance === to.instance
+    return isNamed ? { kind: 'seal', message, listed } : refuse('seal must be sent to the instance that the list names')
   }
   if (message.type === 'alone') return readOnePhase(to, message, replyTo, audience)
   if (message.n > 1 && audience !== 'instance')
@@ -162,7 +175,7 @@ export function readGroup(to: Addressee, arrived: BusMessage): Inbound {
     case 'prepare':
       return groupOf(message.id) === group ? readPrepare(to, group, message) : foreign
     case 'outcome':
-      return groupOf(message.id) === group ? { kind: 'outcome', group, message } : foreign
+      return groupOf(message.id) === group ? readOutcome(to, group, message) : foreign
     case 'hazardNoted':
       return groupOf(message.id) === group ? { kind: 'hazard-noted', group, message } : foreign
     case 'inquiryAnswer':
@@ -188,6 +201,13 @@ const foreign = rejected('malformed-message', 'the transaction belongs to anothe
 
 function hasOnlyOwnTransactions(group: GroupId, { answers }: InquiryAnswer | SweepAnswer): boolean {
   return answers.every(({ id }: { readonly id: TransactionId }) => groupOf(id) === group)
+}
+
+/** A report goes only to an inbox of the transaction's owner (rule R15). */
+function readOutcome({ namespace }: Addressee, group: GroupId, message: OutcomeMessage): Inbound {
+  const { reportTo, ...withoutReport } = message
+  const isToOwner = reportTo === undefined || isInboxOf(reportTo.inbox, namespace, parseId(message.id).owner)
+  return { kind: 'outcome', group, message: isToOwner ? message : withoutReport }
 }
 
 function readPrepare({ participant, instance }: Addressee, group: GroupId, message: Prepare): Inbound {

@@ -1,4 +1,12 @@
-import type { Digest, InquiryAnswer, Outcome, ReportedHazard, Token, TraceContext } from '@verdict/protocol'
+import type {
+  Digest,
+  InquiryAnswer,
+  Outcome,
+  ReplyAddress,
+  ReportedHazard,
+  Token,
+  TraceContext,
+} from '@verdict/protocol'
 import type { BranchKey, Row } from './row.ts'
 
 /** A group's answer about one transaction: its outcome, or that there is none for this branch. */
@@ -29,6 +37,8 @@ export interface Origin {
   readonly awaited: boolean
   /** Whether the acknowledgement may wait for the next message to the group. */
   readonly isUnhurried?: boolean | undefined
+  /** The request of the owner, which waits until the commit is applied (rule R36). */
+  readonly reportTo?: ReplyAddress | undefined
   /** When the group sent it, by the clock of its leader. */
   readonly sentMs?: number | undefined
 }

@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { subscribe } from 'node:diagnostics_channel'
 import type { Server, ServerResponse } from 'node:http'
 import { Server as SecureServer } from 'node:https'
-import { PassThrough, Transform } from 'node:stream'
+import { addAbortSignal, PassThrough, Transform } from 'node:stream'
 import { Gzip } from 'node:zlib'
 import { type Payload, ProtocolError, reasonCodes } from '@verdict/protocol'
 import { currentContext, MemorySocket, maxHttpBytes, type RequestHead } from '@verdict/protocol/internal'
@@ -81,7 +81,6 @@ export function serveRequest(
   let isOutside = false
   let isPiped = false
   const socket = new MemorySocket({
-    signal,
     write(chunk: Buffer, _, done) {
       chunks.push(Buffer.from(chunk)) // the route may use its buffer again
       length += chunk.length
@@ -89,6 +88,10 @@ export function serveRequest(
       done(length > maxHttpBytes ? tooLarge(what) : undefined)
     },
   })
+  // The stream option `signal` would create an error, with its stack, at every ordinary close.
+  const destroyForSignal = (): void => void addAbortSignal(signal, socket)
+  if (signal.aborted) destroyForSignal()
+  else signal.addEventListener('abort', destroyForSignal, { once: true })
   starting.set(socket, (response) => {
     if (operation !== undefined) operation.response = response
     response.on('pipe', (source) => {

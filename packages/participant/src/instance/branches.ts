@@ -1,6 +1,7 @@
 import {
   type Alone,
   type Call,
+  type ListedBranch,
   makeToken,
   type Operation,
   type Outcome,
@@ -40,6 +41,7 @@ import {
   newBranch,
   newOneShot,
   type OnePhaseRequest,
+  type SealedList,
   voteFromJournal,
 } from '../core/branch.ts'
 import type { Inbound } from '../core/inbound.ts'
@@ -259,12 +261,19 @@ export class Branches {
     const mayRun = existing === undefined || canRunAgain(existing.branch, digest)
     if (listed.kind === 'oneShot' && operations !== undefined && mayRun && !this.#table.hasEnded(id)) {
       this.#oneShot(message, operations)
-    } else if (existing !== undefined) {
-      this.#apply(existing, { kind: 'prepare-requested', sealed, listed, named })
-    } else {
-      const { otherwise } = voteFromJournal(sealed, listed, named)
-      void this.#voter.vote(id, sealed, otherwise)
-    }
+    } else this.#requestVote(id, sealed, listed, named)
+  }
+
+  /** Handles the owner's request for the vote, in the same way as the leader's (rule R35). */
+  seal({ message: { id, list, digest }, listed }: Arrived<'seal'>): void {
+    this.#requestVote(id, { list, digest }, listed, true)
+  }
+
+  /** Votes for a branch that has run its operations, or that is not here. */
+  #requestVote(id: TransactionId, sealed: SealedList, listed: ListedBranch, named: boolean): void {
+    const existing = this.#table.find(id)
+    if (existing === undefined) void this.#voter.vote(id, sealed, voteFromJournal(sealed, listed, named).otherwise)
+    else this.#apply(existing, { kind: 'prepare-requested', sealed, listed, named })
   }
 
   commitOnePhase({ message, listed, named, replyTo }: Arrived<'one-phase'>): void {

@@ -5,6 +5,7 @@ import type { Around } from '../chain/around.ts'
 import type { Callers } from '../chain/callers.ts'
 import type { AnyOperation } from '../contract/operation.ts'
 import type { Resource, ResourceFacts } from '../contract/resource.ts'
+import type { GroupEpochs } from '../core/group-epochs.ts'
 import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { CompleteSettings } from '../core/settings.ts'
 import type { RecentBranches } from '../health/recent-branches.ts'
@@ -36,6 +37,7 @@ export interface InstanceContext {
   readonly instrumentation: Instrumentation
   readonly stuckBranches: StuckBranches
   readonly recentBranches: RecentBranches
+  readonly groupEpochs: GroupEpochs
   readonly outbox: Outbox
   /** Counts an event, and passes it to the observer. */
   readonly emit: (event: ParticipantEvent) => void

@@ -16,10 +16,11 @@ import {
 } from '@verdict/protocol'
 import { httpOperation, snapshotOperation } from '@verdict/protocol/internal'
 import { type BusMessage, FairQueue, type Subscription, type Timer, type World } from '@verdict/runtime'
-import { sleep } from '@verdict/runtime/internal'
+import { type LocalLink, sleep } from '@verdict/runtime/internal'
 import { localName } from '../context/local-code.ts'
 import type { AnyOperation } from '../contract/operation.ts'
 import { type Resource, ResourceUnfitError } from '../contract/resource.ts'
+import { GroupEpochs } from '../core/group-epochs.ts'
 import { type Addressee, type Inbound, readClient, readGroup, readGroupToAll } from '../core/inbound.ts'
 import { makeInstanceId } from '../core/instance-id.ts'
 import { type Counters, count, noCounters, type Observer } from '../core/observer-event.ts'
@@ -79,6 +80,8 @@ export interface InstanceOptions {
   readonly isShuttingDown?: (() => boolean) | undefined
   /** Whether to pause the instance while the HTTP server of its routes is not listening. */
   readonly needsListening?: boolean
+  /** Carries the messages from and to the client of the same service. */
+  readonly link?: LocalLink | undefined
 }
 
 /** One running instance of a participant: connects NATS with the resource. */
@@ -204,6 +207,7 @@ export class Instance {
       { participant, instance: this.id, durability: facts.durability },
       emit,
       instrumentation,
+      options.link,
     )
     this.#context = {
       participant,
@@ -218,6 +222,7 @@ export class Instance {
       publisher,
       stuckBranches: new StuckBranches({ world, settings, publisher, emit }),
       recentBranches: new RecentBranches(),
+      groupEpochs: new GroupEpochs(),
       get outbox() {
         return outbox
       },
@@ -258,7 +263,8 @@ export class Instance {
     })
     this.#outbox = outbox
     this.#waits = facts.lockWaits && new WaitReporter(this.#context, facts.lockWaits, table)
-    storeCheck?.onGroup(({ group, detectsDeadlocks = false }) => {
+    storeCheck?.onGroup(({ group, detectsDeadlocks = false, epoch, horizon }) => {
+      if (epoch !== undefined && horizon !== undefined) this.#context.groupEpochs.note(group, { epoch, horizon })
       outbox.onGroupSeen(group)
       this.#reporter.onGroupSeen(group)
       this.#waits?.leaderSeen(group, detectsDeadlocks)
@@ -281,8 +287,12 @@ export class Instance {
       this.#inDoubt.reconnected()
       storeCheck?.queryGroups()
     })
+    const ownClient = options.link?.listen(
+      of.call(participant, this.id, participant as string as OwnerName),
+      clientsTo('instance'),
+    )
     this.#instanceSubscriptions = [
-      ...(reconnects === undefined ? [] : [reconnects]),
+      ...[reconnects, ownClient].filter((subscription) => subscription !== undefined),
       fairQueue.subscribe(of.call(participant, this.id, '*'), clientsTo('instance'), handlers),
       fairQueue.subscribe(of.takenCall(participant, '*'), clientsTo('all'), handlers),
       fairQueue.subscribe(of.controlInstance('*', participant, this.id), groups, handlers),
@@ -529,12 +539,16 @@ export class Instance {
       case 'prepare':
         this.#isolate(inbound.message.id, () => instrumentation.arrived(inbound, () => this.#branches.prepare(inbound)))
         return
+      case 'seal':
+        if (!this.#context.groupEpochs.isDecidable(inbound.message.id)) return
+        this.#isolate(inbound.message.id, () => instrumentation.arrived(inbound, () => this.#branches.seal(inbound)))
+        return
       case 'outcome': {
-        const { id, outcome, digest, token, trace, unhurried, sentMs } = inbound.message
+        const { id, outcome, digest, token, trace, unhurried, sentMs, reportTo } = inbound.message
         // This instance is on the wrong store and the branch is in the right one, so a reply from here would be false.
         // The leader will send the outcome again.
         if (this.#storeCheck?.isOnWrongStore && !this.#branches.knows(id)) return
-        const origin = { trace, awaited: true, isUnhurried: unhurried, sentMs }
+        const origin = { trace, awaited: true, isUnhurried: unhurried, sentMs, reportTo }
         this.#isolate(id, () => this.#phaseTwo.apply(id, { kind: outcome, digest, token }, origin))
         return
       }
@@ -548,6 +562,7 @@ export class Instance {
         this.#cleanup.answered(inbound.group, inbound.message.answers)
         return
       case 'announce':
+        this.#context.groupEpochs.note(inbound.group, inbound.message)
         this.#inDoubt.announced(inbound.group, inbound.message.term)
         this.#storeCheck?.announced(inbound.group, inbound.message.term)
         if (inbound.message.report) {

@@ -229,7 +229,8 @@ export class PhaseTwo {
     const results = applied === 'committed' && 'token' in row ? this.#resultsOf(id, row) : undefined
     this.#branches.ended(id, applied)
     this.#reports.ended(id)
-    const { isUnhurried, sentMs } = origin
+    const { isUnhurried, sentMs, reportTo } = origin
+    if (reportTo !== undefined && applied === 'committed') this.#context.publisher.applied(reportTo, id, answer.digest)
     const times = sentMs === undefined ? undefined : [sentMs, atMs, this.#context.world.clock.nowMs()]
     this.#context.publisher.acknowledge(id, answer.digest, applied, results, { isUnhurried, times })
   }

@@ -30,6 +30,7 @@ import {
 } from '@verdict/protocol'
 import type { LockWaitReport } from '@verdict/protocol/internal'
 import { type Bus, PayloadTooLargeError, type PublishOptions } from '@verdict/runtime'
+import type { LocalLink } from '@verdict/runtime/internal'
 import type { ResourceFacts } from '../contract/resource.ts'
 import type { CallOutcome, EndReadOnlyAnswer, OnePhaseAnswer } from '../core/branch.ts'
 import type { Observer } from '../core/observer-event.ts'
@@ -47,13 +48,22 @@ export interface Sender {
 /** Publishes the messages of one instance: to clients on their inboxes, to groups on the participant's own subject. */
 export class Publisher {
   readonly #bus: Bus
+  readonly #deliver: Bus['publish']
   readonly #subjects: Subjects
   readonly #sender: Sender
   readonly #emit: Observer
   readonly #instrumentation: Instrumentation
 
-  constructor(bus: Bus, subjects: Subjects, sender: Sender, emit: Observer, instrumentation: Instrumentation) {
+  constructor(
+    bus: Bus,
+    subjects: Subjects,
+    sender: Sender,
+    emit: Observer,
+    instrumentation: Instrumentation,
+    link?: LocalLink,
+  ) {
     this.#bus = bus
+    this.#deliver = link?.before(bus) ?? ((subject, payload, options) => bus.publish(subject, payload, options))
     this.#subjects = subjects
     this.#sender = sender
     this.#emit = emit
@@ -130,6 +140,12 @@ export class Publisher {
     const optional = { ...this.#resultsIfTheyFit(results), ...(times !== undefined && { times }) }
     const message: ParticipantMessage = { type: 'ack', id, digest, instance, applied, ...optional }
     this.#send(id, message, isUnhurried ? { patienceMs: unhurriedMs } : undefined)
+  }
+
+  /** Reports to the owner that a commit is visible and durable here (rule R36). */
+  applied({ inbox, request }: ReplyAddress, id: TransactionId, digest: Digest): void {
+    const subject = answerSubject(inbox, { kind: 'participant', participant: this.#sender.participant })
+    this.#publish(subject, { request, message: { type: 'applied', id, digest } })
   }
 
   hazard(id: TransactionId, digest: Digest, kind: ReportedHazard, note: string): void {
@@ -223,7 +239,7 @@ export class Publisher {
   /** Publishes a message. If it exceeds the maximum payload, it is dropped and reported. */
   #publish(subject: string, packet: Packet, options?: PublishOptions): void {
     try {
-      this.#bus.publish(subject, encodePacket(packet), options)
+      this.#deliver(subject, encodePacket(packet), options)
     } catch (error) {
       if (!(error instanceof PayloadTooLargeError)) throw error
       this.#emit({ kind: 'failed', what: `sending ${packet.message.type}`, error })

@@ -41,7 +41,7 @@ export interface InstrumentedInstance extends Traced, Gauges {
 }
 
 /** A message that needs a reply. */
-type InboundRequest = Extract<Inbound, { kind: 'call' | 'prepare' | 'end-read-only' | 'one-phase' }>
+type InboundRequest = Extract<Inbound, { kind: 'call' | 'prepare' | 'seal' | 'end-read-only' | 'one-phase' }>
 
 type SlowEffect = Extract<BranchEffect, { kind: 'open' | 'run' }>
 
@@ -91,13 +91,14 @@ export class Instrumentation {
   arrived(request: InboundRequest, handle: () => void): void {
     const { message } = request
     const { id } = message
+    const isForVote = request.kind === 'prepare' || request.kind === 'seal'
     const waiting = {
-      ...this.#tracing.request(message, request.kind === 'prepare' ? this.#instance.traceOf(id) : undefined),
+      ...this.#tracing.request(message, isForVote ? this.#instance.traceOf(id) : undefined),
       arrivedAtMs: this.#instance.clock.nowMs(),
-      sentMs: message.type === 'prepare' ? message.sentMs : undefined,
+      sentMs: sentMsOf(message),
       about: keyOf(message),
       operation: message.type === 'call' ? message.operation : message.type,
-      replyTo: request.kind === 'prepare' ? undefined : request.replyTo,
+      replyTo: isForVote ? undefined : request.replyTo,
       before: this.#waiting.get(id),
     }
     this.#waiting.set(id, waiting)
@@ -339,6 +340,12 @@ const joined: ReadonlySet<BranchEvent['kind']> = new Set([
   'end-read-only-requested',
   'one-phase-requested',
 ])
+
+/** The vote for a `seal` has times too, so that the picture of the transaction shows it. No leader has sent it, so its first reading is 0. */
+function sentMsOf(message: InboundRequest['message']): number | undefined {
+  if (message.type === 'seal') return 0
+  return message.type === 'prepare' ? message.sentMs : undefined
+}
 
 function keyOf(message: InboundRequest['message']): RequestKey {
   if (message.type === 'call') return message.n

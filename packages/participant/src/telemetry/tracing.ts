@@ -19,7 +19,7 @@ import type {
   TraceContext,
   TransactionId,
 } from '@verdict/protocol'
-import { loggableError } from '@verdict/protocol/internal'
+import { loggableError, type Seal } from '@verdict/protocol/internal'
 import {
   contextOf,
   conventions,
@@ -90,7 +90,7 @@ export class Tracing {
   readonly #participant: ParticipantName
   readonly #calls: ReadonlyMap<string, Method>
   readonly #unknownCall: Method
-  readonly #protocolMethods: Readonly<Record<'prepare' | 'finish' | 'alone' | 'outcome', Method>>
+  readonly #protocolMethods: Readonly<Record<'prepare' | 'seal' | 'finish' | 'alone' | 'outcome', Method>>
   /** Whether the sampler of this process ignores the caller's decision. Known once a span is recorded although the caller's is not. */
   #recordsUnsampled = false
 
@@ -111,6 +111,7 @@ export class Tracing {
     this.#unknownCall = server(otherLabel, otherLabel)
     this.#protocolMethods = {
       prepare: server(prepare),
+      seal: server(prepare),
       finish: server(finish),
       alone: server(alone),
       outcome: server(outcome),
@@ -118,7 +119,7 @@ export class Tracing {
   }
 
   /** The span of a message, until its reply is sent. `branch`: the trace context in which the branch was opened, for a prepare. */
-  request(message: Call | Prepare | EndReadOnly | Alone, branch: TraceContext | undefined): Work {
+  request(message: Call | Prepare | Seal | EndReadOnly | Alone, branch: TraceContext | undefined): Work {
     const method = message.type === 'call' ? this.#call(message.operation) : this.#protocolMethods[message.type]
     const work = this.#unrecorded(message.trace, branch) ?? this.#serve(method, message.id, message.trace)
     if (message.type === 'call' && message.via) work.span.setAttribute(spanAttributes.caller, message.via.caller)

@@ -119,6 +119,11 @@ export interface CallResult {
          */
         readonly takesLastCall?: boolean
         /**
+         * Whether the instance accepts `seal` for this transaction, and reports `applied` if its outcome asks for that.
+         * @since 0.6
+         */
+        readonly takesSeal?: boolean
+        /**
          * Whether the branch, which has only read, asks for a `release` with the outcome.
          * @since 0.5
          */
@@ -160,6 +165,7 @@ export const callResult: MessageSchema<CallResult> = objectOf<CallResult>()({
       value: payloadOrHttp,
       written: z.exactOptional(z.boolean()),
       takesLastCall: z.exactOptional(z.boolean()),
+      takesSeal: z.exactOptional(z.boolean()),
       wantsOutcome: z.exactOptional(z.boolean()),
       conflict: z.exactOptional(reason),
     }),

@@ -29,6 +29,7 @@ import {
   type MessageSchema,
   objectOf,
   refuse,
+  requestNumber,
   wholeNumber,
 } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
@@ -84,6 +85,16 @@ export interface Commit {
    * @since 0.5
    */
   readonly holdMs?: number
+  /**
+   * The owner sends `seal` to every branch, so the leader sends `prepare` only if a vote is late, or the request is repeated (rule R35).
+   * @since 0.6
+   */
+  readonly asked?: true
+  /**
+   * The number of another request in the sender's inbox, which the branches may answer with `applied` (rule R36).
+   * @since 0.6
+   */
+  readonly reportTo?: number
   readonly trace?: TraceContext
   /** The client's label for the transaction. It is shown next to the id. */
   readonly about?: string
@@ -108,6 +119,8 @@ export const commit: MessageSchema<Commit> = objectOf<Commit>()({
   wait: z.enum(['decided', 'applied']),
   thenApplied: z.exactOptional(z.literal(true)),
   holdMs: z.exactOptional(leftMs),
+  asked: z.exactOptional(z.literal(true)),
+  reportTo: z.exactOptional(requestNumber),
   trace: z.exactOptional(trace),
   about,
   relayed: z.exactOptional(listOf(delegatedCalls, 1, maxDelegatedInCommit)),
@@ -183,6 +196,11 @@ export interface Decided {
         readonly results?: readonly (readonly Payload[])[] | 'pending'
         /** Whether every branch had applied it when the reply was sent. */
         readonly applied: boolean
+        /**
+         * The branches are asked to send `applied` to the request `reportTo`.
+         * @since 0.6
+         */
+        readonly reporting?: true
         /** Branches that could not apply the outcome. While any hazard is open, the commit does not count as a success. */
         readonly hazards: readonly RecordedHazard[]
         readonly took?: CommitCost
@@ -219,6 +237,7 @@ export const decided: MessageSchema<Decided> = objectOf<Decided>()({
       kind: z.literal('committed'),
       results: z.exactOptional(results),
       applied: z.boolean(),
+      reporting: z.exactOptional(z.literal(true)),
       hazards,
       took: z.exactOptional(cost),
       revision: z.exactOptional(revision),

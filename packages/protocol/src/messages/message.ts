@@ -46,7 +46,9 @@ import {
 } from './operate.ts'
 import {
   type Ack,
+  type AppliedReport,
   ack,
+  appliedReport,
   type HazardNoted,
   type HazardReport,
   hazardNoted,
@@ -55,7 +57,7 @@ import {
   outcomeMessage,
 } from './outcome.ts'
 import { type Recall, type Recalled, recall, recalled, type Standing, standing } from './participant-store.ts'
-import { type Prepare, prepare, type VoteMessage, voteMessage } from './prepare.ts'
+import { type Prepare, prepare, type Seal, seal, type VoteMessage, voteMessage } from './prepare.ts'
 import { type Search, type Searched, search, searched } from './search.ts'
 import {
   type Act,
@@ -114,6 +116,8 @@ const clientMessages: Members<Request | Answer> = [
   callResult,
   relayed,
   release,
+  seal,
+  appliedReport,
   present,
   endReadOnly,
   readOnlyEnded,
@@ -213,6 +217,7 @@ export type Request =
   | Call
   | DelegationReply
   | Release
+  | Seal
   | Present
   | EndReadOnly
   | Alone
@@ -243,6 +248,7 @@ export type Answer =
   | ReadOnlyEnded
   | LoneDecided
   | Decided
+  | AppliedReport
   | Looked
   | Searched
   | StatusReport

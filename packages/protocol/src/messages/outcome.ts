@@ -5,9 +5,12 @@ import { type Epoch, epoch, id, type TransactionId } from '../model/id.ts'
 import { type InstanceId, instance, type Token, token } from '../model/names.ts'
 import { type Outcome, outcome } from '../model/outcome.ts'
 import { branchResults, type Payload } from '../model/payload.ts'
-import { clockMs, type MessageSchema, objectOf } from '../model/schema.ts'
+import { boundedText, clockMs, type MessageSchema, objectOf, requestNumber } from '../model/schema.ts'
 import { type TraceContext, trace } from '../model/trace.ts'
 import { type ClockReadings, clockReadings } from './transaction-notes.ts'
+
+/** As long as the longest subject. */
+const maxInboxLength = 1_024
 
 /** The leader sends the outcome of a transaction, and repeats it until the participant acknowledges it. */
 export interface OutcomeMessage {
@@ -24,6 +27,11 @@ export interface OutcomeMessage {
    */
   readonly unhurried?: true
   /**
+   * The inbox and the request of the owner, which waits for `applied` (rule R36).
+   * @since 0.6
+   */
+  readonly reportTo?: { readonly inbox: string; readonly request: number }
+  /**
    * The leader's clock, in ms. The acknowledgement returns it.
    * @since 0.3
    */
@@ -39,8 +47,25 @@ export const outcomeMessage: MessageSchema<OutcomeMessage> = objectOf<OutcomeMes
   outcome,
   horizon: epoch,
   unhurried: z.exactOptional(z.literal(true)),
+  reportTo: z.exactOptional(z.object({ inbox: boundedText(1, maxInboxLength), request: requestNumber })),
   sentMs: z.exactOptional(clockMs),
   trace: z.exactOptional(trace),
+})
+
+/**
+ * A participant reports to the owner that it has applied a commit. This is not an outcome (rule R36).
+ * @since 0.6
+ */
+export interface AppliedReport {
+  readonly type: 'applied'
+  readonly id: TransactionId
+  readonly digest: Digest
+}
+
+export const appliedReport: MessageSchema<AppliedReport> = objectOf<AppliedReport>()({
+  type: z.literal('applied'),
+  id,
+  digest,
 })
 
 /** The reply to `outcome`. */

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { type KnownStore, knownStore, note } from '../model/decision-record.ts'
+import { type Epoch, epoch } from '../model/id.ts'
 import { type GroupId, group, type InstanceId, instance } from '../model/names.ts'
 import { type MessageSchema, objectOf } from '../model/schema.ts'
 
@@ -89,6 +90,16 @@ export interface Recalled {
    * @since 0.4
    */
   readonly detectsDeadlocks?: true
+  /**
+   * The group's epoch, as in `announce`, which an idle group does not send.
+   * @since 0.6
+   */
+  readonly epoch?: Epoch
+  /**
+   * The group's horizon.
+   * @since 0.6
+   */
+  readonly horizon?: Epoch
 }
 
 export const recalled: MessageSchema<Recalled> = objectOf<Recalled>()({
@@ -98,4 +109,6 @@ export const recalled: MessageSchema<Recalled> = objectOf<Recalled>()({
   wasLeft: z.exactOptional(z.literal(true)),
   isRemembered: z.exactOptional(z.literal(true)),
   detectsDeadlocks: z.exactOptional(z.literal(true)),
+  epoch: z.exactOptional(epoch),
+  horizon: z.exactOptional(epoch),
 })

@@ -75,14 +75,34 @@ export const prepare: MessageSchema<Prepare> = objectOf<Prepare>()({
   refuse(context, 'operations', 'expected operations that a branch of the list has the hash of')
 })
 
-/** The reply to `prepare`. */
+/**
+ * The owner requests the vote of the instance that holds a branch. The vote goes to the group, as after `prepare` (rule R35).
+ * @since 0.6
+ */
+export interface Seal {
+  readonly type: 'seal'
+  readonly id: TransactionId
+  readonly list: BranchList
+  readonly digest: Digest
+  readonly trace?: TraceContext
+}
+
+export const seal: MessageSchema<Seal> = objectOf<Seal>()({
+  type: z.literal('seal'),
+  id,
+  list,
+  digest,
+  trace: z.exactOptional(trace),
+}).superRefine(checkForGroup)
+
+/** The reply to `prepare` and `seal`. */
 export interface VoteMessage {
   readonly type: 'vote'
   readonly id: TransactionId
   readonly digest: Digest
   readonly vote: Vote
   /**
-   * If the prepare has a `sentMs`.
+   * If the prepare has a `sentMs`, and in reply to `seal`, for which the first reading is 0.
    * @since 0.3
    */
   readonly times?: ClockReadings

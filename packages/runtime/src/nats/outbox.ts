@@ -13,6 +13,8 @@ export interface MessageBatch {
   readonly callbacks: FailureCallbacks[]
   /** Size of the frame. */
   bytes: number
+  /** Whether all its messages may wait for a later turn. */
+  isPatient: boolean
 }
 
 /** Collects the messages of a turn: one batch for each subject and reply subject, or more if one would be too large. */
@@ -31,21 +33,23 @@ export class Outbox {
     subject: string,
     replyTo: string | undefined,
     message: Uint8Array,
-    callbacks: FailureCallbacks,
+    options: FailureCallbacks & Pick<PublishOptions, 'patienceMs'>,
     maxFrameBytes: number,
   ): void {
     const size = messageHeaderBytes + message.length
-    const key = replyTo === undefined ? subject : `${subject} ${replyTo}`
+    const key = keyOf({ subject, replyTo })
     let batch = this.#open.get(key)
     if (batch === undefined || batch.bytes + size > maxFrameBytes || batch.messages.length === maxMessagesPerFrame) {
-      batch = { subject, replyTo, messages: [], callbacks: [], bytes: frameHeaderBytes }
+      if (batch !== undefined) batch.isPatient = false // so that it is not overtaken
+      batch = { subject, replyTo, messages: [], callbacks: [], bytes: frameHeaderBytes, isPatient: true }
       this.#batches.push(batch)
       this.#open.set(key, batch)
     }
     batch.messages.push(message)
     batch.bytes += size
     this.#bytes += size
-    if (callbacks.onNoResponders !== undefined) batch.callbacks.push(callbacks)
+    if (options.patienceMs === undefined) batch.isPatient = false
+    if (options.onNoResponders !== undefined) batch.callbacks.push(options)
   }
 
   /** Removes and returns all batches in order. */
@@ -56,4 +60,21 @@ export class Outbox {
     this.#bytes = 0
     return batches
   }
+
+  /** Removes and returns the batches that may not wait. The others would each wake their receiver for nothing. */
+  takeUrgent(): readonly MessageBatch[] {
+    const batches = this.take()
+    if (!batches.some(({ isPatient }) => isPatient)) return batches
+    for (const batch of batches) {
+      if (!batch.isPatient) continue
+      this.#batches.push(batch)
+      this.#open.set(keyOf(batch), batch)
+      this.#bytes += batch.bytes - frameHeaderBytes
+    }
+    return batches.filter(({ isPatient }) => !isPatient)
+  }
+}
+
+function keyOf({ subject, replyTo }: Pick<MessageBatch, 'subject' | 'replyTo'>): string {
+  return replyTo === undefined ? subject : `${subject} ${replyTo}`
 }

@@ -1,0 +1,58 @@
+import { AsyncResource } from 'node:async_hooks'
+import type { Bus, BusMessage, PublishOptions, Subscription } from './bus.ts'
+import { ReceiveQueue } from './nats/receive-queue.ts'
+import { inRootContext } from './root-context.ts'
+import { setImmediate } from './timers.ts'
+
+interface Listener {
+  readonly prefix: string
+  readonly handle: (message: BusMessage) => void
+}
+
+/**
+ * Carries the messages between the client and the instance of one service, which are in the same process. The receiver gets the same bytes as from NATS,
+ * and checks them in the same way. It is only for subjects with a single subscriber, such as an inbox, because NATS never sees these messages.
+ */
+export class LocalLink {
+  readonly #listeners = new Set<Listener>()
+  /** Limits the messages in one turn, so that a loop of local transactions cannot starve timers and sockets. A dropped message is sent again. */
+  readonly #queue = new ReceiveQueue(
+    () => undefined,
+    (error) =>
+      setImmediate(() => {
+        throw error
+      }),
+  )
+  /** A handler must not run in the transaction or the span of the sender. */
+  readonly #root = inRootContext(() => new AsyncResource('VERDICT'))
+
+  /** Receives the messages whose subject begins with `prefix`. */
+  listen(prefix: string, handle: (message: BusMessage) => void): Subscription {
+    const listener = { prefix, handle }
+    this.#listeners.add(listener)
+    return { unsubscribe: () => void this.#listeners.delete(listener) }
+  }
+
+  /** Returns a `publish` that delivers here if the receiver is here, and otherwise uses the bus. The limits of the bus apply in both cases. */
+  before(bus: Bus): Bus['publish'] {
+    return (subject: string, payload: Uint8Array, options?: PublishOptions): void => {
+      const listener = payload.length <= bus.maxPayloadBytes ? this.#listenerOf(subject) : undefined
+      if (listener === undefined) bus.publish(subject, payload, options)
+      else this.#deliver(listener, { subject, payload, replyTo: options?.replyTo })
+    }
+  }
+
+  #listenerOf(subject: string): Listener | undefined {
+    for (const listener of this.#listeners) if (subject.startsWith(listener.prefix)) return listener
+    return undefined
+  }
+
+  /** Delivers after the sender's code has returned, as a bus does. */
+  #deliver(listener: Listener, message: BusMessage): void {
+    const handle = (): void => {
+      if (this.#listeners.has(listener)) listener.handle(message)
+    }
+    const enqueue = (): void => this.#queue.accept(message.payload.length, handle)
+    this.#root.runInAsyncScope(() => void Promise.resolve().then(enqueue))
+  }
+}

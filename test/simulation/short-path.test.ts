@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { runChainHistory, runHttpHistory } from './chains/chain-history.ts'
+import { runDeadlockHistory } from './deadlocks/deadlock-history.ts'
+import { runHistory } from './history.ts'
+import type { Overrides } from './history-config.ts'
+import { readMessage } from './read-message.ts'
+import { runSnapshotHistory } from './snapshots/snapshot-history.ts'
+import type { System } from './system.ts'
+
+const interactive: Overrides = [
+  ['oneShots', 0],
+  ['lone', 0],
+  ['applied', 0],
+]
+
+test.each([
+  ['transactions', runHistory, 12, interactive],
+  ['call chains', runChainHistory, 10, []],
+  ['HTTP requests', runHttpHistory, 10, []],
+  ['deadlocks', runDeadlockHistory, 12, []],
+  ['snapshots', runSnapshotHistory, 5, []],
+] as const)('histories of %s keep every promise on the short path', async (_, run, seeds, given) => {
+  const sent = new Set<string | undefined>()
+  const observe = ({ simulation: { network } }: System): void => {
+    network.observe((departing) => void sent.add(readMessage(departing)?.type))
+  }
+  for (let seed = 1; seed <= seeds; seed += 1) await run(seed, { given: [...given, ['shortPath', 0.8]], observe })
+  expect([...sent]).toEqual(expect.arrayContaining(['seal', 'applied']))
+})
