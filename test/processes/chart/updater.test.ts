@@ -9,7 +9,7 @@ const updater: { nextStep(pods: readonly object[], size: number, revision: strin
   new URL('../../../infra/deploy/helm/files/updater.mjs', import.meta.url).href
 )
 
-const conditions = ['ready', 'unready', 'crashing', 'terminating'] as const
+const conditions = ['ready', 'unready', 'crashing', 'exited', 'terminating'] as const
 const states = ['missing', ...conditions.flatMap((condition) => [`old ${condition}`, `new ${condition}`])]
 
 function podOf(state: string, index: number): object | undefined {
@@ -24,7 +24,9 @@ function podOf(state: string, index: number): object | undefined {
     },
     status: {
       conditions: [{ type: 'Ready', status: condition === 'ready' || isTerminating ? 'True' : 'False' }],
-      containerStatuses: [{ state: condition === 'crashing' ? { waiting: {} } : { running: {} } }],
+      containerStatuses: [
+        { state: { crashing: { waiting: {} }, exited: { terminated: {} } }[condition] ?? { running: {} } },
+      ],
     },
   }
 }
@@ -63,8 +65,15 @@ describe.each([3, 5])('in every state of %i pods, the updater', (size) => {
     expect(stopping.find(({ action, othersReady }) => action !== 'evict' || othersReady < size - 1)).toBeUndefined()
   })
 
-  test('does not wait while an outdated pod crashes', () => {
-    expect(cases.find(({ group, action }) => group.includes('old crashing') && action !== 'delete')).toBeUndefined()
+  const isBad = (group: readonly string[]): boolean => group.includes('new crashing') || group.includes('new exited')
+
+  test('does not wait while an outdated pod crashes, unless the update is bad', () => {
+    const repairable = cases.filter(({ group }) => group.includes('old crashing') && !isBad(group))
+    expect(repairable.find(({ action }) => action !== 'delete')).toBeUndefined()
+  })
+
+  test('gives a bad update to no further pod', () => {
+    expect(cases.find(({ group, action }) => isBad(group) && action !== 'wait')).toBeUndefined()
   })
 
   test('is done only when all pods are new and ready', () => {

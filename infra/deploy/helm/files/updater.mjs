@@ -20,6 +20,11 @@ const isReady = ({ metadata, status }) =>
 
 const isRunning = ({ status }) => (status.containerStatuses ?? []).some(({ state }) => state.running)
 
+const hasJustExited = ({ status }) => (status.containerStatuses ?? []).some(({ state }) => state.terminated)
+
+/** Whether a pod has a container that does not run. One that waits for a node has none. */
+const isFailing = (pod) => (pod.status.containerStatuses ?? []).length > 0 && !isRunning(pod)
+
 /**
  * Chooses the next step of an update: `delete` or `evict` a pod, `wait`, or `done`.
  * @param pods - The pods that exist, in the order of their numbers.
@@ -33,8 +38,13 @@ export function nextStep(pods, size, revision) {
   const readyCount = pods.filter(isReady).length
 
   // Unready pods come first, because the update may repair them. One that runs may still vote, so the others must be a majority without it.
-  const broken = outdated.findLast((pod) => !isReady(pod) && (readyCount > size / 2 || !isRunning(pod)))
-  if (broken) return { action: 'delete', pod: broken, message: `Replacing ${nameOf(broken)}, which is not ready.` }
+  const broken = outdated.findLast(
+    (pod) => !isReady(pod) && !hasJustExited(pod) && (readyCount > size / 2 || !isRunning(pod)),
+  )
+  // A container that has just exited may restart well. And while a new pod fails, the update may be bad, so an old pod keeps its chance to come back.
+  const isSuspect = pods.some((pod) => !outdated.includes(pod) && !pod.metadata.deletionTimestamp && isFailing(pod))
+  if (broken && !isSuspect)
+    return { action: 'delete', pod: broken, message: `Replacing ${nameOf(broken)}, which is not ready.` }
 
   if (readyCount < size) {
     const unready = pods.filter((pod) => !isReady(pod)).map(nameOf)
