@@ -1,7 +1,7 @@
 /** One bank of the benchmark as a process: a participant of Verdict, a service that runs steps of sagas, or driven by hand for the baseline. */
-import { connect } from '@nats-io/transport-node'
+import { createSocket } from 'node:dgram'
 import { createLog, startTelemetry } from '@verdict/telemetry'
-import { type BankName, banks, defineBank } from './bank.ts'
+import { type BankName, banks, startBank } from './bank.ts'
 import { serveBaseline } from './baseline.ts'
 import { serveSagaSteps } from './saga-service.ts'
 
@@ -23,15 +23,12 @@ process.once('SIGTERM', () => {
 async function serveVerdict(bank: BankName, databaseUrl: string, natsUrl: string): Promise<() => Promise<void>> {
   const log = createLog({ name: bank, level: 'warn' })
   const telemetry = await startTelemetry({ service: bank, version: 'bench', log })
-  let nats: ReturnType<typeof connect> | undefined // only if a client requests announcements
-  const announce = async (subject: string) => {
-    nats ??= connect({ servers: natsUrl })
-    ;(await nats).publish(subject)
-  }
-  const serving = await defineBank(bank, databaseUrl, announce).serve({ servers: natsUrl })
+  // Announcements use UDP, because a service's token permits only Verdict's own subjects.
+  const announcements = createSocket('udp4')
+  const service = await startBank(bank, databaseUrl, natsUrl, (port) => announcements.send('.', port, '127.0.0.1'))
   return async () => {
-    await serving.stop()
-    await (await nats)?.close()
+    await service.stop()
+    announcements.close()
     await telemetry.stop()
   }
 }

@@ -1,6 +1,7 @@
-import { afterCommit, defineParticipant, refuse } from '@verdict/participant'
+import { afterCommit, refuse } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
 import pg from 'pg'
+import { startService } from 'verdict'
 import { z } from 'zod'
 
 /** Accounts of each bank, and what each holds at first. */
@@ -17,13 +18,20 @@ export const capacity: number = Number(process.env['CAPACITY'] ?? 160)
 export const idleSessionMs = 3_600_000
 
 /**
- * A bank as a participant: operations move money into or out of an account, read it or all accounts, or write it as a deferred call.
- * @param announce notifies the client that waits on this subject that its deferred call is done
+ * Starts a bank as a service. Its operations move money into or out of an account, read it or all accounts, or write it as a deferred call.
+ * @param announce notifies the client that waits on this port that its deferred call is done
  */
-export function defineBank(name: BankName, connectionString: string, announce: (subject: string) => unknown) {
-  return defineParticipant({
+export function startBank(
+  name: BankName,
+  connectionString: string,
+  servers: string,
+  announce: (port: number) => unknown,
+) {
+  return startService({
     name,
-    resource: postgres({ connectionString, capacity, idleSessionMs }),
+    servers,
+    database: postgres({ connectionString, capacity, idleSessionMs, strict: true }),
+    signals: [],
     operations: {
       balance: {
         input: z.object({ account: z.number().int() }),
@@ -46,7 +54,7 @@ export function defineBank(name: BankName, connectionString: string, announce: (
         },
       },
       touch: {
-        input: z.object({ account: z.number().int(), announceOn: z.string().optional() }),
+        input: z.object({ account: z.number().int(), announceOn: z.number().int().optional() }),
         async run({ account, announceOn }, { sql }) {
           await sql.query('update account set cents = cents where id = $1', [account])
           if (announceOn !== undefined) afterCommit(() => announce(announceOn))
@@ -56,7 +64,7 @@ export function defineBank(name: BankName, connectionString: string, announce: (
   })
 }
 
-export type Bank = ReturnType<typeof defineBank>
+export type Bank = Awaited<ReturnType<typeof startBank>>
 
 /** Makes the accounts of a bank in its database. */
 export async function openAccounts(url: string): Promise<void> {

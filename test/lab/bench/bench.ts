@@ -15,6 +15,7 @@ import { type BankStore, postgresStore } from './bank-store.ts'
 import { checkBooks } from './books.ts'
 import { reportRatios } from './checkout.ts'
 import { measureContention } from './contention.ts'
+import { usesServers } from './coordinators.ts'
 import { benchCounts } from './counts/counts.ts'
 import { Delays } from './delays/delays.ts'
 import type { Round } from './generator-process.ts'
@@ -54,6 +55,7 @@ const { values, tokens } = parseArgs({
     mariadb: { type: 'boolean', default: false },
     saga: { type: 'boolean', default: false },
     tls: { type: 'boolean', default: false },
+    'plain-nats': { type: 'boolean', default: false },
     reads: { type: 'boolean', default: false },
     calls: { type: 'boolean', default: false },
     'load-only': { type: 'boolean', default: false },
@@ -116,8 +118,10 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
   const systems = new Map<Name, System>()
   // Each system has a separate NATS server, because groups and services with the same names would receive each other's messages.
   await using servers = new AsyncDisposableStack()
+  // --before and --tls compare two systems that must differ in nothing else.
+  const hasServers = usesServers(values['plain-nats'] || values.before !== undefined || values.tls)
   const start = async (name: Exclude<Name, 'tls'>, checkout?: string): Promise<void> => {
-    const nats = servers.use(await startNats())
+    const nats = name === 'verdict' && hasServers ? 'servers' : servers.use(await startNats())
     const options = {
       store,
       environment: { ...delays?.environment },
@@ -142,8 +146,9 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
       await delays?.check(system)
       for (const wait of ['decided', 'visible'] as const) await system.warmUp(Number(values['warm-up']) / 2, { wait })
     }
-    if (!values.json)
-      printHeadings("visible: Verdict with the default options. verdict: with wait: 'decided'.", store.kind)
+    const coordinators = hasServers ? 'three processes of verdict server' : 'three replicas on one NATS server'
+    const legend = `visible: Verdict with the default options. verdict: with wait: 'decided'. Both use ${coordinators}.`
+    if (!values.json) printHeadings(legend, store.kind)
     const ours = systems.get('verdict')
     if (ours === undefined) throw new Error('unreachable: it was started')
     const requested = [
@@ -232,7 +237,8 @@ async function withVerdictAlone(
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))
-  const system = await System.start('verdict', stack.use(await startNats()), folder, {
+  const nats = usesServers(values['plain-nats']) ? 'servers' : stack.use(await startNats())
+  const system = await System.start('verdict', nats, folder, {
     store,
     environment: { ...delays?.environment, ...environment },
   })

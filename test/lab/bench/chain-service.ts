@@ -2,11 +2,9 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
-import { joinHttp } from '@verdict/http'
-import { defineParticipant } from '@verdict/participant'
-import { postgres } from '@verdict/postgres'
 import type { OperationContract } from '@verdict/protocol'
 import pg from 'pg'
+import { startService } from 'verdict'
 
 /** The operations of each service. `write` changes one row, and `forward` then also calls `forward` in the next service. */
 export interface Link {
@@ -41,13 +39,14 @@ const server = createServer((request, response) => {
     (error: unknown) => response.writeHead(500).end(String(error)),
   )
 })
-await once(server.listen(0, '127.0.0.1'), 'listening')
-if (NEXT !== undefined) joinHttp({ [NEXT]: NEXT_URL })
 
-const serving = await defineParticipant({
+await startService({
   name: NAME,
-  resource: postgres(pool),
+  servers: NATS_URL,
+  database: pool,
   http: server,
+  routes: ['POST /:account/:copies'],
+  calls: NEXT === undefined ? {} : { [NEXT]: NEXT_URL },
   callers: ['bench', 'a', 'b'],
   operations: {
     write,
@@ -56,7 +55,7 @@ const serving = await defineParticipant({
       if (NEXT !== undefined) await on<Link>(NEXT).forward(account)
     },
   },
-}).serve({ servers: NATS_URL })
+})
+await once(server.listen(0, '127.0.0.1'), 'listening')
 
 console.log(JSON.stringify({ msg: 'serving', address: server.address() }))
-process.once('SIGTERM', () => void serving.stop().finally(() => process.exit()))

@@ -5,23 +5,22 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { connect, isTransactionAborted, type Transaction, type Verdict } from '@verdict/client'
-import { joinHttp } from '@verdict/http'
+import { isTransactionAborted, type Transaction, type Verdict } from '@verdict/client'
 import { offerMs } from '@verdict/protocol/internal'
 import { z } from 'zod'
-import { startNats } from '../../../infra/servers/nats.ts'
 import { Service } from '../../../infra/shop/service-process.ts'
 import { accounts, openingCents } from './bank.ts'
 import { postgresStore } from './bank-store.ts'
 import type { Link } from './chain-service.ts'
+import { startClient } from './client.ts'
 import { measure } from './closed-loop.ts'
-import { startReplicas } from './coordinators.ts'
+import { startCoordinators } from './coordinators.ts'
 import { CpuTimes } from './machine.ts'
 import { median, spreadOf, textOf } from './median.ts'
 
-const usage = `npm run bench:chain -- [--short] [--only latency|choice|bodies|bursts] [--rounds 7] [--transactions 200] [--warm-up 1000] [--seconds 5] [--bursts 1,4]
+const usage = `npm run bench:chain -- [--short] [--only latency|choice|bodies|bursts] [--rounds 7] [--transactions 200] [--warm-up 1000] [--seconds 5] [--bursts 1,4] [--plain-nats]
 
-Starts NATS, three replicas, and the services a, b and c, each with a PostgreSQL server. Every call changes one row. Linux only.
+Starts three processes of verdict server, and the services a, b and c, each with a PostgreSQL server. Every call changes one row. Linux only.
 
 latency  compares the chain owner -> a -> b -> c with the same three calls made by the owner, as operations and as HTTP requests. The four kinds take
          turns, --transactions times in each of --rounds rounds, after --warm-up turns. It exits with 1 if a median ratio is above 1.3.
@@ -30,6 +29,7 @@ choice   compares an HTTP request that has to ask for an instance first, because
 bodies   sends bodies of 1 to 500 KiB along the chain and back, for --seconds in each measurement, and also measures small transactions beside them.
 bursts   runs so many transactions at once, in each of which a sends 32 parallel requests of 500 KiB to b.
 
+--plain-nats runs three replicas on one NATS server without TLS instead, which is also the set-up with NATS_URL and without nats-server.
 --short changes the defaults to 3 rounds of 40 transactions, 100 turns of warm-up and 1 second.
 `
 
@@ -42,6 +42,7 @@ const { values } = parseArgs({
     'warm-up': { type: 'string' },
     seconds: { type: 'string' },
     bursts: { type: 'string', default: '1,4' },
+    'plain-nats': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
@@ -71,7 +72,9 @@ interface Chain {
   readonly verdict: Verdict
   readonly urls: Readonly<Record<string, string>>
   readonly databaseUrls: readonly string[]
-  /** How many MiB the NATS server has read so far. */
+  /** All processes of the benchmark are these or their descendants. */
+  readonly pids: readonly number[]
+  /** How many MiB the busiest NATS server has read so far. */
   readonly natsMiB: () => number
 }
 
@@ -95,21 +98,25 @@ async function bench(options: Options): Promise<void> {
   if (only === undefined || only === 'bodies') await measureBodies(chain, options.seconds * 1_000)
   if (only === undefined || only === 'bursts') for (const width of options.bursts) await measureBurst(chain, width)
   const after = CpuTimes.read()
-  const foreign = after.machine - before.machine - (after.of(process.pid) - before.of(process.pid))
+  const foreign = after.machine - before.machine - (after.of(...chain.pids) - before.of(...chain.pids))
   const cores = Math.max(0, foreign) / ((performance.now() - startedMs) / 1_000)
   console.log(`Other programs used ${cores.toFixed(2)} cores meanwhile.`)
 }
 
 async function startChain(running: AsyncDisposableStack): Promise<Chain> {
   const { path: logFolder } = running.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-chain-')))
-  const nats = running.use(await startNats())
-  running.use(await startReplicas(nats, logFolder))
+  const coordinators = await startCoordinators(running, logFolder, values['plain-nats'])
   const urls: Record<string, string> = {}
   const databaseUrls: string[] = []
   let next = {}
   for (const name of names.toReversed()) {
     const database = running.adopt(await postgresStore.start(), (started) => started.stop())
-    const environment = { NAME: name, DATABASE_URL: database.url, NATS_URL: nats.url, ...next }
+    const environment = {
+      NAME: name,
+      DATABASE_URL: database.url,
+      NATS_URL: await coordinators.addressFor(name),
+      ...next,
+    }
     const service = new Service({ name, program: 'test/lab/bench/chain-service.ts', environment, logFolder })
     running.defer(() => service.stop())
     await service.start()
@@ -117,11 +124,11 @@ async function startChain(running: AsyncDisposableStack): Promise<Chain> {
     databaseUrls.push(database.url)
     next = { NEXT: name, NEXT_URL: urls[name] }
   }
-  joinHttp(urls)
-  const verdict = running.adopt(await connect({ owner: 'bench', servers: nats.url }), (client) => client.close())
-  const natsMiB = (): number =>
-    nats.pid === undefined ? Number.NaN : Number(/\d+/.exec(readFileSync(`/proc/${nats.pid}/io`, 'utf8'))) / 2 ** 20
-  return { verdict, urls, databaseUrls, natsMiB }
+  const verdict = running.use(await startClient({ servers: await coordinators.addressFor('bench'), calls: urls }))
+  const natsPids = [...coordinators.pids].flatMap(([name, pid]) => (name.startsWith('nats-server') ? [pid] : []))
+  const readMiB = (pid: number): number => Number(/\d+/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))) / 2 ** 20
+  const natsMiB = (): number => (natsPids.length === 0 ? Number.NaN : Math.max(...natsPids.map(readMiB)))
+  return { verdict, urls, databaseUrls, natsMiB, pids: [process.pid, ...natsPids] }
 }
 
 /** Transactions that run at the same time never wait for the same row. */

@@ -3,24 +3,26 @@
  * on PATH. `npm run bench:coordination -- --help`.
  */
 import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { connect, type Verdict } from '@verdict/client'
+import type { Verdict } from '@verdict/client'
 import { Etcd3 } from 'etcd3'
-import { startNats } from '../../../infra/servers/nats.ts'
 import { ended, Guard, lineOf } from '../../../infra/servers/process.ts'
-import { startReplicas } from './coordinators.ts'
+import { startClient } from './client.ts'
+import { startCoordinators } from './coordinators.ts'
 import { Etcd, etcdProgram } from './etcd.ts'
 import { connectEtcd } from './etcd-client.ts'
 
-const usage = `npm run bench:coordination -- [--json] [--seconds 3] [--kills 20]
+const usage = `npm run bench:coordination -- [--json] [--seconds 3] [--kills 20] [--plain-nats]
 
 Prints how long one change of a setting takes, and how many a second get through with 64 in flight; how long it takes to get a free lock,
 and to release it; to hand one over with 100 waiting; and until the next one has it after its holder was killed as \`kill -9\` does, with
 releaseWhen: 'disconnected'. Where etcd is on PATH, its puts by grpc-js stand beside the settings,
 and the lock of the package etcd3 beside the lock.
+Verdict runs as three processes of verdict server.
+--plain-nats runs three replicas on one NATS server without TLS instead, which is also the set-up with NATS_URL and without nats-server.
 --json prints one JSON object a line instead.
 `
 
@@ -29,6 +31,7 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
     seconds: { type: 'string', default: '3' },
     kills: { type: 'string', default: '20' },
+    'plain-nats': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
@@ -41,26 +44,21 @@ if (values.help) process.stdout.write(usage)
 else await bench(Number(values.seconds) * 1_000, Number(values.kills))
 
 async function bench(measureMs: number, kills: number): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'verdict-coordination-'))
-  await using nats = await startNats()
-  const replicas = await startReplicas(nats, folder)
-  const verdict = await connect({ owner: 'bench', servers: nats.url })
-  try {
-    const set = (nth: number): Promise<unknown> => verdict.setting<number>(`s${nth % inFlight}`).set(nth)
-    await repeat(set, inFlight, warmUpMs)
-    printTimes('set, one in flight', await repeat(set, 1, measureMs))
-    printRate(`set, ${inFlight} in flight`, await repeat(set, inFlight, measureMs), measureMs)
-    const lock = async (): Promise<void> => await (await verdict.lock('free')).release()
-    await repeat(lock, 1, warmUpMs)
-    printTimes('lock and release, without contention', await repeat(lock, 1, measureMs))
-    printTimes(`hand-over, ${waiting} waiting`, await handOver(verdict))
-    printTimes("next holder after kill -9, 'disconnected'", await killHolders(verdict, nats.url, kills))
-    await besideEtcd(folder, measureMs)
-  } finally {
-    await verdict.close()
-    await replicas[Symbol.asyncDispose]()
-    rmSync(folder, { recursive: true, force: true })
-  }
+  await using stack = new AsyncDisposableStack()
+  const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-coordination-')))
+  const coordinators = await startCoordinators(stack, folder, values['plain-nats'])
+  const servers = await coordinators.addressFor('bench')
+  const verdict = stack.use(await startClient({ servers }))
+  const set = (nth: number): Promise<unknown> => verdict.setting<number>(`s${nth % inFlight}`).set(nth)
+  await repeat(set, inFlight, warmUpMs)
+  printTimes('set, one in flight', await repeat(set, 1, measureMs))
+  printRate(`set, ${inFlight} in flight`, await repeat(set, inFlight, measureMs), measureMs)
+  const lock = async (): Promise<void> => await (await verdict.lock('free')).release()
+  await repeat(lock, 1, warmUpMs)
+  printTimes('lock and release, without contention', await repeat(lock, 1, measureMs))
+  printTimes(`hand-over, ${waiting} waiting`, await handOver(verdict))
+  printTimes("next holder after kill -9, 'disconnected'", await killHolders(verdict, servers, kills))
+  await besideEtcd(folder, measureMs)
 }
 
 /** Does something again and again, so many at a time. Returns how long each took. */

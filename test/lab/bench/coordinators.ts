@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { NatsServer } from '../../../infra/servers/nats.ts'
+import { type NatsServer, startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { Service } from '../../../infra/shop/service-process.ts'
 import { Fleet } from '../../processes/server/servers.ts'
 import { programIn, root } from './checkout.ts'
@@ -28,6 +28,21 @@ export interface Coordinators extends AsyncDisposable {
   addressFor(service: string): Promise<string>
   /** The process that reports itself as the leader, if there is one. */
   leader(): Promise<Leader | undefined>
+}
+
+/** Whether to run `verdict server`. It needs `nats-server`, and cannot use the server of `NATS_URL`. */
+export function usesServers(isPlainNats: boolean): boolean {
+  return !isPlainNats && !process.env['NATS_URL'] && whyNoNatsServer() === undefined
+}
+
+/** Starts three servers if `usesServers` says so, and otherwise three replicas on one NATS server. The stack stops them again. */
+export async function startCoordinators(
+  stack: AsyncDisposableStack,
+  folder: string,
+  isPlainNats: boolean,
+): Promise<Coordinators> {
+  if (usesServers(isPlainNats)) return stack.use(await startServers())
+  return stack.use(await startReplicas(stack.use(await startNats()), folder))
 }
 
 /** Starts three processes of `verdict server`, each with its own `nats-server`, TLS and tokens. */

@@ -1,13 +1,15 @@
 /** The load: a closed loop of transfers in a separate process, controlled by lines of JSON on its input. */
 
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
 import { createHistogram } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect as connectNats, createInbox } from '@nats-io/transport-node'
-import { ClientError, connect, type Transaction } from '@verdict/client'
+import { ClientError, type Transaction } from '@verdict/client'
 import { createLog, startTelemetry } from '@verdict/telemetry'
 import { accounts as allAccounts, type Bank, type BankName, banks, openingCents } from './bank.ts'
 import { BaselineClient } from './baseline.ts'
+import { startClient } from './client.ts'
 import type { Measured, Round, SnapshotCost, Work } from './generator-process.ts'
 
 /** Resolves to whether it was committed, or to what is measured instead of its milliseconds. */
@@ -72,7 +74,7 @@ async function baseline(): Promise<Running> {
 async function verdict(): Promise<Running> {
   const log = createLog({ name: 'bench', level: 'warn' })
   const telemetry = await startTelemetry({ service: 'bench', version: 'bench', log })
-  const client = await connect({ servers: NATS_URL, owner: 'bench' })
+  const client = await startClient({ servers: NATS_URL })
   const move = (bank: BankName, account: number, cents: number) => client.call<Bank>(bank).move({ account, cents })
   /** It writes the amount that is there, so that the books balance. */
   const readAndWrite = (from: number, to: number, wait: Round['wait'], isLogged: boolean) =>
@@ -89,18 +91,15 @@ async function verdict(): Promise<Running> {
       await tx.on<Bank>('bank-a').move({ account, cents: 0 })
       defer(tx)
     })
-  let nats: ReturnType<typeof connectNats> | undefined // only for the time of deferred calls
   /** Returns the milliseconds from the commit to the end of a deferred call. */
   const deferredMs = async (account: number, bank: BankName): Promise<number> => {
-    nats ??= connectNats({ servers: NATS_URL })
-    const subject = createInbox()
-    const done = Promise.withResolvers<number>()
-    const listening = await nats
-    listening.subscribe(subject, { max: 1, callback: () => done.resolve(performance.now()) })
-    await listening.flush()
-    await writeAtOne(account, (tx) => tx.after<Bank>(bank).touch({ account, announceOn: subject }))
+    await using announcements = createSocket('udp4')
+    await once(announcements.bind(0, '127.0.0.1'), 'listening')
+    const done = once(announcements, 'message').then(() => performance.now())
+    const announceOn = announcements.address().port
+    await writeAtOne(account, (tx) => tx.after<Bank>(bank).touch({ account, announceOn }))
     const committedMs = performance.now()
-    return Math.max(0, (await done.promise) - committedMs)
+    return Math.max(0, (await done) - committedMs)
   }
   const deferLater = (account: number, delayMs: number) => (tx: Transaction) =>
     tx.after<Bank>('bank-a', { delayMs }).touch({ account })
@@ -183,8 +182,7 @@ async function verdict(): Promise<Running> {
       }
     },
     close: async () => {
-      await client.close()
-      await (await nats)?.close()
+      await client.stop()
       await telemetry.stop()
     },
   }

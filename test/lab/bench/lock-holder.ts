@@ -1,6 +1,6 @@
 /** Holds a lock that others may have as soon as this process is gone. */
-import { connect } from '@verdict/client'
+import { startClient } from './client.ts'
 
-const verdict = await connect({ owner: 'bench' })
+const verdict = await startClient()
 await verdict.lock('killed', { releaseWhen: 'disconnected' })
 console.log('holding')

@@ -1,6 +1,6 @@
 /** One bank of the benchmark on MySQL or MariaDB as a process: a participant of Verdict, or driven by hand for the baseline. */
 import { type BankName, banks } from './bank.ts'
-import { defineMysqlBank } from './mysql-bank.ts'
+import { startMysqlBank } from './mysql-bank.ts'
 import { serveMysqlBaseline } from './mysql-baseline.ts'
 
 const { BANK, DATABASE_URL, NATS_URL, SYSTEM } = process.env
@@ -19,6 +19,6 @@ process.once('SIGTERM', () => {
 })
 
 async function serveVerdict(bank: BankName, databaseUrl: string, natsUrl: string): Promise<() => Promise<void>> {
-  const serving = await defineMysqlBank(bank, databaseUrl).serve({ servers: natsUrl })
-  return () => serving.stop()
+  const service = await startMysqlBank(bank, databaseUrl, natsUrl)
+  return () => service.stop()
 }

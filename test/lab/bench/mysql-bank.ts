@@ -1,7 +1,8 @@
 import { tmpdir } from 'node:os'
 import { mysql } from '@verdict/mysql'
-import { defineParticipant, refuse } from '@verdict/participant'
+import { refuse } from '@verdict/participant'
 import { type Connection, createConnection, type ResultSetHeader, type RowDataPacket } from 'mysql2/promise'
+import { startService } from 'verdict'
 import { z } from 'zod'
 import type { MysqlPrograms } from '../../../infra/servers/mysql.ts'
 import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
@@ -13,11 +14,13 @@ const maxConnections = 400
 /** More than a round writes, so that no checkpoint holds up some of them. */
 const logSize = '256M'
 
-/** A bank whose money is in MySQL or MariaDB. It has the operations of a transfer and of reads. */
-export function defineMysqlBank(name: BankName, uri: string) {
-  return defineParticipant({
+/** Starts a bank whose money is in MySQL or MariaDB. It has the operations of a transfer and of reads. */
+export function startMysqlBank(name: BankName, uri: string, servers: string) {
+  return startService({
     name,
-    resource: mysql({ uri, capacity, idleSessionMs }),
+    servers,
+    database: mysql({ uri, capacity, idleSessionMs, strict: true }),
+    signals: [],
     operations: {
       balance: {
         input: z.object({ account: z.number().int() }),

@@ -1,16 +1,16 @@
 /** What a group costs that does nothing: three replicas and NATS. `npm run bench:rest -- --help`. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { startNats } from '../../../infra/servers/nats.ts'
-import { startReplicas } from './coordinators.ts'
+import { startCoordinators } from './coordinators.ts'
 import { type Ran, watchProcesses } from './machine.ts'
 
-const usage = `npm run bench:rest -- [--json] [--seconds 20] [--after 15]
+const usage = `npm run bench:rest -- [--json] [--seconds 20] [--after 15] [--plain-nats]
 
-Starts a group of three replicas and a NATS server, leaves them alone for a while (--after), and prints for each process what it took of
+Starts three processes of verdict server, leaves them alone for a while (--after), and prints for each process what it took of
 a core meanwhile, and its wake-ups per second. Linux only.
+--plain-nats runs three replicas on one NATS server without TLS instead, which is also the set-up with NATS_URL and without nats-server.
 --json prints one JSON object a line instead.
 `
 
@@ -19,6 +19,7 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
     seconds: { type: 'string', default: '20' },
     after: { type: 'string', default: '15' },
+    'plain-nats': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
@@ -27,19 +28,14 @@ if (values.help) process.stdout.write(usage)
 else await bench(Number(values.seconds), Number(values.after))
 
 async function bench(seconds: number, after: number): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'verdict-rest-'))
-  await using nats = await startNats()
-  const replicas = await startReplicas(nats, folder)
-  try {
-    await new Promise((resolve) => setTimeout(resolve, after * 1_000))
-    const ran = await watchProcesses(replicas.pids, seconds)
-    for (const [name, { cores, wakesPerSecond }] of ran) print(name, cores, wakesPerSecond)
-    const sum = (of: keyof Ran): number => [...ran.values()].reduce((all, one) => all + one[of], 0)
-    print('together', sum('cores'), sum('wakesPerSecond'))
-  } finally {
-    await replicas[Symbol.asyncDispose]()
-    rmSync(folder, { recursive: true, force: true })
-  }
+  await using stack = new AsyncDisposableStack()
+  const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-rest-')))
+  const { pids } = await startCoordinators(stack, folder, values['plain-nats'])
+  await new Promise((resolve) => setTimeout(resolve, after * 1_000))
+  const ran = await watchProcesses(pids, seconds)
+  for (const [name, { cores, wakesPerSecond }] of ran) print(name, cores, wakesPerSecond)
+  const sum = (of: keyof Ran): number => [...ran.values()].reduce((all, one) => all + one[of], 0)
+  print('together', sum('cores'), sum('wakesPerSecond'))
 }
 
 function print(name: string, cores: number, wakesPerSecond: number): void {

@@ -50,7 +50,7 @@ export function sumUp(
   add(`the three replicas' CPU for a transfer with ${full} in flight, ms`, verdict.get(full)?.replicasMs)
   add('context switches of the machine for a transfer with one in flight', verdict.get(rare)?.switches, 0)
   add('the same for the floor', baseline.get(rare)?.switches, 0)
-  add('CPU of a group at rest with its NATS server, cores', restCores, 3)
+  add('CPU of a group at rest with NATS, cores', restCores, 3)
   add("bytes in PostgreSQL's log for a branch with 400,000 rows in the journal", walBytes, 0)
   add('median time of a transaction of one service that defers a call, of one without it', keepingRatio)
   add('median time from a commit to the end of a deferred call, ms', callMs)

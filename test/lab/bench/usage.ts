@@ -1,7 +1,7 @@
 import { warmUpTransfers } from './system.ts'
 
 /** The text of `npm run bench -- --help`. */
-export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
+export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--plain-nats] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
 
 The row visible has the default options: the client waits until plain reads see the transfer. The row verdict waits only for the decision (wait: 'decided').
 Prints for each number of transfers in flight: rate, its ratio to the floor's, median and 99th percentile, milliseconds of CPU for a transfer
@@ -10,6 +10,8 @@ each, as medians over the rounds. Beside it a flush probe and the CPU that other
 Then how Verdict stands to its floor in a few lines, with what its group takes at rest, and what a branch writes into PostgreSQL's log while the
 journal is large. --load-only leaves these two out.
 Each system lets so many transfers through before anything is measured (--warm-up): cold code costs up to twice as much.
+Verdict runs as three processes of verdict server, with TLS and tokens. --plain-nats runs three replicas on one NATS server without TLS instead, which is
+also the set-up with --before, --tls or --counts, with NATS_URL, and without nats-server.
 --before also measures a checkout of an older state of this repository, with its packages installed, and prints the ratios of rates and of
 CPU to it: medians over the rounds, with the least and the greatest, each of two turns that follow each other. Its rows are before (wait: 'decided')
 and old visible (the default options).
