@@ -3,7 +3,9 @@ import {
   type InstanceId,
   namespace,
   ownerName,
+  ownerOf,
   participantName,
+  type TransactionId,
   type TransactionNote,
   type TransactionNotes,
 } from '@verdict/protocol'
@@ -101,6 +103,61 @@ test('a picture shows where another leader resumed, missing replies, and replies
     '',
     'Clocks, in ms: old ±?',
     '',
+  ])
+})
+
+/** The notes of an order whose client has asked for the votes. All clocks agree, and the commit request arrives after the first vote was sent. */
+function sealedOrder(...ofStock: readonly TransactionNote[]): readonly string[] {
+  const orders = { participant: participantName('orders'), instance: 'a' as InstanceId }
+  const notes = [
+    { atMs: 15, what: 'relayed', participant: atStock.participant, called: orders.participant, detail: 'orders.note' },
+    { atMs: 15, what: 'commit' },
+    { atMs: 15, what: 'seal', participant: orders.participant },
+    { atMs: 15, what: 'seal', participant: atStock.participant },
+    { atMs: 15, what: 'vote', detail: 'prepared', ...orders, times: [0, 10, 14, 1] },
+    ...ofStock,
+    { atMs: 30, what: 'decide', detail: 'committed' },
+    { atMs: 30, what: 'outcome', detail: 'committed', participant: orders.participant },
+    { atMs: 52, what: 'ack', detail: 'committed', ...orders, times: [30, 31, 32] },
+  ]
+  const ofOrders = id(1).replace(`_${ownerOf(id(1))}_`, '_orders_') as TransactionId
+  return drawText(pictureOfNotes({ id: ofOrders, sinceMs: 0, notes }, 'n1'))
+    .split('\n')
+    .slice(2, -3)
+}
+
+const atStock = { participant: participantName('stock'), instance: 'b' as InstanceId }
+
+test('a picture has the commit request and then one row for all seals, even if a seal arrived first', () => {
+  expect(sealedOrder({ atMs: 17, what: 'vote', detail: 'prepared', ...atStock, times: [0, 12, 17, 5] })).toEqual([
+    '     ms    client    orders    stock       n1',
+    '    0.0       │         ●         │         │     first call',
+    '    4.0       │         ┃         ●         │     first call',
+    '    9.0       │         ◀─────────┤         │     called earlier: orders.note',
+    '    9.0       ├─────────────────────────────▶     commit',
+    '    9.0       ├─────────▶─────────▶         │     seal',
+    '   13.0       │         ├───────────────────▶     vote: prepared',
+    '   16.0       │         ┃         ├─────────▶     vote: prepared',
+    '   29.0       │         ┃         ┃         ●     COMMITTED: on a majority of disks',
+    '   29.0       │         ◀───────────────────┤     outcome: committed',
+    '   31.0       │         ├───────────────────▶     applied: committed',
+  ])
+})
+
+test('a picture shows a seal without a reply, and the repeated commit request and the prepare that follow', () => {
+  const lines = sealedOrder(
+    { atMs: 20, what: 'commit' },
+    { atMs: 20, what: 'prepare', participant: atStock.participant },
+    { atMs: 24, what: 'vote', detail: 'prepared', ...atStock, times: [20, 21, 23, 5] },
+  )
+  expect(lines.slice(4, 11)).toEqual([
+    '    9.0       ├─────────────────────────────▶     commit',
+    '    9.0       ├─────────▶         ┃         │     seal',
+    '    9.0       ├───────────────────✕         │     seal (no reply)',
+    '   13.0       │         ├───────────────────▶     vote: prepared',
+    '   19.0       ├─────────────────────────────▶     commit',
+    '   19.0       │         ┃         ◀─────────┤     prepare',
+    '   22.0       │         ┃         ├─────────▶     vote: prepared',
   ])
 })
 

@@ -73,14 +73,17 @@ class Timeline {
     switch (what) {
       case 'commit':
       case 'abort':
-        return [{ kind: 'message', at, arrived: at, from: client, to: leader, text: what }]
+        return [{ kind: 'message', at: this.#sentAt(note), arrived: at, from: client, to: leader, text: what }]
       case 'decided':
         return [{ kind: 'message', at, arrived: at, from: leader, to: client, text: `answer: ${detail}` }]
-      case 'relayed':
+      case 'relayed': {
         // The leader learns of these calls with the commit request, so they are drawn at its time.
+        const sent = this.#sentAt(note)
+        const text = `called earlier: ${detail}`
         return participant && called
-          ? [{ kind: 'message', at, arrived: at, from: participant, to: called, text: `called earlier: ${detail}` }]
+          ? [{ kind: 'message', at: sent, arrived: sent, from: participant, to: called, text }]
           : []
+      }
       case 'seal':
         return participant === undefined ? [] : [this.#seal(note, participant)]
       case 'prepare':
@@ -130,16 +133,31 @@ class Timeline {
     return [...lanes].map(([lane, held]) => ({ kind: 'work', ...held, lane, what: 'locks', text: 'holds locks' }))
   }
 
-  /** The owner's request for a vote. It was sent together with the commit request, and may have arrived before that. */
-  #seal({ atMs }: TransactionNote, participant: ParticipantName): PictureEvent {
-    const message = { kind: 'message', from: this.#client, text: 'seal' } as const
-    const reply = this.#replies.find(
-      (one) => one.participant === participant && one.what === 'vote' && one.times[0] === 0,
-    )
-    if (reply === undefined)
-      return { ...message, at: atMs, to: this.#laneOf(participant, undefined), missing: 'no reply' }
-    const arrived = this.#timeOf(reply.instance, reply.times[1])
-    return { ...message, at: Math.min(atMs, arrived), arrived, to: this.#laneOf(participant, reply.instance) }
+  /** The owner's request for a vote. */
+  #seal(note: TransactionNote, participant: ParticipantName): PictureEvent {
+    const message = { kind: 'message', at: this.#sentAt(note), from: this.#client, text: 'seal' } as const
+    const vote = this.#votesForSeals().find((reply) => reply.participant === participant)
+    if (vote === undefined) return { ...message, to: this.#laneOf(participant, undefined), missing: 'no reply' }
+    const arrived = this.#timeOf(vote.instance, vote.times[1])
+    return { ...message, arrived, to: this.#laneOf(participant, vote.instance) }
+  }
+
+  /**
+   * When the client sent a message, at the latest. The client sends its commit request and then each `seal` at once, so they all left before the first of
+   * them arrived. That is often a `seal`, and the leader notes them only when the commit request arrives.
+   */
+  #sentAt(note: TransactionNote): number {
+    const firstSeal = this.#notes.findIndex(({ what }) => what === 'seal')
+    const request = this.#notes.findLast(({ what }, index) => what === 'commit' && index < firstSeal)
+    const isSentWithSeals = note === request || note.what === 'seal' || note.what === 'relayed'
+    if (request === undefined || !isSentWithSeals) return note.atMs
+    const arrivals = this.#votesForSeals().map(({ instance, times }) => this.#timeOf(instance, times[1]))
+    return Math.min(note.atMs, request.atMs, ...arrivals)
+  }
+
+  /** No leader has asked for these votes, so their first clock reading is 0. */
+  #votesForSeals(): readonly Reply[] {
+    return this.#replies.filter(({ what, times }) => what === 'vote' && times[0] === 0)
   }
 
   #request({ atMs: at, what, detail }: TransactionNote, participant: ParticipantName): PictureEvent {

@@ -75,8 +75,10 @@ export function drawText(drawn: Picture, columns = 100): string {
     .join('\n')
 }
 
+/** If a name such as `orders (client)` is too long, its role remains, because another lane has the name `orders`. */
 function title({ name }: Lane, width: number): string {
-  const short = name.length < width ? name : `${name.slice(0, width - 2)}…`
+  const label = name.length < width ? name : (/ \((client|leader)\)$/.exec(name)?.[1] ?? name)
+  const short = label.length < width ? label : `${label.slice(0, width - 2)}…`
   return short.padStart(Math.floor((width + short.length) / 2)).padEnd(width)
 }
 
