@@ -130,7 +130,7 @@ export const spanNames = {
   snapshot: 'snapshot',
   /** The leader holds a commit back while a snapshot opens. This span lies between `votes` and `decide`. */
   barrier: 'barrier',
-  /** The leader collects votes, from the first `prepare` until the last vote that it needs. */
+  /** The leader collects votes, from when they are requested until the last vote that it needs. */
   votes: 'votes',
   /** The leader records the decision, from proposing the log entry until the entry is applied. */
   decide: 'decide',
@@ -187,7 +187,10 @@ export const methods = {
   look: 'look',
   /** A root span. A participant with branches in doubt requests their outcomes. The span ends when the inquiry is sent. */
   inquiry: 'inquiry',
-  /** The request for one vote, until the vote arrives. The resource's work appears as children of the participant's span. */
+  /**
+   * The request for one vote, until the vote arrives. The resource's work appears as children of the participant's span. If the client has asked for the
+   * vote itself, the participant's span is a child of the client's `coordinator/commit`.
+   */
   prepare: 'prepare',
   /**
    * Delivery of the outcome, until the participant has applied it durably and acknowledged it. This span may end after its parent. A redelivery, or a
