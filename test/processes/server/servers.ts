@@ -48,6 +48,8 @@ export interface StartOptions {
   /** Further options of `verdict server`. */
   readonly args?: readonly string[]
   readonly environment?: Environment
+  /** The arguments with which Node runs the command line. Default: those for this version. */
+  readonly program?: readonly string[]
 }
 
 /** The machines of one installation. No server runs until it is started. */
@@ -139,11 +141,13 @@ export class Machine {
     this.data = data
   }
 
-  start({ secret = this.#fleet.secret, peers = this.#fleet.servers, args = [], environment }: StartOptions = {}): void {
+  start(options: StartOptions = {}): void {
+    const { secret = this.#fleet.secret, peers = this.#fleet.servers, args = [], environment } = options
+    const { program = verdictArguments } = options
     const own = ['--name', this.name, '--peers', peersOf(peers), '--data', this.data, '--founding-wait', '2']
     const health = ['--http-host', '127.0.0.1', '--http-port', String(this.port + 2)]
     const PATH = [dirname(natsProgram()), process.env['PATH']].join(delimiter)
-    const child = spawn(process.execPath, [...verdictArguments, 'server', ...own, ...health, ...args], {
+    const child = spawn(process.execPath, [...program, 'server', ...own, ...health, ...args], {
       env: cleanEnvironment({ PATH, VERDICT_SECRET: secret, ...environment }),
       stdio: ['ignore', 'pipe', 'pipe'],
     })
