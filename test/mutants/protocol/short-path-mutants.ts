@@ -42,6 +42,14 @@ export const shortPathMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R35',
+    fault: 'an instance offers a seal for an idempotency key that will soon expire',
+    package: 'participant',
+    code: 'return !isOld && this.isDecidable(id)',
+    replacement: 'return this.isDecidable(id)',
+    caughtBy: [attack('short-path', 'the leader asks for the votes of an idempotency key that will soon expire')],
+  },
+  {
+    rule: 'R35',
     fault: 'the owner asks for votes while the group is down',
     package: 'client',
     code: ' && group.isResponsive',

@@ -194,6 +194,18 @@ describe('R35: the owner asks for the votes', () => {
     expect(stage.wire.has('vote')).toBe(false)
   })
 
+  test('the leader asks for the votes of an idempotency key that will soon expire', async () => {
+    const stage = await setStage()
+    const id = stage.client.verdict.newId()
+    const { epoch } = parseId(id)
+    const range = { epoch: (epoch + 359) as Epoch, horizon: (epoch - 1) as Epoch }
+    stage.wire.publish(under.news(groupOf(id)), { type: 'announce', term: 1, ...range })
+    await stage.pass(1)
+    const run = stage.client.transfer('alpha', 'beta', { id })
+    expect(await timeOf(stage, run)).toBeLessThan(100)
+    expect([run.result, stage.wire.has('seal'), stage.balances()]).toEqual(['committed', false, moved])
+  })
+
   test('a seal of another owner prepares nothing', async () => {
     const stage = await setStage()
     stage.wire.hold('commit')

@@ -4,6 +4,9 @@ import { BoundedMap } from '@verdict/runtime/internal'
 /** Most groups that are remembered. The transactions of a further one wait for `prepare`. */
 const maxGroups = 64
 
+/** An id of at most this age is never old. A new group has only a few epochs, and an idle client lags behind. */
+const youngEpochs = 6
+
 /** The epochs in which a group decides transactions, as its leader has last reported them. */
 export interface EpochRange {
   readonly epoch: Epoch
@@ -27,5 +30,16 @@ export class GroupEpochs {
     const range = this.#ranges.get(groupOf(id))
     const { epoch } = parseId(id)
     return range !== undefined && range.horizon < epoch && epoch <= range.epoch
+  }
+
+  /**
+   * Whether to offer the owner that it may send `seal`. An idempotency key in the older half of the retention could expire while its `seal` is on the way.
+   * The group could then record no outcome, and the prepared branch would wait for an operator.
+   */
+  offersSeal(id: TransactionId): boolean {
+    const range = this.#ranges.get(groupOf(id))
+    const { epoch } = parseId(id)
+    const isOld = range !== undefined && range.epoch - epoch > Math.max(youngEpochs, epoch - range.horizon)
+    return !isOld && this.isDecidable(id)
   }
 }
