@@ -21,7 +21,8 @@ async function interruptBackup(stopping: AbortController): Promise<ScheduledBack
   Object.assign(process, { argv: [process.execPath, program], execArgv: [] })
   onTestFinished(() => {
     Object.assign(process, { argv, execArgv })
-    timers.mockRestore()
+    // After `mockRestore`, a later `restoreAllMocks` in this process would put the fake `setTimeout` back.
+    vi.restoreAllMocks()
     stopping.abort()
     vi.useRealTimers()
     folder.remove()

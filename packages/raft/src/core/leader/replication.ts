@@ -8,7 +8,7 @@ import { adaptPageSize, takePage } from './page-size.ts'
 import { acknowledged, hasRoom, probeFrom, refused, sent, sentIndexOf } from './progress.ts'
 import { isQuiescent, noteRestReply, planQuiescence, trackIdleTime } from './quiescence.ts'
 import { reachedByVoters } from './quorum.ts'
-import { chooseSpares } from './spare-followers.ts'
+import { chooseSpares, noteMatch } from './spare-followers.ts'
 import { type Leader, type Progress, type RaftState, send } from './state.ts'
 import { completeStateImage, continueStateImage, overtakeChunk, readNextChunk } from './state-image-send.ts'
 import { resign } from './transfer.ts'
@@ -128,7 +128,7 @@ export function sendLoaded(state: RaftState, event: Event & { readonly kind: 'lo
 export function receiveAppendReply(state: RaftState, from: ReplicaId, reply: AppendReply, effects: Effect[]): void {
   const progress = recordReply(state, from, effects)
   if (progress === undefined || !isPossible(state, from, reply, effects)) return
-  if (state.role.kind === 'leader' && reply.matchIndex > progress.matchIndex) progress.matchOrder = ++state.role.matches
+  noteMatch(state, progress, reply.matchIndex)
   acknowledged(progress, reply.receivedIndex, reply.matchIndex)
   if (progress.mode === 'state-image') completeStateImage(state, from, progress, effects)
 }

@@ -1,3 +1,4 @@
+import type { LogIndex } from '../log/entry.ts'
 import { lastIndexOf } from './log.ts'
 import { majorityOf } from './quorum.ts'
 import type { Leader, Progress, RaftState } from './state.ts'
@@ -25,6 +26,12 @@ export function chooseSpares(state: RaftState, role: Leader): ReadonlySet<Progre
     return sparesOf(state, role)
   if ([...role.followers.values()].some(({ nextIndex }) => nextIndex <= lastIndex)) role.sinceBatchMs = 0
   return none
+}
+
+/** Notes which follower has reached an index first. Call it before the progress is updated. */
+export function noteMatch({ role, settings }: RaftState, progress: Progress, matchIndex: LogIndex): void {
+  if (settings.spareBatchMs !== undefined && role.kind === 'leader' && matchIndex > progress.matchIndex)
+    progress.matchOrder = ++role.matches
 }
 
 /** Whether the leader's own disk counts for the majority, and no change needs all followers to be up to date. */
