@@ -55,6 +55,12 @@ export class RequestSocket extends MemorySocket {
     else done(this.#fail(`A request to ${this.#participant} ${fault}`))
   }
 
+  /** Undici closes the socket after each response with an error that no caller sees. Node would format its stack, which is costly, unless it is replaced. */
+  override destroy(error?: NodeJS.ErrnoException): this {
+    if (this.#stage === 'ended' && error?.code === 'UND_ERR_INFO') error.stack = error.message
+    return super.destroy(error)
+  }
+
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     if (this.#stage !== 'ended') {
       const cause = error === null ? '' : ` (${error.message})`
