@@ -3,7 +3,7 @@ import { configurationFile, readConfiguration, settings } from '../../packages/c
 import type { Context } from './context.ts'
 import { cell, code, table } from './markdown.ts'
 
-/** What `startService` call a setting, by its variable. */
+/** What `startService` calls a setting, by its variable. */
 const options = new Map<string, string>([
   ...Object.entries(natsVariables).map(([name, variable]) => [variable, optionFor(name)] as const),
   ...Object.entries(placeVariables).map(([name, variable]) => [variable, code(name)] as const),
@@ -25,7 +25,7 @@ export function writeSettings([kind]: readonly string[], { page }: Context): str
       const program = isShared ? [options.get(variable) ?? ''] : []
       return [code(variable), ...program, codeOrNone(flag.split(' ')[0]), codeOrNone(key), value, cell(what, page)]
     })
-  const program = isShared ? ['`connect` and `serve`'] : []
+  const program = isShared ? ['`startService`'] : []
   return table(['variable', ...program, 'command line', "replica's file", 'default', ''], rows)
 }
 

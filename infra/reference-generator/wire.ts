@@ -18,7 +18,7 @@ import { group, instance, nonce, owner, participant, replica, token } from '../.
 import { outcome } from '../../packages/protocol/src/model/outcome.ts'
 import { branchResults, payload } from '../../packages/protocol/src/model/payload.ts'
 import { reason } from '../../packages/protocol/src/model/reason.ts'
-import { clockMs, durationMs } from '../../packages/protocol/src/model/schema.ts'
+import { clockMs, durationMs, requestNumber } from '../../packages/protocol/src/model/schema.ts'
 import { trace } from '../../packages/protocol/src/model/trace.ts'
 import { vote } from '../../packages/protocol/src/model/vote.ts'
 import type { Context } from './context.ts'
@@ -50,7 +50,7 @@ const shared: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   'model/branch-list': { digest, list, branchOperations },
   'model/outcome': { outcome },
   'model/payload': { payload, branchResults },
-  'model/schema': { clockMs, durationMs },
+  'model/schema': { clockMs, durationMs, requestNumber },
   'model/decision-record': {
     note,
     hazardKind,
@@ -73,11 +73,25 @@ const names = new Map(
 
 /** Names for the limits that many fields have. */
 const shortForms: ReadonlyMap<string, string> = new Map([
+  ['`true` or `false`', 'boolean'],
   ['whole number from 0 on', 'natural'],
+  ['whole number from 1 on', 'positive'],
+  ['whole number from 1 to 1024', 'smallNumber'],
+  ['whole number from 1 to 255', 'format'],
+  ['whole number from 0 to 100000000', 'count'],
+  ['key, as lock/stock', 'place'],
+  ['text of 0 to 128 characters', 'lockText'],
   ['text of 1 to 64 characters', 'shortText'],
   ['text of 1 to 1000 characters', 'longText'],
   ['whole number from 0 to 1200000', 'budgetMs'],
   ['1 to 65536 bytes, or up to 524288 bytes of HTTP', 'body'],
+])
+
+/** The common fields that are not named after their types. */
+const typesOfCommonFields: ReadonlyMap<string, string> = new Map([
+  ['horizon', 'epoch'],
+  ['leftMs', 'budgetMs'],
+  ['session', 'natural'],
 ])
 
 /** Messages by their names, each with a heading, its doc comment and its fields. */
@@ -91,7 +105,7 @@ export function writeMessages(chosen: readonly string[], context: Context): stri
     if (schema === undefined || field === undefined) throw new Error(`there is no message ${name}`)
     const rows = read(schema).inner.map((row) => ({ ...row, field: row.field.slice(1) }))
     const body = rows.length === 0 ? 'Its only field is `type`.' : fieldTable(code(name), rows, field, context)
-    return `### ${code(name)}\n\n${descriptionOf(field, page)}\n\n${body}`
+    return [`### ${code(name)}`, descriptionOf(field, page), body].filter(Boolean).join('\n\n')
   })
   return sections.join('\n\n')
 }
@@ -129,12 +143,30 @@ function fieldTable(heading: string, rows: readonly Row[], root: Field, { page, 
     )
     return [field, form, since ?? '', meaningOf(found, form, page)]
   })
-  const columns = ['field', 'type and limit', 'since', 'meaning']
   const own = withoutRepetitions(cells, `[${heading}](#${anchorOf(heading)})`, describedFields)
-  const merged = mergeRows(own.map(([path, ...others]) => [code(path), ...others]))
+  const common = own.filter(isCommon).map(([path]) => code(path))
+  const others = mergeRows(
+    own
+      .filter((row) => !isCommon(row))
+      .map(([path, form, since, meaning]) => [since === '' ? code(path) : `${code(path)} (${since})`, form, meaning]),
+  )
   const used = (row: readonly string[]): readonly string[] =>
-    row.filter((_, at) => merged.some((one) => one[at] !== ''))
-  return table(used(columns), merged.map(used))
+    row.filter((_, at) => others.some((one) => one[at] !== ''))
+  return [
+    ...(common.length > 0 ? [`Common fields: ${common.join(', ')}.`] : []),
+    ...(others.length > 0 ? [table(used(['field', 'type', 'meaning']), others.map(used))] : []),
+  ].join('\n\n')
+}
+
+/** Whether the section "Common fields" of the page already says all that this row would say. */
+function isCommon([path, form, since, meaning]: FieldRow): boolean {
+  const name = path.replace(/\?$/, '')
+  const type = typesOfCommonFields.get(name) ?? name
+  return since === '' && meaning === '' && (form === code(type) || form === linkToType(type))
+}
+
+function linkToType(name: string): string {
+  return `[${name}](#type-${name.toLowerCase()})`
 }
 
 /** The declaration of a field, by its path. Of a union one of a member that has it. `since` is absent if it is that of the surrounding map. */
@@ -161,7 +193,8 @@ function find(
 
 /** What a field is, and what each of the words that it may have means. */
 function meaningOf({ doc, members }: Field, form: string, page: string): string {
-  const words = form.startsWith('`') ? [...members] : []
+  const isNamedType = [...names.values()].some((name) => form === code(name))
+  const words = form.startsWith('`') && !isNamedType ? [...members] : []
   const meanings = words.map(([word, about]) => (about.startsWith(code(word)) ? about : `${code(word)}: ${about}`))
   return cell([doc, ...meanings].join(' '), page)
 }
@@ -179,11 +212,13 @@ function read(schema: Schema): Form {
   if (schema instanceof z.ZodUnion)
     return simply(
       optionsOf(schema)
-        .map((option) => refer(option).form)
+        .map((option) => inOneCell(refer(option)))
         .join(', or '),
     )
   if (schema instanceof z.ZodLiteral || schema instanceof z.ZodEnum) return simply(oneOf(wordsOf(schema)))
   if (schema instanceof z.ZodBoolean) return simply('`true` or `false`')
+  if (schema instanceof z.ZodNumber && schema.isInt)
+    return simply(`whole number from ${schema.minValue} to ${schema.maxValue}`)
   if (schema instanceof z.ZodPipe) {
     const { form, inner } = read(schema.def.in)
     if (!(schema.def.out instanceof z.ZodArray)) return { form, inner }
@@ -192,9 +227,15 @@ function read(schema: Schema): Form {
   }
   // The schema's error for any other value.
   const { error } = z.safeParse(schema, undefined)
-  return simply(
-    (error?.issues[0]?.message ?? '').replace(/^expected (an? )?/, '').replace(/ to 9007199254740991$/, ' on'),
-  )
+  const expected = error?.issues[0]?.message ?? ''
+  if (!expected.startsWith('expected ')) throw new Error(`a schema does not say what it expects: ${expected}`)
+  return simply(expected.replace(/^expected (an? )?/, '').replace(/ to 9007199254740991$/, ' on'))
+}
+
+/** A form together with its fields, for a member of a union that has no `kind`. */
+function inOneCell({ form, inner }: Form): string {
+  const fields = inner.map((row) => `${code(row.field.slice(1))} (${row.form})`)
+  return fields.length === 0 ? form : `${form} with ${fields.join(', ')}`
 }
 
 function simply(form: string): Form {
@@ -209,7 +250,7 @@ function refer(schema: Schema): Form {
     const short = shortForms.get(own.form)
     return short === undefined ? own : simply(code(short))
   }
-  return simply(read(schema).inner.length === 0 ? `\`${name}\`` : `[${name}](#type-${name.toLowerCase()})`)
+  return simply(read(schema).inner.length === 0 ? code(name) : linkToType(name))
 }
 
 function readField([key, schema]: [string, Schema]): readonly Row[] {
