@@ -1,4 +1,4 @@
-import { attack } from '../mutant.ts'
+import { attack, test } from '../mutant.ts'
 import type { ProtocolMutant } from './rule.ts'
 
 /** The owner asks for the votes, and the branches report to it (rules R35, R36). */
@@ -14,6 +14,16 @@ export const shortPathMutants: readonly ProtocolMutant[] = [
         'short-path',
         'no vote is requested if the commit request cannot be sent, because the caller learns that nothing took effect',
       ),
+    ],
+  },
+  {
+    rule: 'R35',
+    fault: 'the seal for the own branch arrives although the commit request has not left the process',
+    package: 'client',
+    code: 'this.#bus.publish(subject, encodePacket({ request: 0, message }),',
+    replacement: 'this.#publish(subject, encodePacket({ request: 0, message }),',
+    caughtBy: [
+      test('client/local-link', 'a service that is cut off from NATS sends no seal to its own instance (R35)'),
     ],
   },
   {

@@ -68,6 +68,7 @@ export class Inbox {
   readonly counters: AnswerCounters = { malformed: 0, foreign: 0, late: 0 }
   /** Subject of the subscription. */
   readonly filter: string
+  readonly #bus: Bus
   readonly #publish: Bus['publish']
   readonly #subject: string
   readonly #subjectOf: (participant: ParticipantName, instance: InstanceId) => string
@@ -91,6 +92,7 @@ export class Inbox {
     link?: LocalLink,
   ) {
     const token = makeToken<InboxToken>(random.bytes(12))
+    this.#bus = bus
     this.#publish = link?.before(bus) ?? ((subject, payload, options) => bus.publish(subject, payload, options))
     this.#clock = clock
     this.#listeners = listeners
@@ -139,7 +141,8 @@ export class Inbox {
   sendAlong(request: number, subject: string, message: Seal): void {
     this.#instrumentation.sentAlong(request, message)
     const { onNoResponders } = deliveryHandlers(this.#waiting, request, false)
-    this.#publish(subject, encodePacket({ request: 0, message }), { replyTo: this.#subject, onNoResponders })
+    // Never over the local link: a service that is cut off would prepare a branch of which no other process knows (rule R35).
+    this.#bus.publish(subject, encodePacket({ request: 0, message }), { replyTo: this.#subject, onNoResponders })
   }
 
   /** Sends a message that has no reply. */
