@@ -72,3 +72,16 @@ test('every code of a warning is one of `WarningCode`, and each of those is in u
   const codes = (pattern: RegExp) => [...new Set(texts.flatMap((text) => text.match(pattern) ?? []))].toSorted()
   expect(codes(/(?<=code: ')VERDICT_\w+/g)).toEqual(codes(/(?<=^ {2}\| ')VERDICT_\w+/gm))
 })
+
+test('every warning links to its code on the page of errors', () => {
+  const direct = sources('packages/*/src/**/*.ts').flatMap(
+    ({ text }) => text.match(/process\.emitWarning\([\s\S]*?\)$/gm) ?? [],
+  )
+  const isLinked = (call: string): boolean =>
+    call.includes('withLinkToCode(') || /errors\.md#(\w+)[\s\S]*code: '\1'/i.test(call)
+  expect(direct.length).toBeGreaterThan(0)
+  expect(
+    direct.filter((call) => !isLinked(call)),
+    'use `emitWarning` of the package protocol',
+  ).toEqual([])
+})

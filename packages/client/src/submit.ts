@@ -20,7 +20,7 @@ import {
   sealList,
   type TransactionId,
 } from '@verdict/protocol'
-import { type Arguments, callsTo } from '@verdict/protocol/internal'
+import { type Arguments, callsTo, emitWarning } from '@verdict/protocol/internal'
 import { plannedOperation } from './call-queue.ts'
 import { CostCounter } from './core/cost.ts'
 import { ClientError, tooManyBranches } from './core/errors.ts'
@@ -160,7 +160,7 @@ async function submitPlanned<const C extends readonly PlannedCall[]>(
 function warnOfOthers(id: TransactionId): void {
   const message =
     'This id was already committed with different calls, so the new calls did not run. Use a new id for new work.'
-  process.emitWarning(`${id}: ${message}`, { code: 'VERDICT_REUSED_ID' })
+  emitWarning(`${id}: ${message}`, { code: 'VERDICT_REUSED_ID' })
 }
 
 interface PlannedBranch {

@@ -10,7 +10,7 @@ import {
   startStackAtCaller,
   type TransactionId,
 } from '@verdict/protocol'
-import { appendMessage, CommitCallbacks, httpOperation, UnitOfWork } from '@verdict/protocol/internal'
+import { appendMessage, CommitCallbacks, emitWarning, httpOperation, UnitOfWork } from '@verdict/protocol/internal'
 import type { CostCounter } from './core/cost.ts'
 import { type EnlistedBranches, newEnlistedBranches, setRollbackOnly } from './core/enlisted-branches.ts'
 import { appendToMessage, ClientError, TransactionAborted } from './core/errors.ts'
@@ -107,7 +107,7 @@ export class TransactionState {
   fail(error: unknown): unknown {
     startStackAtCaller(error)
     if (error instanceof ClientError && error.code === 'transaction-over')
-      process.emitWarning(`${this.plan.id}: ${error.message}`, { code: 'VERDICT_LOST_CALL' })
+      emitWarning(`${this.plan.id}: ${error.message}`, { code: 'VERDICT_LOST_CALL' })
     this.setRollbackOnly(reasonOf(error))
     return error
   }

@@ -85,9 +85,16 @@ test('the error explains how to show a text that is hidden from customers', () =
 test('messages say what happened and what to do', () => {
   expect(errors.map(({ message }) => message)).toEqual([
     'Transaction main_x was aborted by payments (insufficient-funds): Ada has nothing.',
-    'The outcome of transaction main_x is not known: there was no reply. Run it again with the same id: it takes effect at most once.',
-    'Transaction main_x is committed, but some participants could not apply it: payments: effects-lost (restored). Do not run it again. Inspect it with `verdict txn show` and repair the data manually.',
+    'The outcome of transaction main_x is not known: there was no reply. Run it again with the same id: it takes effect at most once. (See docs/reference/errors.md#in-doubt)',
+    'Transaction main_x is committed, but some participants could not apply it: payments: effects-lost (restored). Do not run it again. Inspect it with `verdict txn show` and repair the data manually. (See docs/reference/errors.md#committed-with-hazards)',
   ])
   expect(new InDoubt(id, 'there was no reply', { kept: false }).message).toContain('verdict.outcome(error.doubt)')
   expect(new InDoubt(id, 'there was no reply', { kept: true, expired: true }).message).toContain('No record is left')
+})
+
+test('an abort links to its reason in the manual, unless the reason comes from the application', () => {
+  const messageFor = (code: string): string => new TransactionAborted(id, { ...reason, code }, true).message
+  expect(messageFor('lock-timeout')).toContain('docs/reference/errors.md#lock-timeout')
+  expect(messageFor('sold-out')).not.toContain('docs/')
+  expect(messageFor('client-aborted')).not.toContain('docs/')
 })

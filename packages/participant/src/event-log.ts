@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { describeError, LogThrottle, reasonCodes, type TransactionId } from '@verdict/protocol'
-import { loggableError } from '@verdict/protocol/internal'
+import { emitWarning, loggableError } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { BoundedMap } from '@verdict/runtime/internal'
 import type { Observer, ParticipantEvent } from './core/observer-event.ts'
@@ -229,7 +229,7 @@ export function guardHandler(participant: string, onEvent: Observer): Observer {
     if (hasWarned) return
     hasWarned = true
     const message = `The onEvent callback of ${participant} failed: ${describeError(error)}. Fix the callback, because an error on the event 'opened' aborts the transaction.`
-    process.emitWarning(message, { code: 'VERDICT_EVENT_HANDLER' })
+    emitWarning(message, { code: 'VERDICT_EVENT_HANDLER' })
   }
   return (event) => {
     try {

@@ -1,3 +1,5 @@
+import { emitWarning } from '@verdict/protocol/internal'
+
 /** An instance that this process serves, from the call of `serve` until it has stopped. */
 interface ServedInstance {
   /** The namespace and the participant's name. */
@@ -75,7 +77,7 @@ export async function stopInstances(): Promise<void> {
 }
 
 function warn(name: string): void {
-  process.emitWarning(
+  emitWarning(
     `This process serves ${name} more than once, so an earlier instance handles some of the calls with its own code. If you use hot reloading, pass the option takeOver: true.`,
     { code: 'VERDICT_SERVED_TWICE' },
   )

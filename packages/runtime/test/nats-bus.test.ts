@@ -400,7 +400,7 @@ test('another program on the port is reported long before the attempt ends', asy
   const servers = `nats://127.0.0.1:${(other.address() as AddressInfo).port}`
   const connecting = connectNats({ servers, name: 'alice' }).catch((error: unknown) => error)
   await until(() => warn.mock.calls.length > 0)
-  const warning = `No connection to NATS at ${servers}: no answer yet. Check the address, and that a server runs there and accepts this login.`
+  const warning = `No connection to NATS at ${servers}: no answer yet. Check the address, and that a server runs there and accepts this login. (See docs/reference/errors.md#verdict_nats)`
   expect(warn.mock.calls).toEqual([[warning, { code: 'VERDICT_NATS' }]])
   for (const socket of sockets) socket.destroy()
   expect(await connecting).toBeInstanceOf(NatsConnectionError)

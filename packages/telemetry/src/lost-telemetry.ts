@@ -9,5 +9,7 @@ export function skipTelemetryWarning(): void {
 export function warnOfLostTelemetry(message: string): void {
   if (isExplained) return
   isExplained = true
-  process.emitWarning(message, { code: 'VERDICT_TELEMETRY_LOST' })
+  process.emitWarning(`${message} (See docs/reference/errors.md#verdict_telemetry_lost)`, {
+    code: 'VERDICT_TELEMETRY_LOST',
+  })
 }

@@ -210,7 +210,7 @@ describe.skipIf(programs === undefined)('TLS to MySQL', () => {
     const uri = urlWith('serverTimezone=UTC&reconnect=true&charset=utf8mb4&timezone=+02:00')
     expect(await protectionOf(mysql({ uri }))).toBe('none')
     expect(warnings.filter((text) => text.includes('serverTimezone'))).toEqual([
-      "The MySQL URL has the parameter serverTimezone, which Verdict's connections ignore.",
+      "The MySQL URL has the parameter serverTimezone, which Verdict's connections ignore. (See docs/reference/errors.md#verdict_address_parameter)",
     ])
     expect(console.error).not.toHaveBeenCalled()
   })

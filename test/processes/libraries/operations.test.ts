@@ -170,7 +170,7 @@ test("each line that takes Prisma's client from follow and sends nothing causes 
 })
 
 const line =
-  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\.$/
+  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\. \(See docs\/reference\/errors\.md#verdict_nothing_sent\)$/
 
 test('code that is deeply nested in an operation finds its session', async () => {
   const database = postgres({ connectionString: testDb.server.url, db: shops.drizzle })

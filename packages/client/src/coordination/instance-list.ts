@@ -1,6 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { type Key, makeKey, maxPermits, type Payload, type Viewed } from '@verdict/protocol'
-import { messageOf } from '@verdict/protocol/internal'
+import { emitWarning, messageOf } from '@verdict/protocol/internal'
 import { pause } from '../abort-signal.ts'
 import { ClientError } from '../core/errors.ts'
 import { claim, namesOf } from './claim.ts'
@@ -70,7 +70,7 @@ export class InstanceList<V> implements Service<V> {
       } catch (error) {
         // A value that another version has written must not hide the other instances.
         const why = messageOf(error)
-        process.emitWarning(`${why} The instance is omitted from the list.`, { code: 'VERDICT_UNREADABLE_VALUE' })
+        emitWarning(`${why} The instance is omitted from the list.`, { code: 'VERDICT_UNREADABLE_VALUE' })
       }
     }
     return { value: instances, fingerprint: String(version) }

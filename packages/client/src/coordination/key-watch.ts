@@ -1,5 +1,5 @@
 import type { Key, Revision, Viewed } from '@verdict/protocol'
-import { messageOf } from '@verdict/protocol/internal'
+import { emitWarning, messageOf } from '@verdict/protocol/internal'
 import { anySignal, pause } from '../abort-signal.ts'
 import { readKey, requestKey } from './read-key.ts'
 import type { SessionManager } from './session-manager.ts'
@@ -123,7 +123,7 @@ export class KeyWatch<T> implements Watch<T> {
       if (next.fingerprint !== this.#view.fingerprint) this.#show(next)
     } catch (error) {
       const why = messageOf(error)
-      process.emitWarning(`${why} The watch keeps the previous value.`, { code: 'VERDICT_UNREADABLE_VALUE' })
+      emitWarning(`${why} The watch keeps the previous value.`, { code: 'VERDICT_UNREADABLE_VALUE' })
     }
   }
 

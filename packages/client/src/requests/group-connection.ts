@@ -1,4 +1,5 @@
 import { cutReason, noLeaderMessage, reasonCodes } from '@verdict/protocol'
+import { emitWarning } from '@verdict/protocol/internal'
 import { type Bus, type NatsOptions, type World, withoutLogins } from '@verdict/runtime'
 import { connectFollowing } from '@verdict/runtime/internal'
 import { appendToMessage, isInDoubt, isTransactionAborted } from '../core/errors.ts'
@@ -54,7 +55,7 @@ export async function waitForGroup<T>(
     const waitedMs = Math.max(100, Math.round((clock.nowMs() - sinceMs) / 100) * 100)
     return noLeaderMessage({ group, namespace, waitedMs, address: bus.address, trouble: bus.trouble?.(sinceMs) })
   }
-  const warning = clock.after(silentMs, () => process.emitWarning(describe(), { code: 'VERDICT_NO_LEADER' }))
+  const warning = clock.after(silentMs, () => emitWarning(describe(), { code: 'VERDICT_NO_LEADER' }))
   const denied = new AbortController()
   const connecting = connectToGroup(AbortSignal.any([denied.signal, ...(signal === undefined ? [] : [signal])]))
   void bus.refusalOf?.(subjects).then((refusal) => refusal && denied.abort(refusal))

@@ -21,6 +21,7 @@ import {
   type Welcome,
 } from '@verdict/protocol'
 import type { LocalInstance } from '@verdict/protocol/internal'
+import { emitWarning } from '@verdict/protocol/internal'
 import type { Timer, World } from '@verdict/runtime'
 import { anySignal, pause } from '../abort-signal.ts'
 import { ClientError } from '../core/errors.ts'
@@ -282,7 +283,7 @@ export class Group {
     if (by.kind !== 'replica' || by.group === this.#sameNamedGroup) return false
     this.#sameNamedGroup = by.group
     const message = `The group ${by.group} replied, but this process first connected to ${this.id}. Either the group was recreated, or two groups have the same name. Restart this process to use the group that replied.`
-    process.emitWarning(message, { code: 'VERDICT_OTHER_GROUP' })
+    emitWarning(message, { code: 'VERDICT_OTHER_GROUP' })
     return false
   }
 }

@@ -19,6 +19,7 @@ import {
   WireError,
 } from '@verdict/protocol'
 import type { Seal } from '@verdict/protocol/internal'
+import { emitWarning } from '@verdict/protocol/internal'
 import type { Bus, BusMessage, Clock, PublishOptions, Subscription, World } from '@verdict/runtime'
 import type { LocalLink } from '@verdict/runtime/internal'
 import { ClientError } from '../core/errors.ts'
@@ -243,7 +244,7 @@ export class Inbox {
     const count = this.#warnings.count(sender, this.#clock.nowMs())
     if (count === undefined) return
     const from = sender === undefined ? '' : ` from ${sender}`
-    process.emitWarning(`A reply${from} cannot be used: ${why}`, { code: 'VERDICT_UNUSABLE_ANSWER' })
+    emitWarning(`A reply${from} cannot be used: ${why}`, { code: 'VERDICT_UNUSABLE_ANSWER' })
   }
 }
 

@@ -1,4 +1,5 @@
 import type { ParticipantName, StoreCondition, StoreFinding } from '@verdict/protocol'
+import { emitWarning } from '@verdict/protocol/internal'
 import {
   type AllowedDurability,
   type ConnectionLimit,
@@ -211,7 +212,7 @@ export async function warnIfShared(connection: Connection, participant: Particip
   const { rows } = await connection.query<{ name: string }>({ text: selectOthers, values: [prefix] })
   const others = rows.filter(({ name }) => !served.has(name)).map(({ name }) => name.slice(prefix.length))
   if (others.length === 0) return
-  process.emitWarning(
+  emitWarning(
     `${participant} works in the database of ${others.join(' and ')}, at ${connection.address}, with the same login. Check that the address was not copied by mistake. ` +
       'If the services share a database on purpose, give each of them a separate role and schema.',
     { code: 'VERDICT_SHARED_DATABASE' },

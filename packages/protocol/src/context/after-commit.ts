@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { describeError } from '../model/describe-error.ts'
 import { kindOf } from '../model/describe-value.ts'
-import { warnOnce } from '../warning.ts'
+import { emitWarning, warnOnce } from '../warning.ts'
 import { type CommitCallbacks, runReported } from './commit-callbacks.ts'
 import { currentContext, currentTransaction, currentUnit } from './current.ts'
 import { loggableError } from './loggable-error.ts'
@@ -82,9 +82,6 @@ function warnIfDetached(): void {
 export function warnOfFailure(error: unknown): void {
   const logged = loggableError(error)
   const detail = error instanceof Error && logged.stack
-  const warning = { code: 'VERDICT_AFTER_COMMIT', ...(detail && { detail }) }
-  process.emitWarning(
-    `An afterCommit callback failed: ${describeError(error instanceof Error ? logged : error)}`,
-    warning,
-  )
+  const warning = { code: 'VERDICT_AFTER_COMMIT', ...(detail && { detail }) } as const
+  emitWarning(`An afterCommit callback failed: ${describeError(error instanceof Error ? logged : error)}`, warning)
 }

@@ -11,6 +11,11 @@ export function appendMessage(text: string, addition: string): string {
   return `${text}${/[.?!]$/.test(text) ? '' : '.'} ${addition}`
 }
 
+/** Adds the section of the manual that explains a code. It adds no full stop, because a message may end with SQL or a command that the reader copies. */
+export function withLinkToCode(message: string, code: string): string {
+  return `${message} (See docs/reference/errors.md#${code.toLowerCase()})`
+}
+
 /** An error with everything inside it, from the outside in: its `cause`, and the `errors` of an AggregateError. Each appears once. */
 export function errorsWithin(error: unknown): readonly unknown[] {
   const found = new Set<unknown>([error])
