@@ -1,5 +1,5 @@
 import { natsVariables, placeVariables } from '@verdict/runtime'
-import { configurationFile, readConfiguration, settings } from '../../packages/cli/src/replica/configuration.ts'
+import { configurationFile, readConfiguration, settings } from '../../packages/server/src/replica/configuration.ts'
 import type { Context } from './context.ts'
 import { cell, code, table } from './markdown.ts'
 

@@ -1,14 +1,8 @@
-import { attack, type Catcher, type Mutant, test } from './mutant.ts'
-
-const cliTest = (file: string, name: string): Catcher => ({
-  kind: 'test',
-  file: `packages/cli/test/${file}.test.ts`,
-  name,
-})
+import { attack, type Mutant, test } from './mutant.ts'
 
 /** A rule of `nextStep` or `mergeCounts`, and the end of the title of its test. */
 function rule(fault: string, code: string, replacement: string, title: string): Mutant {
-  return { fault, package: 'cli', code, replacement, caughtBy: [cliTest('server/next-step', title)] }
+  return { fault, package: 'server', code, replacement, caughtBy: [test('server/next-step', title)] }
 }
 
 /** Servers form one group, and no replica runs on a store that has gone back in time. */
@@ -154,25 +148,25 @@ export const formingMutants: readonly Mutant[] = [
   ),
   {
     fault: 'two stores that do not list each other are taken for a restore',
-    package: 'cli',
+    package: 'server',
     code: 'if (membersOf(me).some((id) => membersOf(other).includes(id))) return undefined',
     replacement:
       "if (lists(me, other) || lists(other, me)) return undefined\n  return { code: 'restored-beside-old', peer: other.name, restored: 'own', epoch: 1 }",
-    caughtBy: [cliTest('server/forming-search', 'by themselves after crashes and single losses')],
+    caughtBy: [test('server/forming-search', 'by themselves after crashes and single losses')],
   },
   {
     fault: 'a server advises emptying the volumes while its group is still forming',
-    package: 'cli',
+    package: 'server',
     code: 'isLeaderless && !mayGetLeader(facts)',
     replacement: 'isLeaderless',
-    caughtBy: [cliTest('server/forming-search', 'by themselves after crashes and single losses')],
+    caughtBy: [test('server/forming-search', 'by themselves after crashes and single losses')],
   },
   {
     fault: 'a store that has not applied the log reports that its group was never restored',
-    package: 'cli',
+    package: 'server',
     code: '(restoreEpochOf(store) ?? 0) : undefined',
     replacement: '(restoreEpochOf(store) ?? 0) : 0',
-    caughtBy: [cliTest('server/volume', 'before it has applied the log')],
+    caughtBy: [test('cli/server-volume', 'before it has applied the log')],
   },
   rule(
     'a server runs a store that is marked as an old copy',
@@ -200,31 +194,31 @@ export const formingMutants: readonly Mutant[] = [
   ),
   {
     fault: 'a store with a log is set aside if its manifest is missing',
-    package: 'cli',
+    package: 'server',
     code: 'const isBlank = store.lastIndex === 0',
     replacement: 'const isBlank = true',
-    caughtBy: [cliTest('server/volume', 'if the manifest is deleted')],
+    caughtBy: [test('cli/server-volume', 'if the manifest is deleted')],
   },
   {
     fault: 'a volume with a store in another folder counts as empty',
-    package: 'cli',
+    package: 'server',
     code: 'other !== undefined && group === undefined',
     replacement: 'false',
-    caughtBy: [cliTest('server/volume', 'is not taken for empty')],
+    caughtBy: [test('cli/server-volume', 'is not taken for empty')],
   },
   {
     fault: 'a new store overwrites one that was put in place meanwhile',
-    package: 'cli',
+    package: 'server',
     code: 'if (existsSync(store))\n',
     replacement: 'if (false)\n',
-    caughtBy: [cliTest('server/volume', 'another process has put in place')],
+    caughtBy: [test('cli/server-volume', 'another process has put in place')],
   },
   {
     fault: 'a replica starts again on a store that a participant has shown to be old',
-    package: 'cli',
+    package: 'server',
     code: 'if (isMarkedOutdated(path)) throw new OutdatedStoreError(path)\n  const identity',
     replacement: 'const identity',
-    caughtBy: [cliTest('replica/process', 'and does not start again')],
+    caughtBy: [test('cli/replica/process', 'and does not start again')],
   },
   {
     fault: 'a lone replica keeps leading on an old copy of its store',

@@ -37,8 +37,8 @@ export interface Mutant {
 
 /** A test of a package, by package and name of its file, without `.test.ts`, and the end of its own name. */
 export function test(file: string, name: string): Catcher {
-  const [home = '', part = ''] = file.split('/')
-  return { kind: 'test', file: `packages/${home}/test/${part}.test.ts`, name }
+  const [home = '', ...path] = file.split('/')
+  return { kind: 'test', file: `packages/${home}/test/${path.join('/')}.test.ts`, name }
 }
 
 /** An attack on the whole system, by the name of its file and the end of its own name. */

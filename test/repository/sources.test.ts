@@ -29,14 +29,14 @@ const rules: readonly Rule[] = [
   {
     rule: 'a library writes no log; the command line, and what sets a service up, may',
     files: 'packages/*/src/**/*.ts',
-    except: /^packages\/(cli|telemetry)\//,
+    except: /^packages\/(cli|server|telemetry)\//,
     broken: ({ text }) => importsOf(text).includes('pino') || /\bconsole\.\w+\(/.test(withoutComments(text)),
     example: { text: "console.log('committed')" },
   },
   {
     rule: "a library uses the timers that its timers.ts took when it loaded, not the fake ones of a user's test",
     files: 'packages/*/src/**/*.ts',
-    except: /^packages\/(cli|telemetry)\/|\/(simulated|crash-kit)\/|\/timers\.ts$/,
+    except: /^packages\/(cli|server|telemetry)\/|\/(simulated|crash-kit)\/|\/timers\.ts$/,
     broken: ({ text }) =>
       !importsOf(text).some((from) => from.endsWith('/timers.ts')) &&
       /(?<![.\w'])(set(Timeout|Interval|Immediate)|queueMicrotask|(performance|Date)\.now)\b(?!')/.test(

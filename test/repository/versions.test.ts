@@ -40,6 +40,11 @@ test('protocol has its version as a constant, by which copies in one process rec
   expect(sources('packages/protocol/src/version.ts')[0]?.text).toContain(`export const version = '${version}'`)
 })
 
+test('a server reports the version of its package', () => {
+  const { version } = JSON.parse(sources('packages/server/package.json')[0]?.text ?? '{}') as { version: string }
+  expect(sources('packages/server/src/version.ts')[0]?.text).toContain(`export const version = '${version}'`)
+})
+
 test('client and log are among them', () => {
   expect(names).toEqual(expect.arrayContaining(['client', 'raft']))
 })

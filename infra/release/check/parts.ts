@@ -153,7 +153,7 @@ export const parts: readonly Part[] = [
       count: countRuns,
     })),
   ),
-  batches('simulate-forming', 'seeds', 200, seededTest('packages/cli/test/server/forming-search', 'FORMING_SEEDS')),
+  batches('simulate-forming', 'seeds', 200, seededTest('packages/server/test/forming-search', 'FORMING_SEEDS')),
   {
     name: 'properties',
     unit: 'tests',

@@ -1,8 +1,7 @@
 import { type GroupId, groupName } from '@verdict/protocol'
 import type { Random } from '@verdict/runtime'
+import { findGroup, type GroupClient } from '@verdict/server'
 import type { ConnectionOptions, withGroupClient } from './requests/connection.ts'
-import { findGroup } from './requests/group.ts'
-import type { GroupClient } from './requests/group-client.ts'
 import { escapeControlCharacters } from './terminal/control-characters.ts'
 import type { Terminal } from './terminal/terminal.ts'
 

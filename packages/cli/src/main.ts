@@ -9,7 +9,7 @@ if (!('withResolvers' in Promise)) {
   process.exitCode = 1
 }
 // Telemetry has to start before any module of the coordinator is loaded.
-else if (args.length === 1 && args[0] === 'replica') void import('./replica/main.ts')
+else if (args.length === 1 && args[0] === 'replica') void import('./replica-main.ts')
 else void runCommand()
 
 async function runCommand(): Promise<void> {
@@ -24,7 +24,7 @@ async function runCommand(): Promise<void> {
       import('./requests/connection.ts'),
       import('./program.ts'),
       import('./terminal/terminal.ts'),
-      import('./replica/configuration.ts'),
+      import('@verdict/server'),
     ])
   // `verdict replica` reads the file itself, and may be given another one.
   if (args[0] !== 'replica') Object.assign(process.env, withFileOf(process.env))

@@ -17,10 +17,10 @@ import { namespace, ownerName, type Reconfigured, subjects } from '@verdict/prot
 import { identifyLmdbStore, type ReplicaId } from '@verdict/raft'
 import { systemClock, systemRandom } from '@verdict/runtime'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { hasName, nameOf, newReplicaId } from '../../server/src/replica/replica-id.ts'
+import type { GroupClient } from '../../server/src/requests/group-client.ts'
 import { addReplica } from '../src/commands/add-replica.ts'
 import { usersOf } from '../src/commands/permissions.ts'
-import { hasName, nameOf, newReplicaId } from '../src/replica/replica-id.ts'
-import type { GroupClient } from '../src/requests/group-client.ts'
 import { group, manifest } from './fake-group.ts'
 
 let folder: string

@@ -12,9 +12,9 @@ import { callKey, decodeCallsRequest, maxCallsPerPage } from '@verdict/protocol/
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { GroupClient } from '../../server/src/requests/group-client.ts'
 import type { CallList } from '../src/commands/call-list.ts'
 import { runProgram } from '../src/program.ts'
-import { GroupClient } from '../src/requests/group-client.ts'
 
 const resource = memoryResource()
 let store: DeferredCallStore

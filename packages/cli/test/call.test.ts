@@ -3,8 +3,8 @@ import { namespace, ownerName } from '@verdict/protocol'
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { GroupClient } from '../../server/src/requests/group-client.ts'
 import { runProgram } from '../src/program.ts'
-import { GroupClient } from '../src/requests/group-client.ts'
 
 const resource = memoryResource()
 /** Whether the COMMIT of a deferred call, or of its undo, has no reply. */

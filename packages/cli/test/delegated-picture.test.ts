@@ -4,12 +4,12 @@ import { type Commit, decodePacket, namespace, ownerName, type TransactionId } f
 import { maxDelegatedInCommit } from '@verdict/protocol/internal'
 import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { expect, test } from 'vitest'
+import { GroupClient } from '../../server/src/requests/group-client.ts'
 import { overrideMembers } from '../../testing/src/crash-kit/tapped-participant.ts'
 import { pictureOfNotes } from '../src/picture/notes.ts'
 import { drawSvg } from '../src/picture/svg.ts'
 import { drawText } from '../src/picture/text.ts'
-import { readNotes } from '../src/requests/group.ts'
-import { GroupClient } from '../src/requests/group-client.ts'
+import { readNotes } from '../src/requests/records.ts'
 
 const many = Array.from({ length: maxDelegatedInCommit + 1 }, (_, n) => `op${n}`)
 

@@ -29,10 +29,10 @@ import {
 import type { ActivitySummary, ServiceSurvey } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 import { SeededRandom, Simulation } from '@verdict/runtime/simulated'
+import type { ExitCode } from '../../server/src/process/exit-codes.ts'
+import { GroupClient } from '../../server/src/requests/group-client.ts'
 import type { CommandContext } from '../src/command-context.ts'
 import { runProgram } from '../src/program.ts'
-import { GroupClient } from '../src/requests/group-client.ts'
-import type { ExitCode } from '../src/terminal/exit-codes.ts'
 
 export const nowMs: number = Date.parse('2026-03-01T10:21:00.000Z')
 

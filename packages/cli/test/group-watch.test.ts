@@ -1,9 +1,9 @@
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
+import { GroupClient } from '../../server/src/requests/group-client.ts'
 import { GroupWatch, type GroupWatchOptions } from '../src/console/group-watch.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import type { Observation } from '../src/findings/observation.ts'
-import { GroupClient } from '../src/requests/group-client.ts'
 import { FakeGroup } from './fake-group.ts'
 import { situations } from './situations.ts'
 

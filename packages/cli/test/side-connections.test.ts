@@ -2,9 +2,9 @@ import { answerSubject, decodePacket, encodePacket, namespace, ownerName, subjec
 import { type Bus, noopBus } from '@verdict/runtime'
 import { Simulation } from '@verdict/runtime/simulated'
 import { expect, test, vi } from 'vitest'
-import { requestStatus } from '../src/requests/group.ts'
-import { GroupClient } from '../src/requests/group-client.ts'
-import { SideConnections } from '../src/requests/side-connections.ts'
+import { requestStatus } from '../../server/src/requests/group.ts'
+import { GroupClient } from '../../server/src/requests/group-client.ts'
+import { SideConnections } from '../../server/src/requests/side-connections.ts'
 import { FakeGroup, group } from './fake-group.ts'
 
 /** Requests the status of n1, and returns whether it answered, and whether the side connections were used. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test, vi } from 'vitest'
-import { moveIntoPlace, withStagingFolder } from '../src/terminal/staging-folder.ts'
+import { moveIntoPlace, withStagingFolder } from '../../server/src/store/staging-folder.ts'
 
 const flushed = vi.hoisted((): string[] => [])
 vi.mock('@verdict/runtime', async (original) => ({
@@ -21,7 +21,7 @@ const made = (): string => {
 
 test('a staging folder is removed when its command is interrupted', async () => {
   const draft = made()
-  const module = pathToFileURL(join(import.meta.dirname, '../src/terminal/staging-folder.ts')).href
+  const module = pathToFileURL(join(import.meta.dirname, '../../server/src/store/staging-folder.ts')).href
   const program = `import { withStagingFolder } from '${module}'
     setInterval(() => {}, 1000)
     await withStagingFolder(${JSON.stringify(draft)}, () => new Promise(() => console.log('copying')))`

@@ -13,10 +13,10 @@ import { systemRandom } from '@verdict/runtime'
 import { SeededRandom } from '@verdict/runtime/simulated'
 import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { GroupClient } from '../../server/src/requests/group-client.ts'
 import { pictureOfNotes } from '../src/picture/notes.ts'
 import { drawText } from '../src/picture/text.ts'
 import { runProgram } from '../src/program.ts'
-import { GroupClient } from '../src/requests/group-client.ts'
 import { id } from './samples.ts'
 
 const reserve = (amount: number, { table }: SimulatedSession) => table.add('reserved', amount, { min: 0 })

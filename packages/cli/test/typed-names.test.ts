@@ -1,7 +1,7 @@
 import { ownerName, participantName } from '@verdict/protocol'
 import { callKey, deferredCallKey, passedKey } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
-import { typedCallKey } from '../src/requests/typed-names.ts'
+import { typedCallKey } from '../src/requests/typed-ids.ts'
 import { id } from './samples.ts'
 
 const sampleId = id(1)

@@ -9,9 +9,9 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { readOrders } from '../../../infra/demo/order.ts'
 import { makeCertificates, makeNkey, makeOperator } from '../../../infra/servers/nats-keys.ts'
 import { readAccess } from '../../runtime/src/nats/access.ts'
+import { readConfiguration } from '../../server/src/replica/configuration.ts'
 import { badValues, normalisedEnv, unknownNames } from '../../telemetry/src/environment.ts'
 import { passwordLines } from '../src/commands/passwords.ts'
-import { readConfiguration } from '../src/replica/configuration.ts'
 import { FakeGroup, manifest } from './fake-group.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-settings-'))

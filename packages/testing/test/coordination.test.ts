@@ -6,7 +6,7 @@ import { type InProcess, memoryResource, type SimulatedSession, startInProcess }
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { runProgram } from '../../cli/src/program.ts'
-import { GroupClient } from '../../cli/src/requests/group-client.ts'
+import { GroupClient } from '../../server/src/requests/group-client.ts'
 
 const money = memoryResource({ balance: 0 })
 const bank = defineParticipant({

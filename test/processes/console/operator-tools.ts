@@ -5,10 +5,10 @@ import { cleanEnvironment, startOptions } from '../../../infra/servers/process.t
 import type { CheckFinding } from '../../../packages/cli/src/findings/check.ts'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../../packages/cli/src/requests/connection.ts'
-import { leaderStatus } from '../../../packages/cli/src/requests/group.ts'
 import { requestDetails } from '../../../packages/cli/src/requests/instances.ts'
 import { version } from '../../../packages/cli/src/version.ts'
 import type { Ended } from '../../../packages/cli/test/replica/replica.ts'
+import { leaderStatus } from '../../../packages/server/src/requests/group.ts'
 import { verdictProgram } from './console-process.ts'
 
 /** A finding as a tool shows it. */

@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 import { vi } from 'vitest'
 import { natsProgram } from '../../../infra/servers/nats.ts'
 import { cleanEnvironment, ended, Guard } from '../../../infra/servers/process.ts'
-import { readPeers } from '../../../packages/cli/src/server/peers.ts'
+import { readPeers } from '../../../packages/server/src/server/peers.ts'
 import { type Fleet, type Machine, verdictArguments } from '../server/servers.ts'
 import { argumentsOfVerdict, type Environment, image } from './files.ts'
 

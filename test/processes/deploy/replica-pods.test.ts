@@ -8,7 +8,7 @@ import { groupIdOf, parseManifest } from '@verdict/coordinator'
 import { openLmdbStore } from '@verdict/raft'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { cleanEnvironment, ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
-import { readConfiguration } from '../../../packages/cli/src/replica/configuration.ts'
+import { readConfiguration } from '../../../packages/server/src/replica/configuration.ts'
 import { chart, hasHelm } from './chart.ts'
 import { deployed, shown } from './files.ts'
 

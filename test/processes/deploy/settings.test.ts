@@ -9,9 +9,9 @@ import {
   readConfiguration,
   serverVariables,
   settings,
-} from '../../../packages/cli/src/replica/configuration.ts'
-import { secretVariable } from '../../../packages/cli/src/server/access/secret.ts'
-import { findSelf, readPeers } from '../../../packages/cli/src/server/peers.ts'
+} from '../../../packages/server/src/replica/configuration.ts'
+import { secretVariable } from '../../../packages/server/src/server/access/secret.ts'
+import { findSelf, readPeers } from '../../../packages/server/src/server/peers.ts'
 import { sources } from '../../repository/sources.ts'
 import { compose, deployed, image, longestStopSeconds, replicas, shown, unit } from './files.ts'
 

@@ -9,7 +9,7 @@ import { systemClock, systemRandom, type World } from '@verdict/runtime'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { runProgram } from '../../../packages/cli/src/program.ts'
-import { GroupClient } from '../../../packages/cli/src/requests/group-client.ts'
+import { GroupClient } from '../../../packages/server/src/requests/group-client.ts'
 import { MemoryBus } from '../../../packages/testing/src/memory-bus.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 

@@ -12,7 +12,7 @@ import type { DecisionRecord, GroupId, TransactionId } from '@verdict/protocol'
 import type { RaftSettings, ReplicaId, StoreIdentity } from '@verdict/raft'
 import { initSimulatedStore, openSimulatedStore, succeedSimulatedStore } from '@verdict/raft/internal'
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
-import { newReplicaId } from '../../../packages/cli/src/replica/replica-id.ts'
+import { newReplicaId } from '../../../packages/server/src/replica/replica-id.ts'
 
 /** So slow a clock does not notice within a script that a majority has fallen silent. */
 const slowClock = 0.01

@@ -1,13 +1,7 @@
-import { parseManifest } from '@verdict/coordinator'
-import { type GroupId, parseGroupId } from '@verdict/protocol'
-import { initLmdbStore, type ReplicaId } from '@verdict/raft'
-import { describeDiskError, type Random } from '@verdict/runtime'
-import { newReplicaId } from '../replica/replica-id.ts'
-import type { GroupClient } from '../requests/group-client.ts'
-import { type AcceptedChange, reconfigure, type WantedChange } from '../requests/members.ts'
-import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
+import type { GroupId } from '@verdict/protocol'
+import type { Random } from '@verdict/runtime'
+import { type GroupClient, joinGroup, type NewReplica } from '@verdict/server'
 import { startCommand } from './start-command.ts'
-import { checkLocation, installStore, type StoreLocation, storeLocation, withStagedStore } from './store-location.ts'
 
 /** What `verdict group add --json` prints. */
 export interface AddedReplica {
@@ -23,60 +17,16 @@ export interface AddedReplica {
   readonly start: string
 }
 
-interface NewReplica {
-  readonly name: string
-  /** Folder of the manifest. The store is in a folder inside it with the name of the replica. */
-  readonly folder: string
-}
-
 /**
- * Adds a replica to a group, and makes its store on this machine (rule R15). The store is moved into place only after the group has added the
- * replica. Its id has a random part, so that an empty store never uses the id of a replica that has voted.
+ * Adds a replica to a group, and returns what an operator needs to start it.
  * @throws CommandError
  */
 export async function addReplica(
   client: GroupClient,
   group: GroupId,
-  { name, folder }: NewReplica,
+  wanted: NewReplica,
   random: Random,
 ): Promise<AddedReplica> {
-  const location = storeLocation(folder, name)
-  await checkLocation(group, location)
-  const replica = newReplicaId(name, random)
-  await withStagedStore(location, async (draft) => {
-    await initLmdbStore({ path: draft, group, replica: replica as ReplicaId, members: [] })
-    const accepted = await requestAdd(client, { group, change: 'add', replica, retryForMs: client.timeoutMs })
-    const manifest = parseManifest(JSON.stringify({ version: 1, ...parseGroupId(group), ...accepted.manifest }))
-    await installStore(draft, location, manifest).catch((cause: unknown) => {
-      throw missingStoreError(replica, location, cause)
-    })
-  })
-  return { group, replica, ...location, start: startCommand({ replica: name, ...location }) }
-}
-
-/** Adds the replica to the group. Each attempt has a new id, so after a missing reply the operator has to check this one. */
-async function requestAdd(client: GroupClient, wanted: WantedChange): Promise<AcceptedChange> {
-  try {
-    return await reconfigure(client, wanted)
-  } catch (cause) {
-    if (!(cause instanceof CommandError) || cause.exitCode !== exitCodes.unknown) throw cause
-    const { group, replica } = wanted
-    throw new CommandError(
-      'unknown',
-      `No leader of ${group} answered. The group may have added ${replica}, but no store was created for it. If \`verdict status\` lists it, ` +
-        `remove it with \`verdict group remove ${replica}\`. If there is still no reply, ` +
-        'check whether NATS lets this owner publish on the subject for operators.',
-      { cause },
-    )
-  }
-}
-
-/** The group has added the replica already, so a failure now leaves a member without a store. */
-function missingStoreError(replica: string, { dataFolder }: StoreLocation, cause: unknown): CommandError {
-  return new CommandError(
-    'failure',
-    `${replica} has joined, but its store could not be moved into place: ${describeDiskError(cause, dataFolder)}. ` +
-      `Remove it with \`verdict group remove ${replica}\`, fix the cause, and add a new replica.`,
-    { cause },
-  )
+  const { replica, ...location } = await joinGroup(client, group, wanted, random)
+  return { group, replica, ...location, start: startCommand({ replica: wanted.name, ...location }) }
 }

@@ -1,13 +1,15 @@
 import { groupName, maxIdsPerMessage, type Unaccounted } from '@verdict/protocol'
+import {
+  CommandError,
+  describeAge,
+  isServerVolume,
+  leaderStatus,
+  replicaName,
+  settings,
+  storeOfMachine,
+} from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
-import { settings } from '../replica/configuration.ts'
-import { replicaName } from '../replica/replica-id.ts'
-import { leaderStatus } from '../requests/group.ts'
-import { storeOfMachine } from '../server/machine-token.ts'
-import { isServerVolume } from '../server/volume.ts'
-import { describeAge } from '../terminal/age.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 import { type RestoredReplica, restoreReplica, type SavedGroup, type SavedReplica, saveGroup } from './backup.ts'
 import { type GroupOptions, jsonOption, minutes, withGroupOptions } from './options.ts'
 import { describeRights, program } from './start-command.ts'

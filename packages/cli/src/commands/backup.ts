@@ -12,14 +12,21 @@ import {
   succeedLmdbStore,
 } from '@verdict/raft'
 import { describeDiskError, type Random } from '@verdict/runtime'
-import { newReplicaId } from '../replica/replica-id.ts'
-import { readManifest } from '../requests/manifest.ts'
+import {
+  CommandError,
+  checkLocation,
+  ignoreMissing,
+  installStore,
+  manifestFile,
+  moveIntoPlace,
+  newReplicaId,
+  readManifest,
+  storeLocation,
+  withStagedStore,
+  withStagingFolder,
+} from '@verdict/server'
 import { checkBackupVersion, groupFolder } from '../snapshots/backup-version.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
-import { ignoreMissing, moveIntoPlace, withStagingFolder } from '../terminal/staging-folder.ts'
-import { manifestFile } from './group-init.ts'
 import { startCommand } from './start-command.ts'
-import { checkLocation, installStore, storeLocation, withStagedStore } from './store-location.ts'
 
 /** The folder inside a backup that has the copy of a replica's store. */
 export const storeFolder = 'store'

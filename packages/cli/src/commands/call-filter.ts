@@ -1,8 +1,8 @@
 import type { CallFilter } from '@verdict/protocol'
 import { maxDueForMs } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
+import { typedName } from '@verdict/server'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { typedName } from '../requests/typed-names.ts'
 
 type State = NonNullable<CallFilter['state']>
 

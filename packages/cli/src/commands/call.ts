@@ -8,11 +8,11 @@ import {
   type ShownCall,
 } from '@verdict/protocol'
 import { transactionOfCall } from '@verdict/protocol/internal'
+import { CommandError, typedName } from '@verdict/server'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
-import { typedCallKey, typedName } from '../requests/typed-names.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
+import { typedCallKey } from '../requests/typed-ids.ts'
 import { changeMatching } from './call-batches.ts'
 import { type FilterOptions, failedOption, filterOf, withFilterOptions } from './call-filter.ts'
 import { type ListOptions, listCalls } from './call-list.ts'

@@ -3,12 +3,10 @@ import { groupName } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import { systemClock, withoutLogins } from '@verdict/runtime'
 import { processClock, withTimeLimit } from '@verdict/runtime/internal'
+import { CommandError, exitCodes, onStopSignal, readManifest } from '@verdict/server'
 import type { Command } from 'commander'
 import type { CommandContext } from '../command-context.ts'
 import type { ConnectedConsole, RunProgram } from '../console/start-console.ts'
-import { readManifest } from '../requests/manifest.ts'
-import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
-import { onStopSignal } from '../terminal/stop-signal.ts'
 import { type GroupOptions, list, port, withGroupOptions } from './options.ts'
 
 interface ConsoleOptions extends GroupOptions {

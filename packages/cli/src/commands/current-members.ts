@@ -1,11 +1,17 @@
 import { groupIdOf } from '@verdict/coordinator'
 import { type GroupName, groupName, parseGroupId } from '@verdict/protocol'
+import {
+  CommandError,
+  findGroup,
+  findReplicas,
+  hasName,
+  isNameCut,
+  type KnownGroup,
+  nameOf,
+  readManifest,
+  requestMembers,
+} from '@verdict/server'
 import type { CommandContext } from '../command-context.ts'
-import { hasName, isNameCut, nameOf } from '../replica/replica-id.ts'
-import { findGroup, findReplicas, type KnownGroup } from '../requests/group.ts'
-import { readManifest } from '../requests/manifest.ts'
-import { requestMembers } from '../requests/members.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 import type { GroupOptions } from './options.ts'
 import type { FoundingMembers } from './permissions.ts'
 

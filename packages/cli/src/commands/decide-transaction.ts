@@ -11,12 +11,11 @@ import {
   type Unaccounted,
 } from '@verdict/protocol'
 import { type DecisionRisk, unconfirmedRisks } from '@verdict/protocol/internal'
+import { CommandError, type GroupClient, noReplyError, typedName } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
-import { findTransaction, findUndecided, readRecord, type TransactionView } from '../requests/group.ts'
-import { type GroupClient, noReplyError } from '../requests/group-client.ts'
-import { typedId, typedName } from '../requests/typed-names.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
+import { findTransaction, findUndecided, readRecord, type TransactionView } from '../requests/records.ts'
+import { typedId } from '../requests/typed-ids.ts'
 import { type DecisionOptions, type RequestOptions, withDecisionOptions, withRequestOptions } from './options.ts'
 import {
   describeNothing,

@@ -1,7 +1,7 @@
+import { describeAge } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { describeHolder, nameOf, readKeys, type ShownClaim, showClaims } from '../requests/keys.ts'
-import { describeAge } from '../terminal/age.ts'
 import { escapeControlCharacters } from '../terminal/control-characters.ts'
 import { table } from '../terminal/table.ts'
 import { addEndCommand } from './lock.ts'

@@ -2,12 +2,8 @@ import { mkdir, mkdtemp, readdir, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { groupIdOf, type Manifest } from '@verdict/coordinator'
 import { initLmdbStore } from '@verdict/raft'
-import { CommandError } from '../terminal/exit-codes.ts'
-import { ignoreMissing, moveIntoPlace, withStagingFolder } from '../terminal/staging-folder.ts'
+import { CommandError, ignoreMissing, manifestFile, moveIntoPlace, withStagingFolder } from '@verdict/server'
 import { startCommand } from './start-command.ts'
-
-/** Name of the manifest's file inside a group's folder. */
-export const manifestFile = 'manifest.json'
 
 /** What `verdict group init --json` prints. */
 export interface MadeGroup {

@@ -6,10 +6,9 @@ import {
   type StatusReport,
   type TroubleKind,
 } from '@verdict/protocol'
+import { describeAge, leaderStatus } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
-import { leaderStatus } from '../requests/group.ts'
-import { describeAge } from '../terminal/age.ts'
 import { table } from '../terminal/table.ts'
 import type { Paint } from '../terminal/terminal.ts'
 import { type GroupOptions, withGroupOptions } from './options.ts'

@@ -1,11 +1,9 @@
 import type { Revision, Viewed } from '@verdict/protocol'
+import { CommandError, describeAge, noReplyError } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
-import { noReplyError } from '../requests/group-client.ts'
 import { describeHolder, nameOf, readKey, readKeys, type ShownClaim, showClaims, typedKey } from '../requests/keys.ts'
-import { describeAge } from '../terminal/age.ts'
 import { escapeControlCharacters } from '../terminal/control-characters.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 import { type Cell, table } from '../terminal/table.ts'
 import type { Paint } from '../terminal/terminal.ts'
 import {

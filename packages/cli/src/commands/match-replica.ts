@@ -1,7 +1,4 @@
-import { hasName, nameOf } from '../replica/replica-id.ts'
-import type { GroupMembers } from '../requests/members.ts'
-import { typedName } from '../requests/typed-names.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
+import { CommandError, type GroupMembers, hasName, nameOf, typedName } from '@verdict/server'
 
 /**
  * Finds a replica by its id or its name.

@@ -1,18 +1,20 @@
 import { groupName, type MemberChange, maxReplicas } from '@verdict/protocol'
-import { type Command, Option } from 'commander'
-import { type CommandContext, print } from '../command-context.ts'
-import { hasName, replicaName } from '../replica/replica-id.ts'
-import { findGroup, requestStatus } from '../requests/group.ts'
-import type { GroupClient } from '../requests/group-client.ts'
 import {
   type AcceptedChange,
+  CommandError,
+  findGroup,
+  type GroupClient,
   type GroupMembers,
+  hasName,
   type RetryOptions,
   reconfigure,
+  replicaName,
   requestMembers,
+  requestStatus,
   waitForLog,
-} from '../requests/members.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
+} from '@verdict/server'
+import { type Command, Option } from 'commander'
+import { type CommandContext, print } from '../command-context.ts'
 import { type AddedReplica, addReplica } from './add-replica.ts'
 import {
   matchAddedReplica,

@@ -1,12 +1,9 @@
 import { maxLabelLength, maxTextLength, type Revision } from '@verdict/protocol'
 import { natsVariables } from '@verdict/runtime'
 import { nameInToken } from '@verdict/runtime/internal'
+import { CommandError, defaultTimeoutMs, tokenOfMachine, typedName } from '@verdict/server'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { ConnectionOptions } from '../requests/connection.ts'
-import { defaultTimeoutMs } from '../requests/group-client.ts'
-import { typedName } from '../requests/typed-names.ts'
-import { tokenOfMachine } from '../server/machine-token.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 
 /** Options of a command that sends requests to a group. */
 export interface RequestOptions extends ConnectionOptions {

@@ -1,7 +1,7 @@
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { messageOf } from '@verdict/protocol/internal'
 import { type Random, readText } from '@verdict/runtime'
-import { CommandError } from '../terminal/exit-codes.ts'
+import { CommandError } from '@verdict/server'
 
 const secretBytes = 24
 

@@ -10,9 +10,7 @@ import {
   type Role,
 } from '@verdict/protocol'
 import { relayOwnerOf } from '@verdict/protocol/internal'
-import { hasName, nameOf } from '../replica/replica-id.ts'
-import { serverOwner, sharedLoginPermissions } from '../server/access/roles.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
+import { CommandError, hasName, nameOf, serverOwner, sharedLoginPermissions } from '@verdict/server'
 
 /** Owner of the commands that log in as a replica, for example inside its container. */
 const commandsOfReplicas = ownerName('replica')

@@ -1,5 +1,5 @@
+import { type ConfigurationOptions, configurationFile, settings } from '@verdict/server'
 import type { Command } from 'commander'
-import { type ConfigurationOptions, configurationFile, settings } from '../replica/configuration.ts'
 
 /** Adds `verdict replica`. */
 export function addReplicaCommand(program: Command): void {
@@ -26,7 +26,7 @@ Example:
   }
   command.action(async (parsed: Readonly<Record<string, string>>) => {
     const options = Object.fromEntries(Object.entries(parsed).map(([name, value]) => [keys.get(name) ?? name, value]))
-    const { start } = await import('../replica/start.ts')
+    const { start } = await import('@verdict/server/start')
     await start(options satisfies ConfigurationOptions)
   })
 }

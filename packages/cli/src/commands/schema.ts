@@ -1,8 +1,8 @@
 import { schemaSql as mysqlSchema } from '@verdict/mysql/internal'
 import { schemaSql as postgresSchema } from '@verdict/postgres/internal'
+import { CommandError } from '@verdict/server'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { CommandContext } from '../command-context.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 
 interface SchemaOptions {
   readonly from: number

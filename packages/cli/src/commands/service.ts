@@ -1,15 +1,12 @@
 import { encodePayload, groupName, participantName } from '@verdict/protocol'
 import { retiredKey } from '@verdict/protocol/internal'
+import { CommandError, describeAge, leaderStatus, typedName } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { assign } from '../requests/assign.ts'
-import { leaderStatus } from '../requests/group.ts'
 import { requestDetails } from '../requests/instances.ts'
 import { describeHolder, nameOf, readKey, readKeys, type ShownClaim, showClaims } from '../requests/keys.ts'
-import { typedName } from '../requests/typed-names.ts'
-import { describeAge } from '../terminal/age.ts'
 import { escapeControlCharacters } from '../terminal/control-characters.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 import { table } from '../terminal/table.ts'
 import {
   type DecisionOptions,

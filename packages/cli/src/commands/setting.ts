@@ -9,12 +9,12 @@ import {
 } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
+import { CommandError } from '@verdict/server'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { assign, type WantedChange } from '../requests/assign.ts'
 import { nameOf, readKey, readKeys, toJson, typedKey, waitForChange } from '../requests/keys.ts'
 import { escapeControlCharacters } from '../terminal/control-characters.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 import { table } from '../terminal/table.ts'
 import { becauseOption, byOption, type GroupOptions, revision, withGroupOptions } from './options.ts'
 

@@ -1,5 +1,5 @@
 import { delimiter, parse } from 'node:path'
-import { defaultHttpPort } from '../replica/configuration.ts'
+import { defaultHttpPort } from '@verdict/server'
 
 /** Options of the command that starts a replica. */
 export interface Started {

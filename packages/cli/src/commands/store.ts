@@ -6,11 +6,9 @@ import {
   participantName,
   type RememberedStore,
 } from '@verdict/protocol'
+import { CommandError, type GroupClient, noReplyError, typedName } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
-import { type GroupClient, noReplyError } from '../requests/group-client.ts'
-import { typedName } from '../requests/typed-names.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 import type { Paint } from '../terminal/terminal.ts'
 import { type DecisionOptions, groupOption, withDecisionOptions } from './options.ts'
 import { type ShownResolution, showResolution } from './transaction.ts'

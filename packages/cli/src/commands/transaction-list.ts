@@ -1,6 +1,6 @@
 import { isOpen, type Outcome, type StatusReport } from '@verdict/protocol'
+import { describeAge } from '@verdict/server'
 import { manualFinishWarning } from '../findings/finding.ts'
-import { describeAge } from '../terminal/age.ts'
 import { table } from '../terminal/table.ts'
 import type { Paint } from '../terminal/terminal.ts'
 import { program } from './start-command.ts'

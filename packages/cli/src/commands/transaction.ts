@@ -10,15 +10,14 @@ import {
   type Reason,
   type Resolution,
 } from '@verdict/protocol'
+import { CommandError, describeAge, leaderStatus } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { pictureOfNotes } from '../picture/notes.ts'
 import { drawSvgFile } from '../picture/svg.ts'
 import { drawText } from '../picture/text.ts'
-import { findTransaction, leaderStatus, readNotes, type TransactionView } from '../requests/group.ts'
-import { typedId } from '../requests/typed-names.ts'
-import { describeAge } from '../terminal/age.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
+import { findTransaction, readNotes, type TransactionView } from '../requests/records.ts'
+import { typedId } from '../requests/typed-ids.ts'
 import { table } from '../terminal/table.ts'
 import type { Paint, Style } from '../terminal/terminal.ts'
 import { type GroupOptions, type RequestOptions, withGroupOptions, withRequestOptions } from './options.ts'

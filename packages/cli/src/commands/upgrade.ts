@@ -1,8 +1,12 @@
 import type { StatusReport } from '@verdict/protocol'
-import { type KnownGroup, requestStatus } from '../requests/group.ts'
-import { type GroupClient, noReplyError } from '../requests/group-client.ts'
-import { requestMembers } from '../requests/members.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
+import {
+  CommandError,
+  type GroupClient,
+  type KnownGroup,
+  noReplyError,
+  requestMembers,
+  requestStatus,
+} from '@verdict/server'
 
 /** What `verdict group upgrade --json` prints. */
 export interface UpgradedGroup {

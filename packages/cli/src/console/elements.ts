@@ -1,5 +1,5 @@
+import { describeAge } from '@verdict/server'
 import { type Markup, markup } from '../markup.ts'
-import { describeAge } from '../terminal/age.ts'
 
 /** An age, whose number and unit stay on one line. */
 export function age(ms: number): string {

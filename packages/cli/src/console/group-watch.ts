@@ -1,5 +1,6 @@
 import type { GroupName, StatusReport } from '@verdict/protocol'
 import type { Clock, Timer } from '@verdict/runtime'
+import { CommandError, findReplicas, GroupClient, type KnownGroup } from '@verdict/server'
 import {
   leaderReport,
   type Observation,
@@ -7,11 +8,8 @@ import {
   observe,
   type Unreachable,
 } from '../findings/observation.ts'
-import { findReplicas, type KnownGroup } from '../requests/group.ts'
-import { GroupClient } from '../requests/group-client.ts'
 import { type LeaderDetails, requestDetails } from '../requests/instances.ts'
 import { membersOf, requestReports } from '../requests/reports.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 
 /** Pause between two requests to the same replica. */
 const pauseMs = 1_000

@@ -1,6 +1,6 @@
+import { exitCodes } from '@verdict/server'
 import type { Subject } from '../findings/finding.ts'
 import { type Markup, markup } from '../markup.ts'
-import { exitCodes } from '../terminal/exit-codes.ts'
 import { type CommandResult, type RunCommand, reasonOf } from './run-command.ts'
 
 /** An operator command that a page offers. */

@@ -1,4 +1,4 @@
-import type { ExitCode } from '../terminal/exit-codes.ts'
+import type { ExitCode } from '@verdict/server'
 
 /** What a command has printed, and how it ended. */
 export interface CommandResult {

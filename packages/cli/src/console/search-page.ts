@@ -1,6 +1,6 @@
 import { describeOutcome, type SearchResult, searchNotes } from '../commands/transaction-search.ts'
 import { type Markup, markup } from '../markup.ts'
-import { idInText } from '../requests/typed-names.ts'
+import { idInText } from '../requests/typed-ids.ts'
 import { type Page, pathOf, writeText } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
 

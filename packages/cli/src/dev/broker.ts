@@ -2,8 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { startBroker } from '@verdict/broker'
 import { envOf, natsVariables } from '@verdict/runtime'
-import { CommandError } from '../terminal/exit-codes.ts'
-import { findNatsServer, startNatsProcess } from './nats-process.ts'
+import { CommandError, findNatsServer, startNatsProcess } from '@verdict/server'
 
 /** Number of ports that are tried, from the wanted one on. */
 const maxPorts = 100

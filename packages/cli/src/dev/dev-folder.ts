@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join, resolve } from 'node:path'
 import { groupIdOf, type Manifest, makeManifest, parseManifest } from '@verdict/coordinator'
 import { OwnedElsewhereError, Ownership, type Random } from '@verdict/runtime'
+import { CommandError } from '@verdict/server'
 import { initGroup } from '../commands/group-init.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 
 /** The wanted group. An omitted number of replicas stays as it is. */
 export interface WantedGroup {

@@ -1,10 +1,9 @@
 import { type Coordinator, groupIdOf, type Manifest, startCoordinator } from '@verdict/coordinator'
 import { openLmdbStore } from '@verdict/raft'
 import { systemClock, systemProcess, systemRandom, type World } from '@verdict/runtime'
+import { EventLog, isMarkedOutdated, markOutdated, OutdatedStoreError } from '@verdict/server'
 import type { Log } from '@verdict/telemetry'
 import type { DecidedTransaction } from '../console/subject-pages.ts'
-import { EventLog } from '../replica/event-log.ts'
-import { isMarkedOutdated, markOutdated, OutdatedStoreError } from '../replica/outdated-store.ts'
 import { version } from '../version.ts'
 import type { DevFolder } from './dev-folder.ts'
 

@@ -1,9 +1,6 @@
 import type { ServerLinks } from '@verdict/protocol/internal'
-import { hasName, nameOf } from '../replica/replica-id.ts'
+import { hasName, heardMs, nameOf } from '@verdict/server'
 import { leaderReport, type Observation } from './observation.ts'
-
-/** A server that was heard within this time is running. */
-export const heardMs = 3_000
 
 /** A link is broken after this silence. It is longer than `heardMs`, because the peers of a server that has stopped do not report at the same moment. */
 const brokenMs = 5_000

@@ -1,5 +1,5 @@
 import type { StatusReport } from '@verdict/protocol'
-import { nameOf } from '../replica/replica-id.ts'
+import { nameOf } from '@verdict/server'
 import { type Finding, gracePeriodMs, list, manualFinishWarning, type SuggestedCommand } from './finding.ts'
 import { cutFrom, networkOf } from './network.ts'
 import type { Observation, ObservedReplica } from './observation.ts'

@@ -1,5 +1,5 @@
 // How many more replicas may fail before the group stops, and why that is fewer than planned.
-import { hasName } from '../replica/replica-id.ts'
+import { hasName } from '@verdict/server'
 import { count, type Finding, list } from './finding.ts'
 import { canLead, type Network, networkOf } from './network.ts'
 import { leaderReport, type Observation, type ObservedReplica } from './observation.ts'

@@ -1,6 +1,5 @@
 import { type GroupId, type Key, minLeaseMs, type Revision, type SessionOperation } from '@verdict/protocol'
-import { CommandError } from '../terminal/exit-codes.ts'
-import { type GroupClient, noReplyError } from './group-client.ts'
+import { CommandError, type GroupClient, noReplyError } from '@verdict/server'
 
 /** Without a value the setting is deleted. */
 export type WantedChange = Pick<Extract<SessionOperation, { kind: 'set' }>, 'value' | 'order'>

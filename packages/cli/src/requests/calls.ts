@@ -13,9 +13,7 @@ import {
   reasonCodes,
 } from '@verdict/protocol'
 import type { CallPage, CallSearch } from '@verdict/protocol/internal'
-import { CommandError } from '../terminal/exit-codes.ts'
-import { type GroupClient, noReplyError } from './group-client.ts'
-import { typedName } from './typed-names.ts'
+import { CommandError, type GroupClient, noReplyError, typedName } from '@verdict/server'
 
 // The requests of the `verdict call` commands.
 

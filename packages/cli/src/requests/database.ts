@@ -1,9 +1,9 @@
 import { examineServer, faultInAddress, honouringClient, tlsOfClient, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
+import { CommandError } from '@verdict/server'
 import type { Client } from 'pg'
 import type { ExaminedDatabase } from '../findings/check.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 
 /** A server that takes longer is a finding. */
 const timeoutMs = 5_000

@@ -1,9 +1,7 @@
 import type { GroupId, StatusReport } from '@verdict/protocol'
 import { sleep } from '@verdict/runtime/internal'
+import { CommandError, type GroupClient, requestStatus } from '@verdict/server'
 import type { Observation } from '../findings/observation.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
-import { requestStatus } from './group.ts'
-import type { GroupClient } from './group-client.ts'
 import { listKeys, readKey } from './keys.ts'
 
 /** Pause between two requests while instances are answering. */

@@ -11,7 +11,7 @@ import {
   type Viewed,
 } from '@verdict/protocol'
 import { envText } from '@verdict/runtime'
-import { type GroupClient, type GroupReply, noReplyError } from './group-client.ts'
+import { type GroupClient, type GroupReply, noReplyError } from '@verdict/server'
 
 /**
  * Makes a key of a typed name. These names may have capitals.

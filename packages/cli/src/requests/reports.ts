@@ -1,7 +1,12 @@
 import { type GroupId, parseGroupId, type StatusReport } from '@verdict/protocol'
-import { CommandError, exitCodes } from '../terminal/exit-codes.ts'
-import { findReplicas, type KnownGroup, requestStatus } from './group.ts'
-import type { GroupClient } from './group-client.ts'
+import {
+  CommandError,
+  exitCodes,
+  findReplicas,
+  type GroupClient,
+  type KnownGroup,
+  requestStatus,
+} from '@verdict/server'
 
 /** The replies of a group's replicas to a request for their status. */
 export interface GroupReports {

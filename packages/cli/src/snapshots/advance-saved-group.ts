@@ -5,8 +5,8 @@ import { type ReplayResult, replayLog } from '@verdict/coordinator/internal'
 import type { LogPosition } from '@verdict/protocol/internal'
 import { identifyLmdbStore, type LogStore, openLmdbStore } from '@verdict/raft'
 import { timers } from '@verdict/runtime'
+import { CommandError } from '@verdict/server'
 import { type SavedReplica, saveGroup, storeFolder, toIsoTime } from '../commands/backup.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 
 // A group that is saved before the snapshot lacks settings that belong to the dumps, and one that is saved after it has commits and settings that the
 // dumps lack. A store cannot be taken back, and copying it takes too long to hold commits meanwhile. So the group is saved before the snapshot, and a

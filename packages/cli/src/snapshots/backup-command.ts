@@ -13,18 +13,22 @@ import {
   type ServiceSurvey,
 } from '@verdict/protocol/internal'
 import { isTokenRefusal } from '@verdict/runtime/internal'
+import {
+  CommandError,
+  findGroup,
+  type GroupClient,
+  moveIntoPlace,
+  permissionError,
+  readManifest,
+  withStagingFolder,
+} from '@verdict/server'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { createStagingFolder, saveGroup } from '../commands/backup.ts'
 import { oldestDecisionMs, replicaToSave, type SaveOptions, withSaveOptions } from '../commands/backup-commands.ts'
 import { type GroupOptions, list, withGroupOptions } from '../commands/options.ts'
 import { connectClient } from '../requests/calls.ts'
-import { findGroup } from '../requests/group.ts'
-import { type GroupClient, permissionError } from '../requests/group-client.ts'
 import { requestServices } from '../requests/instances.ts'
-import { readManifest } from '../requests/manifest.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
-import { moveIntoPlace, withStagingFolder } from '../terminal/staging-folder.ts'
 import { advanceSavedGroup } from './advance-saved-group.ts'
 import { backupFile, backupVersion, groupFolder } from './backup-version.ts'
 import { type DumpSource, openDumpSource, otherStores } from './dump-source.ts'

@@ -6,9 +6,9 @@ import { promisify } from 'node:util'
 import { changeOfDumpedSchemas, changeOfDumpedTables, serverMark, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import { processClock, withTimeLimit } from '@verdict/runtime/internal'
+import { CommandError } from '@verdict/server'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 import { checkLibpqParameters, libpqEnvironment } from './libpq-environment.ts'
 
 /** Reads the server's facts, and turns off the timeouts that would end a session while it keeps a snapshot. */

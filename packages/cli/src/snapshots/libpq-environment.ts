@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import tls from 'node:tls'
 import { parametersOf, tlsOfClient } from '@verdict/postgres/internal'
+import { CommandError } from '@verdict/server'
 import type { Client } from 'pg'
 import type { Tls } from '../findings/tls.ts'
-import { CommandError } from '../terminal/exit-codes.ts'
 
 /** The variable of libpq for each parameter that is passed on as it is. */
 const variables: Readonly<Record<string, string>> = {

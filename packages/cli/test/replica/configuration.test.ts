@@ -3,7 +3,7 @@ import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { ConfigurationError, readConfiguration, settings } from '../../src/replica/configuration.ts'
+import { ConfigurationError, readConfiguration, settings } from '../../../server/src/replica/configuration.ts'
 import { FakeGroup } from '../fake-group.ts'
 
 const needed = {

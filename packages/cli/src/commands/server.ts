@@ -1,0 +1,238 @@
+import { resolve } from 'node:path'
+import { ownerName, participantName } from '@verdict/protocol'
+import { envOf, natsVariables } from '@verdict/runtime'
+import {
+  addressOf,
+  CommandError,
+  type ConfigurationOptions,
+  findSelf,
+  formatSecret,
+  type Holder,
+  makeToken,
+  newestOf,
+  newSecret,
+  readConfiguration,
+  readPeers,
+  readSecrets,
+  secretVariable,
+  serverOwner,
+  serverVariables,
+  settings,
+  storeLocation,
+  tokenRoles,
+  typedName,
+} from '@verdict/server'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { CommandContext } from '../command-context.ts'
+import { list, minutes, seconds } from './options.ts'
+
+/** The settings of a replica that a server has too. */
+const shared = ['group', 'namespace', 'httpHost', 'httpPort', 'logLevel', 'maxStoreSize'] as const
+
+/** Longer than the 15 s that a participant with a prepared branch may pause between two inquiries. */
+const listenSeconds = 20
+
+interface ServerOptions extends Pick<ConfigurationOptions, (typeof shared)[number]> {
+  readonly peers: string
+  readonly data: string
+  readonly name?: string
+  readonly listen?: string
+  readonly nats?: string
+  readonly revoked?: string
+  readonly backups?: string
+  readonly backupEvery: number
+  readonly backupsKept: number
+  readonly foundingWait: number
+}
+
+interface TokenOptions {
+  readonly peers: string
+  readonly role: (typeof tokenRoles)[number]
+  readonly calls?: readonly string[]
+}
+
+function peersOption(): Option {
+  return new Option('--peers <hosts>', 'comma-separated addresses of all servers, each as [NAME=]HOST[:PORT]')
+    .env(serverVariables.peers)
+    .makeOptionMandatory()
+}
+
+/** Adds `verdict server`, `verdict secret` and `verdict token`. */
+export function addServerCommands(program: Command, context: CommandContext): void {
+  program.hook('preSubcommand', () => cleanVariables(process.env))
+  addServerCommand(program)
+  program
+    .command('secret')
+    .description('print a new secret for the servers of one installation')
+    .option('--renew', `print the secret in ${secretVariable} with the present time, so that it may found a group`)
+    .addOption(new Option('--rotate', `print a successor of the secret in ${secretVariable}`).conflicts('renew'))
+    .addHelpText('after', `\nExample:\n  export ${secretVariable}=$(verdict secret)`)
+    .action(({ renew, rotate }: { readonly renew?: true; readonly rotate?: true }) => {
+      const { random, wallMs, terminal } = context
+      const current = (renew ?? rotate) && newestOf(readSecrets(process.env[secretVariable]))
+      const made = current === undefined ? newSecret(random, 1, wallMs()) : newSecret(random, current.generation + 1, 0)
+      terminal.out(`${formatSecret(current && renew ? { ...current, madeMs: wallMs() } : made)}\n`)
+    })
+  program
+    .command('token <name>')
+    .description(
+      `print the value of ${natsVariables.servers} for a service or a person; it needs ${secretVariable}, but no running server`,
+    )
+    .addOption(peersOption())
+    .addOption(new Option('--role <role>', 'what the holder may do').choices(tokenRoles).default(tokenRoles[0]))
+    .option('--calls <names>', 'the only services that it may call', addNames)
+    .addHelpText('after', '\nExample:\n  verdict token orders --peers a,b,c')
+    .action((name: string, options: TokenOptions) => {
+      const addresses = readPeers(options.peers).map((peer) => addressOf(peer))
+      const secrets = readSecrets(process.env[secretVariable])
+      context.terminal.out(`${makeToken(secrets, addresses, holderOf(typedName(name), options), context.wallMs())}\n`)
+    })
+}
+
+/** @throws ProtocolError, CommandError */
+function holderOf(name: string, { role, calls }: TokenOptions): Holder {
+  if (role === 'participant' || role === 'service') participantName(name)
+  if (role !== 'participant') ownerName(name)
+  if (name === serverOwner)
+    throw new CommandError('usage', `The name ${name} is reserved for the servers. Choose another one.`)
+  if (calls !== undefined && (role === 'participant' || role === 'tool'))
+    throw new CommandError(
+      'usage',
+      `A token with the role ${role} cannot call any service. Remove --calls, or choose another role.`,
+    )
+  // A service reaches its own database by a call, too.
+  const own = role === 'service' ? [name] : []
+  return {
+    name,
+    role,
+    calls: calls && [...new Set([...calls.map((each) => participantName(typedName(each))), ...own])],
+  }
+}
+
+function addServerCommand(program: Command): void {
+  const variables = serverVariables
+  const command = program
+    .command('server')
+    .description('run NATS and one replica; the servers form their group, and replace lost volumes, by themselves')
+    .addOption(peersOption())
+    .addOption(
+      new Option('--data <dir>', 'folder on a local disk for the state of this server')
+        .env(variables.data)
+        .argParser(localPath)
+        .makeOptionMandatory(),
+    )
+    .addOption(
+      new Option('--name <name>', 'which of the peers this server is (default: found by host name or address)').env(
+        variables.name,
+      ),
+    )
+    .addOption(
+      new Option('--listen <host>', 'address that NATS listens on (default: all, unless the own host is loopback)').env(
+        variables.listen,
+      ),
+    )
+    .addOption(
+      new Option(
+        '--revoked <file>',
+        'file with a name and a time in each line; earlier tokens of that name are refused',
+      )
+        .env(variables.revoked)
+        .argParser(localPath),
+    )
+    .addOption(
+      new Option('--backups <dir>', 'folder to which the group is saved on a schedule')
+        .env(variables.backups)
+        .argParser(localPath),
+    )
+    .addOption(
+      new Option('--backup-every <minutes>', 'time between two backups')
+        .env(variables.backupEvery)
+        .argParser(minutes)
+        .default(60),
+    )
+    .addOption(
+      new Option('--backups-kept <n>', 'how many backups to keep')
+        .env(variables.backupsKept)
+        .argParser(count)
+        .default(24),
+    )
+    .addOption(
+      new Option('--nats <urls>', 'use these NATS servers instead of starting one; tokens then do not apply')
+        .env(variables.nats)
+        .conflicts(['listen', 'revoked']),
+    )
+    // Only for tests: a shorter wait may miss a service of a lost group.
+    .addOption(new Option('--founding-wait <seconds>').argParser(seconds).default(listenSeconds).hideHelp())
+    .addHelpText(
+      'after',
+      `\nThe secret is read from ${secretVariable}. A server uses the port of its address (default: 4222) and the next one.\n\nExample:\n  verdict server --peers a,b,c --data /data`,
+    )
+  for (const key of shared)
+    command.option(settings[key].flag ?? '', `${settings[key].what} (env: ${settings[key].variable})`)
+  command.action(async (options: ServerOptions) => {
+    const secrets = readSecrets(process.env[secretVariable])
+    const peers = readPeers(options.peers)
+    const self = await findSelf(peers, options.name)
+    const { data, nats, listen, revoked, backups, backupEvery, backupsKept, foundingWait } = options
+    const { manifest, dataFolder } = storeLocation(data, self.name)
+    const given = Object.fromEntries(shared.flatMap((key) => (options[key] === undefined ? [] : [[key, options[key]]])))
+    const own = { replica: self.name, groupFile: manifest, dataFolder, ...(nats !== undefined && { natsUrl: nats }) }
+    const [{ startProcess }, { runServer }] = await Promise.all([
+      import('@verdict/server/start'),
+      import('@verdict/server/run'),
+    ])
+    await startProcess(
+      () => readConfiguration(process.env, { ...given, ...own }),
+      (replica, context) =>
+        runServer(
+          {
+            secrets,
+            peers,
+            self,
+            replica,
+            listen,
+            revoked,
+            data: resolve(data),
+            usesOwnNats: nats !== undefined,
+            backups:
+              backups === undefined
+                ? undefined
+                : { folder: resolve(backups), everyMs: backupEvery * 60_000, kept: backupsKept },
+            listenMs: foundingWait * 1_000,
+          },
+          context,
+        ),
+    )
+  })
+}
+
+/**
+ * Removes the quotes and white space that files of variables leave around the settings of a server, and unsets the empty ones. Commander reads them as they
+ * are, so `VERDICT_DATA="/data"` would name a folder in the working directory instead of the volume.
+ */
+function cleanVariables(environment: NodeJS.ProcessEnv): void {
+  const cleaned = envOf(environment)
+  for (const name of Object.values(serverVariables)) {
+    if (cleaned[name] === undefined) delete environment[name]
+    else environment[name] = cleaned[name]
+  }
+}
+
+/** Refuses texts that would silently name a folder in the working directory, although the operator means another place. */
+function localPath(text: string): string {
+  if (text.trim() === '') throw new InvalidArgumentError('Expected a path, but the value is empty.')
+  if (/^[a-z][a-z\d+]*:\/\//i.test(text)) throw new InvalidArgumentError('Expected a path on this machine, not a URL.')
+  if (/^[~$"']/.test(text))
+    throw new InvalidArgumentError(`Expected a plain path, because only a shell interprets ${text.charAt(0)}.`)
+  return text
+}
+
+/** Reads a list that may be given several times. */
+function addNames(text: string, earlier?: readonly string[]): readonly string[] {
+  return [...(earlier ?? []), ...list(text)]
+}
+
+function count(text: string): number {
+  if (/^\s*[1-9]\d{0,5}\s*$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('Expected a whole number greater than 0.')
+}

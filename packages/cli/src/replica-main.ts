@@ -1,0 +1,4 @@
+import { start } from '@verdict/server/start'
+
+// Without top-level await: the program is packed as CommonJS, which has none.
+void start()
