@@ -1065,3 +1065,11 @@ describe('joinHttp', () => {
     expect((await verdict.transaction(() => post(stock))).value).toBe('branch')
   })
 })
+
+test('a successful fetch formats no stack trace for the close of its socket', async () => {
+  const formatting = vi.spyOn(Error, 'prepareStackTrace')
+  onTestFinished(() => formatting.mockRestore())
+  await verdict.transaction(async () => await (await fetch(stock, { method: 'POST' })).text())
+  expect(await written()).toBe(1)
+  expect(formatting.mock.calls.map(([error]) => error.name)).not.toContain('InformationalError')
+})
