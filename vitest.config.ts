@@ -2,12 +2,12 @@ import { globSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { configDefaults, type TestProjectConfiguration, type ViteUserConfig } from 'vitest/config'
+import { type ConfigEnv, configDefaults, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config'
 import { fastStart, roomToCompute } from './infra/servers/fast-start.ts'
 import { startOptions } from './infra/servers/process.ts'
 import { OrderOfFiles } from './infra/test-runner/order-of-files.ts'
 import { needsTransform, quickTests, testsInMemory } from './infra/test-runner/quick-tests.ts'
-import { testsLeftOut } from './infra/test-runner/slow-tests.ts'
+import { slowTests, usualTests } from './infra/test-runner/slow-tests.ts'
 
 /** After so long a test hangs. A busy machine, on which a server needs 10 s to start, must not fail one. */
 const testTimeout = 180_000
@@ -42,9 +42,6 @@ const nativeOptions = [
   `--import=${pathToFileURL(join(import.meta.dirname, 'infra', 'test-runner', 'quiet-imports.ts')).href}`,
 ]
 
-const command = process.env['npm_lifecycle_event'] ?? ''
-const leftOut = testsLeftOut(command)
-
 interface PartOptions {
   readonly exclude?: readonly string[]
   /** Whether each file gets a separate process. Otherwise files share processes, each of which loads the modules once. */
@@ -60,14 +57,14 @@ function part(
   name: string,
   include: readonly string[],
   { exclude = [], isolate = false, simulated = false }: PartOptions = {},
-): TestProjectConfiguration {
+): TestProjectInlineConfiguration {
   const isTransformed = name === 'transformed'
   return {
     extends: true,
     test: {
       name,
       include: [...include],
-      exclude: [...configDefaults.exclude, installed, ...leftOut, ...exclude, ...(isTransformed ? [] : transformed)],
+      exclude: [...configDefaults.exclude, installed, ...exclude, ...(isTransformed ? [] : transformed)],
       maxWorkers,
       isolate,
       execArgv: [...(isTransformed ? fastStart : nativeOptions), ...(isolate ? [] : roomToCompute)],
@@ -96,9 +93,18 @@ const everything = [
   part('released-http', [joiningHttp], { isolate: true }),
 ]
 
-/** What other commands run: after a change, and before a release. */
-const commands: Readonly<Record<string, () => TestProjectConfiguration[]>> = {
-  'test:quick': () => {
+function everythingExcept(files: readonly string[]): TestProjectInlineConfiguration[] {
+  return everything.map(({ test, ...project }) => ({
+    ...project,
+    test: { ...test, exclude: [...(test?.exclude ?? []), ...files] },
+  }))
+}
+
+/** What `npm test -- --mode NAME` runs. Vitest's default mode is `test`. */
+const modes: Readonly<Record<string, () => TestProjectInlineConfiguration[]>> = {
+  test: () => everythingExcept(slowTests()),
+  slow: () => everythingExcept(usualTests()),
+  quick: () => {
     const files = quickTests()
     return [
       part('quick', files),
@@ -108,10 +114,9 @@ const commands: Readonly<Record<string, () => TestProjectConfiguration[]>> = {
       ),
     ]
   },
-  'test:versions': () => [part('versions', ['test/versions/**/*.test.ts'])],
-  'test:image': () => [part('image', ['test/deployment/image.test.ts'])],
+  versions: () => [part('versions', ['test/versions/**/*.test.ts'])],
+  image: () => [part('image', ['test/deployment/image.test.ts'])],
 }
-const chosen = commands[command]
 
 const config: ViteUserConfig = {
   oxc: { decorator: { legacy: true } },
@@ -125,8 +130,11 @@ const config: ViteUserConfig = {
     testTimeout,
     hookTimeout: testTimeout,
     expect: { poll: { timeout: 60_000 } },
-    projects: chosen?.() ?? everything,
   },
 }
 
-export default config
+export default function configure({ mode }: ConfigEnv): ViteUserConfig {
+  const projects = modes[mode]?.()
+  if (projects === undefined) throw new Error(`--mode is ${mode}: expected one of ${Object.keys(modes).join(', ')}.`)
+  return { ...config, test: { ...config.test, projects } }
+}

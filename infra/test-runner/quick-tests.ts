@@ -32,7 +32,7 @@ export function testsInMemory(patterns: readonly string[]): string[] {
   return globSync(patterns, { cwd: root }).filter((file) => !startsProcesses(join(root, file)))
 }
 
-/** The tests of packages that start no process, and one seed of each simulator: `npm run test:quick`. */
+/** The tests of packages that start no process, and one seed of each simulator: `npm test -- --mode quick`. */
 export function quickTests(): string[] {
   return testsInMemory([
     'packages/*/test/**/*.test.ts',

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 const root = join(import.meta.dirname, '..', '..')
 
 /**
- * Tests on real processes that take long, and repeat on another server or at a larger size what quicker tests check. `npm run test:slow` runs them before a
+ * Tests on real processes that take long, and repeat on another server or at a larger size what quicker tests check. `npm test -- --mode slow` runs them before a
  * release. Searches do not belong here: they find new faults in every run.
  */
 const slow = [
@@ -38,19 +38,17 @@ const slow = [
   'test/processes/telemetry/{driver,otlp,pictures,short-lived-process}.test.ts',
 ]
 
-/** The files that `npm run test:slow` runs. */
+/** The files that `npm test -- --mode slow` runs. */
 export function slowTests(): string[] {
   return globSync(slow, { cwd: root })
 }
 
-/** The test files that an npm script must not run. */
-export function testsLeftOut(command: string): string[] {
-  if (command === 'mutants') return []
-  if (command !== 'test:slow') return slow
-  const kept = slowTests()
+/** All other test files. */
+export function usualTests(): string[] {
+  const slowFiles = slowTests()
   const all = globSync(['{packages,services}/*/test/**/*.test.ts', 'test/**/*.test.ts'], {
     cwd: root,
     exclude: ['**/node_modules'],
   })
-  return all.filter((file) => !kept.includes(file))
+  return all.filter((file) => !slowFiles.includes(file))
 }

@@ -6,7 +6,7 @@ import { runHistory } from './history.ts'
 import { HistoryRecorder } from './history-recorder.ts'
 import type { System } from './system.ts'
 
-// The histories of `npm test` begin with the same seeds: this file is for `npm run test:quick`.
+// The histories of `npm test` begin with the same seeds: this file is for `npm test -- --mode quick`.
 
 test('one history of the whole system keeps every promise, and is the same when it is run again', async () => {
   const given = [['clockSpread', 0]] as const

@@ -1,4 +1,4 @@
-/** Installs Verdict with older and less common tools. Run `npm run test:versions` before a release. */
+/** Installs Verdict with older and less common tools. Run `npm test -- --mode versions` before a release. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { addByPnpm, newProject, packAll } from '../processes/install/new-project.ts'

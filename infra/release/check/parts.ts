@@ -36,6 +36,10 @@ function tests(name: string, script: string, args: () => readonly string[], env:
   return { name, unit: 'tests', commands: () => [{ script, args: args(), env, count: countTests }] }
 }
 
+function testMode(name: string, mode: string, files: () => readonly string[], env: Command['env'] = {}): Part {
+  return tests(name, 'test', () => [`--mode=${mode}`, ...files()], env)
+}
+
 /** The test files of `npm test`, or the slow ones, whose path or text matches. */
 function testsMatching(pattern: RegExp, isSlow = false): string[] {
   const slow = slowTests()
@@ -105,15 +109,15 @@ function seededTest(file: string, variable: string): (from: number, seeds: numbe
 /** The parts of the release check. Paths are relative to the root of the repository, where npm runs scripts. */
 export const parts: readonly Part[] = [
   ...['npm', 'pnpm'].map((installer) => tests(`previous-${installer}`, 'test:previous', () => [installer])),
-  tests('versions', 'test:versions', () => []),
-  tests('image', 'test:image', () => []),
+  testMode('versions', 'versions', () => []),
+  testMode('image', 'image', () => []),
   ...[...slowFolders, 'other'].map((group) =>
-    tests(`slow-${group}`, 'test:slow', () => slowTests().filter((file) => slowGroupOf(file) === group)),
+    testMode(`slow-${group}`, 'slow', () => slowTests().filter((file) => slowGroupOf(file) === group)),
   ),
-  tests('chart', 'test:slow', () => slowTests().filter((file) => slowGroupOf(file) === 'chart')),
+  testMode('chart', 'slow', () => slowTests().filter((file) => slowGroupOf(file) === 'chart')),
   ...natsVersions.flatMap((version) => [
     tests(`nats-${version}`, 'test', () => testsMatching(dependsOnNats), { NATS_VERSION: version }),
-    tests(`nats-slow-${version}`, 'test:slow', slowNatsTests, { NATS_VERSION: version }),
+    testMode(`nats-slow-${version}`, 'slow', slowNatsTests, { NATS_VERSION: version }),
   ]),
   ...natsVersions.flatMap((version) =>
     Array.from({ length: hostShares }, (_, index) => {

@@ -1,4 +1,4 @@
-/** The rate of ordinary jobs beside a backlog of jobs that cannot run, compared with the rate in an empty outbox. It is a part of `npm run bench:growth`. */
+/** The rate of ordinary jobs beside a backlog of jobs that cannot run, compared with the rate in an empty outbox. It is a part of `npm run bench -- growth`. */
 import { EventEmitter, once } from 'node:events'
 import { connect } from '@verdict/client'
 import { defineParticipant, type Resource } from '@verdict/participant'

@@ -1,6 +1,6 @@
 /**
  * What many branches, and many transactions in doubt, cost a leader: one replica on a disk, in one process with participants that only
- * vote and acknowledge. `npm run bench:branches -- --help`.
+ * vote and acknowledge. `npm run bench -- branches --help`.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -10,7 +10,7 @@ import { BenchGroup } from './bench-group.ts'
 import { median } from './median.ts'
 import { participantsNamed } from './voters.ts'
 
-const usage = `npm run bench:branches -- [--unsettled 200000] [--transactions 200] [--manner silent]
+const usage = `npm run bench -- branches [--unsettled 200000] [--transactions 200] [--manner silent]
 
 Commits transactions of 2, 8, 32 and 128 branches, one at a time, and prints the median time and CPU of each; then leaves so many
 committed and not acknowledged by one participant, which is silent or gone, and prints what the leader costs the others meanwhile,

@@ -1,4 +1,4 @@
-/** What delegated calls and HTTP bodies cost: an owner and three services, each with a PostgreSQL server. `npm run bench:chain -- --help`. */
+/** What delegated calls and HTTP bodies cost: an owner and three services, each with a PostgreSQL server. `npm run bench -- chain --help`. */
 import { randomBytes } from 'node:crypto'
 import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -18,7 +18,7 @@ import { startCoordinators } from './coordinators.ts'
 import { CpuTimes } from './machine.ts'
 import { median, spreadOf, textOf } from './median.ts'
 
-const usage = `npm run bench:chain -- [--short] [--only latency|choice|bodies|bursts] [--rounds 7] [--transactions 200] [--warm-up 1000] [--seconds 5] [--bursts 1,4] [--plain-nats]
+const usage = `npm run bench -- chain [--short] [--only latency|choice|bodies|bursts] [--rounds 7] [--transactions 200] [--warm-up 1000] [--seconds 5] [--bursts 1,4] [--plain-nats]
 
 Starts three processes of verdict server, and the services a, b and c, each with a PostgreSQL server. Every call changes one row. Linux only.
 

@@ -1,6 +1,6 @@
 /**
  * Locks and settings: three replicas as processes on one machine, durable, and a client in this process. Beside them etcd with three members, when it is
- * on PATH. `npm run bench:coordination -- --help`.
+ * on PATH. `npm run bench -- coordination --help`.
  */
 import { spawn } from 'node:child_process'
 import { mkdtempDisposableSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { startCoordinators } from './coordinators.ts'
 import { Etcd, etcdProgram } from './etcd.ts'
 import { connectEtcd } from './etcd-client.ts'
 
-const usage = `npm run bench:coordination -- [--json] [--seconds 3] [--kills 20] [--plain-nats]
+const usage = `npm run bench -- coordination [--json] [--seconds 3] [--kills 20] [--plain-nats]
 
 Prints how long one change of a setting takes, and how many a second get through with 64 in flight; how long it takes to get a free lock,
 and to release it; to hand one over with 100 waiting; and until the next one has it after its holder was killed as \`kill -9\` does, with

@@ -1,4 +1,4 @@
-/** How the cost of a transaction grows with what there is of other things: one chart each. `npm run bench:growth -- --help`. */
+/** How the cost of a transaction grows with what there is of other things: one chart each. `npm run bench -- growth --help`. */
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { connect } from '@verdict/client'
@@ -16,7 +16,7 @@ import { fillJournal } from './journal.ts'
 import { median } from './median.ts'
 import { participantsNamed } from './voters.ts'
 
-const usage = `npm run bench:growth -- [--only transactions|outbox] [--svg FILE] [--rows 10000000] [--unsettled 200000]
+const usage = `npm run bench -- growth [--only transactions|outbox] [--svg FILE] [--rows 10000000] [--unsettled 200000]
   [--store postgres|mysql|mariadb|lmdb] [--backlog 100000] [--jobs 300] [--rounds 5]
 
 Prints the median time of a transaction, one at a time, as other things grow: its branches (2 to 128), the transactions in doubt (none to

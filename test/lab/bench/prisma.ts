@@ -1,4 +1,4 @@
-/** The CPU time and memory of a branch that uses Prisma. `npm run bench:prisma`. It fails if either exceeds its limit. */
+/** The CPU time and memory of a branch that uses Prisma. `npm run bench -- prisma`. It fails if either exceeds its limit. */
 import { loadavg } from 'node:os'
 import { PrismaPg } from '@prisma/adapter-pg'
 import { startInProcess } from '@verdict/testing'

@@ -1,4 +1,4 @@
-/** What a group costs that does nothing: three replicas and NATS. `npm run bench:rest -- --help`. */
+/** What a group costs that does nothing: three replicas and NATS. `npm run bench -- rest --help`. */
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util'
 import { startCoordinators } from './coordinators.ts'
 import { type Ran, watchProcesses } from './machine.ts'
 
-const usage = `npm run bench:rest -- [--json] [--seconds 20] [--after 15] [--plain-nats]
+const usage = `npm run bench -- rest [--json] [--seconds 20] [--after 15] [--plain-nats]
 
 Starts three processes of verdict server, leaves them alone for a while (--after), and prints for each process what it took of
 a core meanwhile, and its wake-ups per second. Linux only.

@@ -1,4 +1,4 @@
-/** What the checks and options of a PostgreSQL branch cost a statement. `npm run bench:statements -- --help`. */
+/** What the checks and options of a PostgreSQL branch cost a statement. `npm run bench -- statements --help`. */
 import { parseArgs } from 'node:util'
 import { postgres } from '@verdict/postgres'
 import { participantName } from '@verdict/protocol'
@@ -6,7 +6,7 @@ import pg from 'pg'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { median } from './median.ts'
 
-const usage = `npm run bench:statements -- [--branches 2000]
+const usage = `npm run bench -- statements [--branches 2000]
 
 Opens a branch on PostgreSQL, sends the statement of one variant, and rolls back. The variants alternate, so that the machine's noise affects all alike.
 Prints the median time of the statement, and its ratio to the time of the same statement in a transaction on a plain client.

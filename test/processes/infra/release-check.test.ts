@@ -78,7 +78,8 @@ test('the summary of each command gives its counts', () => {
 })
 
 test('the parts run every slow test once, and every kind of history', () => {
-  expect([...argsOf('slow-'), ...argsOf('chart')].map(String).toSorted()).toEqual(slowTests().toSorted())
+  const files = [...argsOf('slow-'), ...argsOf('chart')].map(String).filter((arg) => arg !== '--mode=slow')
+  expect(files.toSorted()).toEqual(slowTests().toSorted())
   const kinds = readFileSync('test/simulation/simulate.ts', 'utf8').match(/(?<=--with )\w+=1/g)
   expect(argsOf('simulate-')).toEqual(expect.arrayContaining(kinds ?? ['no kinds']))
 })

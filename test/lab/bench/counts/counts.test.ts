@@ -4,7 +4,8 @@ import { countWork, tableOf } from './count-work.ts'
 import type { Counts } from './meters.ts'
 
 const file = new URL('recorded.json', import.meta.url)
-const advice = 'If this is intended, run on a quiet machine: RECORD_COUNTS=1 npm run test:slow -- test/lab/bench/counts'
+const advice =
+  'If this is intended, run on a quiet machine: RECORD_COUNTS=1 npm test -- --mode slow test/lab/bench/counts'
 const maxGrowth = 1.25
 /** A count near zero changes by more than a quarter by chance. */
 const minAllowance = 0.5

@@ -1,0 +1,25 @@
+// `npm run bench -- [NAME] [options]`: runs the benchmark with this name, or without a name that of transfers and orders.
+import { argv } from 'node:process'
+
+const benchmarks = new Map<string, () => Promise<unknown>>([
+  ['branches', () => import('./branches.ts')],
+  ['chain', () => import('./chain.ts')],
+  ['coordination', () => import('./coordination.ts')],
+  ['failover', () => import('./failover.ts')],
+  ['growth', () => import('./growth.ts')],
+  ['prisma', () => import('./prisma.ts')],
+  ['raft', () => import('./raft.ts')],
+  ['rest', () => import('./rest.ts')],
+  ['statements', () => import('./statements.ts')],
+  ['telemetry', () => import('./telemetry.ts')],
+])
+
+const [, , name] = argv
+if (name === undefined || name.startsWith('-')) await import('./bench.ts')
+else if (benchmarks.has(name)) {
+  argv.splice(2, 1) // the benchmark reads the other arguments
+  await benchmarks.get(name)?.()
+} else {
+  console.error(`There is no benchmark ${name}: expected one of ${[...benchmarks.keys()].join(', ')}.`)
+  process.exitCode = 2
+}
