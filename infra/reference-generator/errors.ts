@@ -4,7 +4,8 @@ import type { Context } from './context.ts'
 import { anchorOf, code, paragraphs } from './markdown.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
-const text = globSync('packages/*/src/**/*.ts', { cwd: root })
+/** The server's errors are private, and one has the name of a public class. */
+const text = globSync('packages/*/src/**/*.ts', { cwd: root, exclude: ['packages/server'] })
   .map((path) => readFileSync(`${root}/${path}`, 'utf8'))
   .join('\n')
 

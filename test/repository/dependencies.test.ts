@@ -20,6 +20,7 @@ const mayKnow: Readonly<Record<string, readonly string[]>> = {
   telemetry: [],
   testing: ['client', 'coordinator', 'lmdb', 'participant', 'postgres', 'protocol', 'raft', 'runtime'],
   broker: [],
+  server: ['client', 'coordinator', 'protocol', 'raft', 'runtime', 'telemetry'],
   cli: [
     'broker',
     'client',
@@ -30,6 +31,7 @@ const mayKnow: Readonly<Record<string, readonly string[]>> = {
     'protocol',
     'raft',
     'runtime',
+    'server',
     'telemetry',
     'testing',
   ],

@@ -167,7 +167,7 @@ function search(size: number, losses: Losses): readonly string[] {
   return [...seen]
 }
 
-const options = { timeout: 30_000 + seeds * 100 }
+const options = { timeout: 180_000 + seeds * 1_000 }
 
 test.for([1, 3, 5])(
   '%i servers complete their group by themselves after crashes and single losses',

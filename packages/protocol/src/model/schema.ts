@@ -98,7 +98,4 @@ export const isolation: z.ZodExactOptional<z.ZodType<'serializable'>> = z.exactO
 export const index: z.ZodType<number> = wholeNumber(0)
 
 /** The number of a request that expects replies. A packet has four bytes for it. */
-export const requestNumber: z.ZodType<number> = z
-  .int()
-  .min(1)
-  .max(2 ** 32 - 1)
+export const requestNumber: z.ZodType<number> = wholeNumber(1, 2 ** 32 - 1)
