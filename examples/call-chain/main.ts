@@ -7,16 +7,16 @@ import { freePort, required, start } from './processes.ts'
 
 const { CUSTOMERS = '6', ORDERS = '15' } = process.env
 
-async function startService(name: string, others: NodeJS.ProcessEnv = {}) {
+async function startProcess(name: string, others: NodeJS.ProcessEnv = {}) {
   const [connectionString, port] = [required(`${name.toUpperCase()}_DATABASE_URL`), await freePort()]
   const run = () => start(`built/${name}.js`, { DATABASE_URL: connectionString, PORT: `${port}`, ...others })
   const database = new Pool({ connectionString, allowExitOnIdle: true })
   return { name, url: `http://127.0.0.1:${port}`, database, run, process: await run() }
 }
 
-const ledger = await startService('ledger')
-const stock = await startService('stock', { LEDGER_URL: ledger.url })
-const orders = await startService('orders', { STOCK_URL: stock.url })
+const ledger = await startProcess('ledger')
+const stock = await startProcess('stock', { LEDGER_URL: ledger.url })
+const orders = await startProcess('orders', { STOCK_URL: stock.url })
 const services = [ledger, stock, orders]
 const outcomes = new Map<string, Outcome>()
 

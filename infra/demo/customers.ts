@@ -8,7 +8,7 @@ const requestTimeoutMs = 30_000 // longer than any transaction's budget: after t
 const maxAttempts = 8 // after refusals that the shop marks as retryable
 
 interface Reply {
-  readonly outcome: 'committed' | 'refused' | 'in-doubt'
+  readonly outcome: 'committed' | 'refused'
   readonly code?: string
   readonly tryAgain?: 'no' | 'with-this-key' | 'with-a-new-key'
 }
@@ -47,7 +47,7 @@ async function placeOrder(order: Order, checkoutUrl: () => string, ledger: Ledge
       if (reply.tryAgain === 'with-a-new-key') key = undefined
       continue
     }
-    const outcome = reply.outcome === 'committed' ? 'committed' : 'refused'
+    const { outcome } = reply
     const entry = { order, outcome, ...(reply.code === undefined ? {} : { code: reply.code }) } as const
     ledger.record(entry, performance.now() - startedAtMs)
     return
@@ -66,7 +66,7 @@ async function sendUntilDecided(
   try {
     while (!signal.aborted) {
       const reply = await postOrder(checkoutUrl(), key, order, signal)
-      if (reply !== undefined && reply.outcome !== 'in-doubt') return reply
+      if (reply !== undefined) return reply
       if (!doubted) ledger.inDoubt += 1
       doubted = true
       await sleep(resendMs)
@@ -85,7 +85,7 @@ class UnexpectedAnswerError extends Error {
 async function freshKey(checkoutUrl: () => string, signal: AbortSignal): Promise<string | undefined> {
   while (!signal.aborted) {
     const response = await attempt(`${checkoutUrl()}/keys`, { method: 'POST' }, signal)
-    if (response !== undefined) return ((await response.json()) as { key: string }).key
+    if (response?.ok) return ((await response.json()) as { key: string }).key
     await sleep(resendMs)
   }
   return undefined
@@ -100,8 +100,8 @@ async function postOrder(
   const headers = { 'content-type': 'application/json', 'idempotency-key': key }
   const request = { method: 'POST', headers, body: JSON.stringify(order) }
   const response = await attempt(`${checkoutUrl}/orders`, request, signal)
-  if (response === undefined) return undefined
-  if ([201, 409, 503].includes(response.status)) return (await response.json()) as Reply
+  if (response === undefined || response.status === 503) return undefined // the outcome is not known yet
+  if ([201, 409].includes(response.status)) return (await response.json()) as Reply
   throw new UnexpectedAnswerError(`Checkout answered ${response.status}: ${await response.text()}`)
 }
 

@@ -1,9 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ClientError, connect, isTransactionAborted, type Transaction } from 'verdict'
-import type { Inventory } from '../../services/inventory/src/inventory.ts'
-import type { Loyalty } from '../../services/loyalty/src/loyalty.ts'
-import type { Orders } from '../../services/orders/src/orders.ts'
-import type { Payments } from '../../services/payments/src/payments.ts'
+import { ClientError, isTransactionAborted, startService } from 'verdict'
 import type { Shop } from '../shop/shop.ts'
 import { AuditTally, type Totals } from './audit-tally.ts'
 import type { Ledger } from './ledger.ts'
@@ -23,19 +19,20 @@ export interface LiveAuditOptions {
 /** Compares the totals of all services again and again while `work` runs, and once more after it. */
 export async function auditDuring(work: () => Promise<unknown>, options: LiveAuditOptions): Promise<AuditTally> {
   const { shop, ledger, snapshots, signal } = options
-  const hasLoyalty = shop.loyalty !== undefined
-  const participants = ['orders', 'payments', 'inventory', ...(hasLoyalty ? ['loyalty'] : [])]
+  const { urls } = shop
+  const participants = Object.keys(urls)
   const tally = new AuditTally()
-  await using verdict = await connect({ servers: shop.nats.url, owner: 'audit' })
+  const servers = await shop.coordinators.addressFor('audit')
+  await using verdict = await startService({ name: 'audit', calls: urls, servers, signals: [] })
 
-  const read = async (view: Pick<Transaction, 'on'>): Promise<Totals> => {
-    const [placed, paidCents, reservedItems, earnings] = await Promise.all([
-      view.on<Orders>('orders').totals(),
-      view.on<Payments>('payments').paidCents(),
-      view.on<Inventory>('inventory').reservedItems(),
-      hasLoyalty ? view.on<Loyalty>('loyalty').countEarnings() : undefined,
+  const read = async (): Promise<Totals> => {
+    const [placed, paid, reserved, earned] = await Promise.all([
+      getTotals<Totals['placed']>(urls.orders),
+      getTotals<{ cents: number }>(urls.payments),
+      getTotals<{ items: number }>(urls.inventory),
+      urls.loyalty ? getTotals<{ earnings: number }>(urls.loyalty) : undefined,
     ])
-    return { placed, paidCents, reservedItems, earnings }
+    return { placed, paidCents: paid.cents, reservedItems: reserved.items, earnings: earned?.earnings }
   }
   const audit = async (limits: { budgetMs: number; signal: AbortSignal }): Promise<void> => {
     const { committed, inFlight } = ledger
@@ -63,4 +60,10 @@ export async function auditDuring(work: () => Promise<unknown>, options: LiveAud
   await Promise.all([working, auditAgainAndAgain()])
   if (!signal.aborted) await audit({ budgetMs: lastBudgetMs, signal })
   return tally
+}
+
+async function getTotals<T>(serviceUrl: string): Promise<T> {
+  const response = await fetch(`${serviceUrl}/totals`)
+  if (!response.ok) throw new Error(`GET ${serviceUrl}/totals failed with status ${response.status}.`)
+  return (await response.json()) as T
 }

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Shop } from '../shop/shop.ts'
@@ -25,7 +26,7 @@ interface PlannedDisaster {
   readonly ofLoyalty?: boolean
 }
 
-const inFlight = 32
+const inFlight = 16 // a third of the orders are for three items, so more would only wait for their locks
 const tracedOrders = 600 // each makes some forty spans, and a page of the backend loads all of the last ones
 /** When each disaster strikes, as a share of all orders that were decided. */
 const allDisasters: readonly PlannedDisaster[] = [
@@ -153,6 +154,7 @@ async function runShop(shop: Shop, options: Options, backend: TraceBackend | und
   screen.print(
     `Each order reserves stock (LMDB), charges an account (PostgreSQL)${last}. Either all ${all} commit or none does.`,
   )
+  screen.print('Checkout calls the other services with fetch, in one transaction: services/checkout/src/checkout.ts')
   screen.follow(ledger, orders.length)
   const gate = new Gate()
   interrupted.signal.addEventListener('abort', () => gate.open(orders.length))
@@ -252,11 +254,13 @@ async function showTraces(backend: TraceBackend): Promise<void> {
 }
 
 async function leaveRunning(shop: Shop, backend: TraceBackend | undefined): Promise<void> {
+  const addressFile = join(shop.folder, 'operator.url') // a token is too long for the screen
+  writeFileSync(addressFile, await shop.coordinators.addressFor('operator', 'operator'), { mode: 0o600 })
   screen.title('The shop is still running. Press Ctrl-C to stop everything')
   screen.print(
     `checkout          ${shop.checkoutUrl}   (POST /keys, then POST /orders with the header Idempotency-Key)`,
   )
-  screen.print(`NATS              ${shop.nats.url}`)
+  screen.print(`command line      VERDICT_NATS_URL=$(cat '${addressFile}') npm run -s verdict -- status`)
   screen.print(`payments database ${shop.paymentsDatabase.url}`)
   screen.print(`orders database   ${shop.ordersDatabase.url}`)
   if (shop.loyaltyDatabase !== undefined) screen.print(`loyalty database  ${shop.loyaltyDatabase.url}`)

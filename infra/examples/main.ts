@@ -1,16 +1,30 @@
-// `npm run example -- NAME`: starts PostgreSQL and `verdict dev`, runs a project of examples/, and stops everything.
+// `npm run example -- NAME`: starts PostgreSQL and a coordinator, runs a project of examples/, and stops everything.
 import { spawn } from 'node:child_process'
 import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { join } from 'node:path'
+import { startNats } from '../servers/nats.ts'
 import { freePort } from '../servers/port.ts'
 import { startPostgres } from '../servers/postgres.ts'
 import { ended, Guard, lineOf, startOptions } from '../servers/process.ts'
+import { Coordinators, canRunServers } from '../shop/coordinators.ts'
 import { createDatabases, databasesOf, listExamples, runExample } from './example.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 
+/**
+ * Starts one `verdict server`, and returns the address of its broker. All services of an example share that address, as they do with `verdict dev`. A token
+ * is valid for only one service, so the broker is a separate NATS server without logins.
+ */
+async function startServer(folder: string, running: AsyncDisposableStack): Promise<string> {
+  console.log('Starting the message broker NATS, and a coordinator with `verdict server`.')
+  const { url } = running.use(await startNats())
+  await running.use(await Coordinators.ofServers({ names: ['n1'], folder, environment: {} }, url)).start()
+  return url
+}
+
 /** Starts `verdict dev` on a free port, and returns the address of its broker. */
 async function startDev(folder: string, running: AsyncDisposableStack): Promise<string> {
+  console.log('Starting `verdict dev`, which runs a message broker and a coordinator.')
   const options = ['--json', '--broker', 'own', '--port', String(await freePort()), '--folder', folder]
   // In a separate process group, so that Ctrl-C stops the example before its coordinator.
   const child = spawn(process.execPath, [...startOptions, join(root, 'packages/cli/src/main.ts'), 'dev', ...options], {
@@ -40,8 +54,9 @@ async function run(example: string, signal: AbortSignal): Promise<void> {
     Object.assign(env, await createDatabases(example, running.use(await startPostgres())))
   }
   signal.throwIfAborted()
-  console.log('Starting `verdict dev`, which runs a message broker and a coordinator.')
-  env['VERDICT_NATS_URL'] = await startDev(join(path, '.verdict'), running)
+  env['VERDICT_NATS_URL'] = await (canRunServers()
+    ? startServer(path, running)
+    : startDev(join(path, '.verdict'), running))
   console.log(`Running examples/${example}/main.ts.\n`)
   await runExample(example, { folder: join(path, example), env, output: process.stdout, signal })
 }

@@ -12,6 +12,9 @@ export interface ServiceOptions {
   readonly name: string
   /** The program, from the root of the workspace. */
   readonly program: string
+  readonly args?: readonly string[]
+  /** A regular expression for the message that the program logs when it has started. The default is `serving`. */
+  readonly startMessage?: string
   readonly environment: Readonly<Record<string, string>>
   readonly logFolder: string
   /** A module that is loaded before the program. */
@@ -47,12 +50,12 @@ export class Service {
     return this.#child !== undefined
   }
 
-  /** Starts the process and waits until it logs that it is serving. `environment` replaces single variables from now on. */
+  /** Starts the process and waits until it logs that it has started. `environment` replaces single variables from now on. */
   async start(environment: Readonly<Record<string, string>> = {}): Promise<void> {
-    const { program, logFolder, preload } = this.#options
+    const { program, args = [], startMessage = 'serving', logFolder, preload } = this.#options
     this.#environment = { ...this.#environment, ...environment }
-    const args = [...startOptions, ...(preload ? ['--import', preload] : []), join(root, program)]
-    const child = spawn(process.execPath, args, {
+    const nodeOptions = [...startOptions, ...(preload ? ['--import', preload] : [])]
+    const child = spawn(process.execPath, [...nodeOptions, join(root, program), ...args], {
       cwd: root,
       env: cleanEnvironment({ HOME: process.env['HOME'], ...this.#environment }),
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -71,7 +74,7 @@ export class Service {
     child.once('exit', () => {
       if (this.#child === child) this.#child = undefined
     })
-    const [line] = await lineOf(output, /^.*"msg":"serving".*$/, this.name)
+    const [line] = await lineOf(output, new RegExp(`^.*"msg":"${startMessage}".*$`), this.name)
     const { address } = JSON.parse(line) as { address?: { port: number } }
     if (address !== undefined) this.#port = address.port
   }

@@ -1,18 +1,21 @@
-import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import type { ServiceUrls } from '../../services/checkout/src/checkout.ts'
 import type { MysqlPrograms } from '../servers/mysql.ts'
 import type { MysqlDatabase } from '../servers/mysql-database.ts'
 import { type NatsServer, startNats } from '../servers/nats.ts'
+import { freePorts } from '../servers/port.ts'
 import { type PostgresServer, startPostgres } from '../servers/postgres.ts'
-import { Guard, startOptions } from '../servers/process.ts'
+import { Guard } from '../servers/process.ts'
+import { Coordinators, canRunServers, type ReplicaStatus } from './coordinators.ts'
 import { Service } from './service-process.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 // Not the system's folder for temporary files: that may be in memory, where no vote is durable.
 const data = join(root, '.tools', 'data')
 const replicaNames = ['n1', 'n2', 'n3'] as const
+/** The services that have one instance. */
+const singleServices = ['checkout', 'inventory', 'orders', 'loyalty'] as const
 
 export interface ShopOptions {
   /** A module that is loaded into every service before its program. */
@@ -21,6 +24,10 @@ export interface ShopOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** The consensus algorithm of the coordinators. The default is `raft`. */
   readonly consensus?: 'raft' | 'paxos'
+  /** Runs replicas on one NATS server without logins, instead of `verdict server`. The shop also does that for Paxos, and without `nats-server`. */
+  readonly plainNats?: boolean
+  /** A program that runs in place of each service, and finds the service's name in the variable `SERVICE`. */
+  readonly program?: string
   /** The server for the service `loyalty`, which the shop only has if that starts. */
   readonly loyaltyServer?: MysqlPrograms | undefined
   /** Called with each startup step, for a progress line. */
@@ -29,107 +36,90 @@ export interface ShopOptions {
   readonly signal?: AbortSignal
 }
 
-/** The status that a replica reports. */
-export interface ReplicaStatus {
-  readonly replica: string
-  readonly role: string
-  readonly leader?: string
-  readonly term: number
-  readonly unsettled: number
-}
-
 interface Servers {
-  readonly nats: NatsServer
+  /** Undefined if each coordinator runs its own NATS server. */
+  readonly nats: NatsServer | undefined
   readonly paymentsDatabase: PostgresServer
   readonly ordersDatabase: PostgresServer
   readonly loyaltyDatabase: MysqlDatabase | undefined
+}
+
+interface Parts extends Servers {
+  readonly folder: string
+  readonly coordinators: Coordinators
+  /** The value of `VERDICT_NATS_URL` for each service. */
+  readonly addresses: Readonly<Record<string, string>>
+  /** The HTTP port of each process, which it keeps after a restart. */
+  readonly ports: Readonly<Record<string, number>>
+  /** Stops the servers and the coordinators, and removes the folder. */
+  readonly running: AsyncDisposable
 }
 
 /** The whole shop, with real parts: NATS, three coordinators, the servers of its databases, and the services as processes. */
 export class Shop implements AsyncDisposable {
   readonly folder: string
-  readonly nats: NatsServer
   readonly paymentsDatabase: PostgresServer
   readonly ordersDatabase: PostgresServer
   readonly loyaltyDatabase: MysqlDatabase | undefined
-  readonly replicas: readonly Service[]
+  readonly coordinators: Coordinators
   /** Two instances behind one name. */
   readonly payments: readonly [Service, Service]
   readonly orders: Service
   readonly inventory: Service
   readonly loyalty: Service | undefined
   readonly checkout: Service
-  /** Removes the folder when this process ends without stopping the shop. */
-  readonly #guard: Guard
+  /** The base URLs of the services that checkout calls. In a transaction, the URL of payments reaches either instance. */
+  readonly urls: ServiceUrls
+  readonly checkoutUrl: string
+  readonly #parts: Parts
 
-  private constructor(
-    folder: string,
-    { nats, paymentsDatabase, ordersDatabase, loyaltyDatabase }: Servers,
-    { preload, environment: common }: ShopOptions,
-  ) {
+  private constructor(parts: Parts, { preload, program, environment: common }: ShopOptions) {
+    const { folder, paymentsDatabase, ordersDatabase, loyaltyDatabase, addresses, ports } = parts
+    this.#parts = parts
     this.folder = folder
-    this.#guard = new Guard('KILL', folder)
-    this.nats = nats
     this.paymentsDatabase = paymentsDatabase
     this.ordersDatabase = ordersDatabase
     this.loyaltyDatabase = loyaltyDatabase
-    const service = (name: string, program: string, environment: Record<string, string>): Service =>
+    this.coordinators = parts.coordinators
+    const urlOf = (instance: string): string => `http://127.0.0.1:${ports[instance]}`
+    this.checkoutUrl = urlOf('checkout')
+    this.urls = {
+      inventory: urlOf('inventory'),
+      payments: urlOf('payments-1'),
+      orders: urlOf('orders'),
+      ...(loyaltyDatabase && { loyalty: urlOf('loyalty') }),
+    }
+    const service = (name: string, own: Record<string, string>, instance = name): Service =>
       new Service({
-        name,
-        program,
-        environment: { ...common, ...environment },
+        name: instance,
+        program: program ?? `services/${name}/src/main.ts`,
+        environment: {
+          ...common,
+          ...own,
+          SERVICE: name,
+          PORT: String(ports[instance]),
+          VERDICT_NATS_URL: String(addresses[name]),
+        },
         logFolder: folder,
-        ...(preload === undefined ? {} : { preload }),
+        ...(preload && { preload }),
       })
-    this.replicas = replicaNames.map((name) =>
-      service(`coordinator-${name}`, 'services/coordinator/src/main.ts', {
-        VERDICT_REPLICA: name,
-        VERDICT_GROUP_FILE: join(folder, 'group', 'manifest.json'),
-        VERDICT_DATA_FOLDER: join(folder, 'group', name),
-        VERDICT_NATS_URL: nats.url,
-        VERDICT_HTTP_PORT: '0',
-      }),
-    )
-    const payments = (name: string): Service =>
-      service(name, 'services/payments/src/main.ts', { DATABASE_URL: paymentsDatabase.url, NATS_URL: nats.url })
+    const payments = (instance: string): Service =>
+      service('payments', { DATABASE_URL: paymentsDatabase.url }, instance)
     this.payments = [payments('payments-1'), payments('payments-2')]
-    this.orders = service('orders', 'services/orders/src/main.ts', {
-      DATABASE_URL: ordersDatabase.url,
-      NATS_URL: nats.url,
-    })
-    this.inventory = service('inventory', 'services/inventory/src/main.ts', {
-      DATA_FOLDER: join(folder, 'inventory'),
-      NATS_URL: nats.url,
-    })
-    this.loyalty =
-      loyaltyDatabase &&
-      service('loyalty', 'services/loyalty/src/main.ts', { DATABASE_URL: loyaltyDatabase.url, NATS_URL: nats.url })
-    this.checkout = service('checkout', 'services/checkout/src/main.ts', {
-      NATS_URL: nats.url,
-      HTTP_PORT: '0',
-      HAS_LOYALTY: String(loyaltyDatabase !== undefined),
-    })
+    this.orders = service('orders', { DATABASE_URL: ordersDatabase.url })
+    this.inventory = service('inventory', { DATA_FOLDER: join(folder, 'inventory') })
+    this.loyalty = loyaltyDatabase && service('loyalty', { DATABASE_URL: loyaltyDatabase.url })
+    const urlVariables = Object.entries(this.urls).map(([name, url]) => [`${name.toUpperCase()}_URL`, url])
+    this.checkout = service('checkout', Object.fromEntries(urlVariables))
   }
 
   /** Starts everything and returns when orders can be placed. */
   static async start(options: ShopOptions = {}): Promise<Shop> {
-    const { loyaltyServer, onProgress = () => undefined, signal } = options
-    mkdirSync(data, { recursive: true })
-    const folder = mkdtempSync(join(data, 'shop-'))
-    const others = loyaltyServer === undefined ? 'NATS' : `NATS, ${loyaltyServer.kind}`
-    onProgress(`starting ${others} and two PostgreSQL servers`)
-    const servers = await startServers(loyaltyServer, onProgress).catch((error: unknown) => {
-      rmSync(folder, { recursive: true, force: true })
-      throw error
-    })
-    const shop = new Shop(folder, servers, options)
+    const shop = new Shop(await startParts(options), options)
     try {
-      signal?.throwIfAborted()
-      onProgress('creating the coordinator group')
-      await shop.#initialiseGroup(options.consensus)
-      signal?.throwIfAborted()
-      onProgress(`starting three coordinators and the ${shop.loyalty ? 'five' : 'four'} services of the shop`)
-      await Promise.all(shop.services().map((service) => service.start()))
+      options.signal?.throwIfAborted()
+      options.onProgress?.(`starting the ${shop.loyalty ? 'five' : 'four'} services of the shop`)
+      await Promise.all([...shop.#participants(), shop.checkout].map((service) => service.start()))
       return shop
     } catch (error) {
       await shop.stop()
@@ -137,48 +127,30 @@ export class Shop implements AsyncDisposable {
     }
   }
 
+  /** The NATS server of a shop with `plainNats`. */
+  get nats(): NatsServer {
+    const { nats } = this.#parts
+    if (nats === undefined) throw new Error('This shop has no single NATS server. Start it with plainNats.')
+    return nats
+  }
+
+  get replicas(): readonly Service[] {
+    return this.coordinators.processes
+  }
+
   services(): Service[] {
     return [...this.replicas, ...this.#participants(), this.checkout]
   }
 
-  get checkoutUrl(): string {
-    return `http://127.0.0.1:${this.checkout.port}`
-  }
-
-  /** The status of each running replica. */
-  async statuses(): Promise<ReplicaStatus[]> {
-    const answers = await Promise.all(
-      this.replicas
-        .filter((replica) => replica.running)
-        .map(async ({ port }) => {
-          try {
-            return (await (await fetch(`http://127.0.0.1:${port}/status`)).json()) as ReplicaStatus
-          } catch {
-            return undefined
-          }
-        }),
-    )
-    return answers.filter((answer) => answer !== undefined)
-  }
-
-  /** The replica that reports itself as the leader, with its term. */
-  async leader(): Promise<{ readonly service: Service; readonly term: number } | undefined> {
-    const leaders = (await this.statuses()).filter(({ role }) => role === 'leader').sort((a, b) => b.term - a.term)
-    const newest = leaders[0]
-    if (newest === undefined) return undefined
-    const service = this.replicas.find(({ name }) => name === `coordinator-${newest.replica}`)
-    return service === undefined ? undefined : { service, term: newest.term }
+  leader(): Promise<ReplicaStatus | undefined> {
+    return this.coordinators.leader()
   }
 
   /** Stops everything that was started and removes its data. */
   async stop(): Promise<void> {
     await this.checkout.stop()
     await Promise.all(this.#participants().map((service) => service.stop()))
-    await Promise.all(this.replicas.map((replica) => replica.stop()))
-    await Promise.all([this.nats.stop(), this.paymentsDatabase.stop(), this.ordersDatabase.stop()])
-    await this.loyaltyDatabase?.stop()
-    rmSync(this.folder, { recursive: true, force: true })
-    this.#guard.release()
+    await this.#parts.running[Symbol.asyncDispose]()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -188,40 +160,58 @@ export class Shop implements AsyncDisposable {
   #participants(): Service[] {
     return [...this.payments, this.orders, this.inventory, ...(this.loyalty ? [this.loyalty] : [])]
   }
-
-  async #initialiseGroup(consensus = 'raft'): Promise<void> {
-    const cli = join(root, 'packages', 'cli', 'src', 'main.ts')
-    const args = [
-      'group',
-      'init',
-      '--name',
-      'main',
-      '--replicas',
-      replicaNames.join(','),
-      '--folder',
-      join(this.folder, 'group'),
-      '--consensus',
-      consensus,
-    ]
-    await promisify(execFile)(process.execPath, [...startOptions, cli, ...args], { cwd: root })
-  }
 }
 
-/** Starts all servers, or none. */
+/** Starts everything that the services need, or nothing. */
+async function startParts(options: ShopOptions): Promise<Parts> {
+  const { consensus, loyaltyServer, preload, environment = {}, onProgress = () => undefined, signal } = options
+  await using running = new AsyncDisposableStack()
+  mkdirSync(data, { recursive: true })
+  const folder = mkdtempSync(join(data, 'shop-'))
+  const guard = new Guard('KILL', folder) // removes the folder if this process ends without stopping the shop
+  running.defer(() => {
+    rmSync(folder, { recursive: true, force: true })
+    guard.release()
+  })
+
+  const isPlain = options.plainNats === true || consensus === 'paxos' || !canRunServers()
+  onProgress(`starting two PostgreSQL servers${loyaltyServer ? ` and ${loyaltyServer.kind}` : ''}`)
+  const servers = await startServers(running, isPlain, startLoyaltyDatabase(loyaltyServer, onProgress))
+  signal?.throwIfAborted()
+
+  onProgress(`starting three coordinators ${isPlain ? 'on one message broker' : 'with `verdict server`'}`)
+  const group = { names: replicaNames, folder, environment, ...(preload && { preload }) }
+  const coordinators = running.use(
+    await (servers.nats ? Coordinators.ofReplicas(group, servers.nats.url, consensus) : Coordinators.ofServers(group)),
+  )
+  const [addresses, ports] = await Promise.all([
+    mapNames([...singleServices, 'payments'], (name) => coordinators.addressFor(name)),
+    mapNames([...singleServices, 'payments-1', 'payments-2'], freePorts),
+    coordinators.start(),
+  ])
+  return { ...servers, folder, coordinators, addresses, ports, running: running.move() }
+}
+
+async function mapNames<T>(names: readonly string[], get: (name: string) => Promise<T>): Promise<Record<string, T>> {
+  return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await get(name)])))
+}
+
+/** Starts the servers at the same time. `running` stops those that have started, even if another one has failed. */
 async function startServers(
-  loyaltyServer: MysqlPrograms | undefined,
-  onProgress: (step: string) => void,
+  running: AsyncDisposableStack,
+  hasNats: boolean,
+  loyaltyStarting: Promise<MysqlDatabase | undefined>,
 ): Promise<Servers> {
-  const loyaltyStarting = startLoyaltyDatabase(loyaltyServer, onProgress)
-  const starting = [startNats(), startPostgres(), startPostgres(), loyaltyStarting] as const
-  try {
-    const [nats, paymentsDatabase, ordersDatabase, loyaltyDatabase] = await Promise.all(starting)
-    return { nats, paymentsDatabase, ordersDatabase, loyaltyDatabase }
-  } catch (error) {
-    for (const server of await Promise.allSettled(starting))
-      if (server.status === 'fulfilled') await server.value?.stop()
-    throw error
-  }
+  const starting = [
+    hasNats ? startNats() : Promise.resolve(undefined),
+    startPostgres(),
+    startPostgres(),
+    loyaltyStarting,
+  ] as const
+  for (const server of await Promise.allSettled(starting))
+    if (server.status === 'fulfilled') running.defer(() => server.value?.stop())
+  const [nats, paymentsDatabase, ordersDatabase, loyaltyDatabase] = await Promise.all(starting)
+  return { nats, paymentsDatabase, ordersDatabase, loyaltyDatabase }
 }
 
 /** Undefined without a server, or if it does not start: the system may allow an installed one no other folders than its own. */

@@ -1,7 +1,3 @@
-import type { Inventory } from '@verdict/shop-inventory'
-import type { Loyalty } from '@verdict/shop-loyalty'
-import type { Orders } from '@verdict/shop-orders'
-import type { Payments } from '@verdict/shop-payments'
 import { InDoubt, TransactionAborted, type Verdict } from 'verdict'
 import { z } from 'zod'
 
@@ -30,41 +26,56 @@ export type Placed =
     }
   | { readonly outcome: 'in-doubt'; readonly id: string; readonly message: string }
 
-/** How a shop differs from others. */
-export interface ShopOptions {
-  /** Whether orders earn points at the service `loyalty`. */
-  readonly hasLoyalty: boolean
-}
+/** The base URLs of the other services. Orders earn no points in a shop without `loyalty`. */
+export type ServiceUrls = Readonly<Record<'inventory' | 'payments' | 'orders', string> & { loyalty?: string }>
 
 /**
  * Places an order in all services or in none. `id` is the caller's idempotency key: the same key again returns the recorded outcome, and never charges
  * twice.
  */
-export async function placeOrder(
-  verdict: Verdict,
-  id: string,
-  order: Order,
-  { hasLoyalty }: ShopOptions,
-): Promise<Placed> {
+export async function placeOrder(verdict: Verdict, urls: ServiceUrls, id: string, order: Order): Promise<Placed> {
   const { orderId, customer, sku, quantity, cents } = order
   try {
     const { replayed } = await verdict.transaction(
-      async (tx) => {
-        await tx.on<Inventory>('inventory').reserve({ orderId, sku, quantity })
-        await tx.on<Payments>('payments').charge({ orderId, account: customer, cents })
-        await tx.on<Orders>('orders').place({ orderId, customer, sku, quantity, cents })
-        if (hasLoyalty) await tx.on<Loyalty>('loyalty').earn({ orderId, member: customer, cents })
+      async () => {
+        await post(`${urls.inventory}/reservations`, { orderId, sku, quantity })
+        await post(`${urls.payments}/charges`, { orderId, account: customer, cents })
+        await post(`${urls.orders}/orders`, order)
+        if (urls.loyalty) await post(`${urls.loyalty}/earnings`, { orderId, member: customer, cents })
       },
       { id },
     )
     return { outcome: 'committed', id, replayed }
   } catch (error) {
-    if (error instanceof TransactionAborted) {
-      const { participant, code, message } = error.reason
-      const tryAgain = !error.retryable ? 'no' : error.recorded ? 'with-a-new-key' : 'with-this-key'
-      return { outcome: 'refused', id, participant, code, message, tryAgain }
-    }
-    if (error instanceof InDoubt) return { outcome: 'in-doubt', id, message: error.message }
-    throw error
+    return describeFailure(id, error)
   }
+}
+
+/** A service has responded with 409 and a reason for the customer, such as `out-of-stock`. */
+class RefusalError extends Error {
+  override readonly name = 'RefusalError'
+  readonly code: string
+
+  constructor({ code, message }: z.infer<typeof refusalSchema>) {
+    super(message)
+    this.code = code
+  }
+}
+
+const refusalSchema = z.object({ code: z.string(), message: z.string() })
+
+async function post(url: string, body: object): Promise<void> {
+  const headers = { 'content-type': 'application/json' }
+  const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) })
+  if (response.status === 409) throw new RefusalError(refusalSchema.parse(await response.json()))
+  if (!response.ok) throw new Error(`POST ${url} failed with status ${response.status}.`)
+}
+
+/** Returns the result of an order whose transaction has aborted or is in doubt. Any other error is thrown again. */
+export function describeFailure(id: string, error: unknown): Placed {
+  if (error instanceof InDoubt) return { outcome: 'in-doubt', id, message: error.message }
+  if (!(error instanceof TransactionAborted)) throw error
+  const { code, message } = error.cause instanceof RefusalError ? error.cause : error.reason
+  const tryAgain = !error.retryable ? 'no' : error.recorded ? 'with-a-new-key' : 'with-this-key'
+  return { outcome: 'refused', id, participant: error.reason.participant, code, message, tryAgain }
 }

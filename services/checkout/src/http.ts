@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import type { Verdict } from 'verdict'
+import { ClientError } from 'verdict'
 import { ProtocolError, transactionId } from 'verdict/protocol'
 import type { Log } from 'verdict/telemetry'
 import { z } from 'zod'
-import { type Order, orderSchema, type Placed, placeOrder, type ShopOptions } from './checkout.ts'
+import { type Order, orderSchema, type Placed } from './checkout.ts'
 import { type Answered, traced } from './tracing.ts'
 
 /** Largest body of an order: a hundred times what a real one takes. */
@@ -13,34 +13,43 @@ interface Reply extends Answered {
   readonly body: unknown
 }
 
+/** What the two routes do. */
+interface Checkout {
+  newKey(): string
+  placeOrder(key: string, order: Order): Promise<Placed>
+}
+
 const routes: readonly (string | undefined)[] = ['/keys', '/orders']
 
 /**
  * The HTTP API of the shop:
  *   POST /keys     → 201 { key }: a fresh idempotency key, which is a transaction id
  *   POST /orders   with the header Idempotency-Key → 201 committed, 409 refused, 503 in doubt: retry with the same key
+ * Both respond with 503 while Verdict is unavailable.
  */
-export function serveHttp(verdict: Verdict, log: Log, shop: ShopOptions): Server {
+export function serveHttp(checkout: Checkout, log: Log): Server {
   return createServer((request, response) => {
     const route = routes.find((path) => path === request.url)
-    void traced(request, route, () => answer(verdict, log, shop, request)).then((reply) => send(response, reply))
+    void traced(request, route, () => answer(checkout, log, request)).then((reply) => send(response, reply))
   })
 }
 
 /** Never rejects. */
-async function answer(verdict: Verdict, log: Log, shop: ShopOptions, request: IncomingMessage): Promise<Reply> {
+async function answer(checkout: Checkout, log: Log, request: IncomingMessage): Promise<Reply> {
   try {
-    if (request.method === 'POST' && request.url === '/keys') return { status: 201, body: { key: verdict.newId() } }
-    if (request.method === 'POST' && request.url === '/orders') return await postOrder(verdict, log, shop, request)
+    if (request.method === 'POST' && request.url === '/keys') return { status: 201, body: { key: checkout.newKey() } }
+    if (request.method === 'POST' && request.url === '/orders') return await postOrder(checkout, log, request)
     return { status: 404, body: { error: 'Expected POST /orders or POST /keys.' } }
   } catch (thrown) {
     const error = thrown instanceof Error ? thrown : new Error(String(thrown))
+    if (error instanceof ClientError && error.retryable)
+      return { status: 503, body: { error: error.message }, headers: { 'retry-after': '1' }, error }
     log.error({ err: error }, 'a request failed')
     return { status: 500, body: { error: String(error) }, error }
   }
 }
 
-async function postOrder(verdict: Verdict, log: Log, shop: ShopOptions, request: IncomingMessage): Promise<Reply> {
+async function postOrder(checkout: Checkout, log: Log, request: IncomingMessage): Promise<Reply> {
   const key = request.headers['idempotency-key']
   if (typeof key !== 'string') {
     return {
@@ -60,7 +69,7 @@ async function postOrder(verdict: Verdict, log: Log, shop: ShopOptions, request:
   if (body === undefined) return { status: 413, body: { error: `An order has at most ${maxBodyBytes} bytes.` } }
   const order = orderSchema.safeParse(parseJson(body))
   if (!order.success) return { status: 400, body: { error: z.prettifyError(order.error) } }
-  const placed = await placeOrder(verdict, key, order.data, shop)
+  const placed = await checkout.placeOrder(key, order.data)
   logPlaced(log, order.data, placed)
   return replyTo(placed)
 }

@@ -1,31 +1,31 @@
 import { once } from 'node:events'
-import { connect } from 'verdict'
-import { envOf } from 'verdict/runtime'
+import { startService } from 'verdict'
 import type { Log } from 'verdict/telemetry'
 import { z } from 'zod'
+import { placeOrder } from './checkout.ts'
 import { serveHttp } from './http.ts'
 
 const environment = z.object({
-  NATS_URL: z.string().default('nats://127.0.0.1:4222'),
-  GROUP: z.string().default('main'),
-  HTTP_HOST: z.string().default('127.0.0.1'),
-  /** With 0 the system chooses a port, which is logged. */
-  HTTP_PORT: z.coerce.number().int().min(0).max(65_535).default(8080),
-  /** Whether the shop has the service `loyalty`. */
-  HAS_LOYALTY: z.stringbool().default(false),
+  PORT: z.coerce.number(),
+  INVENTORY_URL: z.url(),
+  PAYMENTS_URL: z.url(),
+  ORDERS_URL: z.url(),
+  LOYALTY_URL: z.url().optional(),
 })
 
-/** Serves until a signal arrives, then completes the requests that have begun. */
 export async function serve(log: Log): Promise<void> {
-  const settings = environment.parse(envOf(process.env))
-  await using verdict = await connect({ servers: settings.NATS_URL, owner: 'checkout', group: settings.GROUP })
-  const server = serveHttp(verdict, log, { hasLoyalty: settings.HAS_LOYALTY })
-  server.listen(settings.HTTP_PORT, settings.HTTP_HOST)
-  await once(server, 'listening')
-  log.info({ address: server.address() }, 'serving')
-
-  await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')])
-  log.info('draining')
-  server.close()
-  await once(server, 'close')
+  const { PORT, INVENTORY_URL, PAYMENTS_URL, ORDERS_URL, LOYALTY_URL } = environment.parse(process.env)
+  const urls = {
+    inventory: INVENTORY_URL,
+    payments: PAYMENTS_URL,
+    orders: ORDERS_URL,
+    ...(LOYALTY_URL && { loyalty: LOYALTY_URL }),
+  }
+  const verdict = await startService({ name: 'checkout', calls: urls })
+  const server = serveHttp(
+    { newKey: () => verdict.newId(), placeOrder: (key, order) => placeOrder(verdict, urls, key, order) },
+    log,
+  )
+  await once(server.listen(PORT, '127.0.0.1'), 'listening')
+  log.info({ port: PORT }, 'serving')
 }

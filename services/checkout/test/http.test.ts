@@ -3,11 +3,12 @@ import type { AddressInfo } from 'node:net'
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api'
 import { startNodeSdk } from '@opentelemetry/sdk-node'
 import { InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace'
-import { connect, defineParticipant, operation, refuse } from 'verdict'
+import express from 'express'
+import { ClientError, currentSession, startService } from 'verdict'
 import { createLog } from 'verdict/telemetry'
 import { memoryResource, type SimulatedSession, startInProcess } from 'verdict/testing'
-import { describe, expect, test } from 'vitest'
-import { z } from 'zod'
+import { describe, expect, test, vi } from 'vitest'
+import { placeOrder } from '../src/checkout.ts'
 import { serveHttp } from '../src/http.ts'
 
 const exporter = new InMemorySpanExporter()
@@ -27,40 +28,54 @@ function spans() {
 
 const order = { orderId: 'o1', customer: 'anna', sku: 'tea', quantity: 2, cents: 900 }
 
-/** The HTTP server of checkout, with participants in memory that have the names and operations of the real ones. */
+/** Requests in a transaction do not use the network, so these hosts need not exist. */
+const urls = {
+  inventory: 'http://inventory.invalid',
+  payments: 'http://payments.invalid',
+  orders: 'http://orders.invalid',
+  loyalty: 'http://loyalty.invalid',
+}
+
+/** The work of a route. If it returns a value, the route responds with 409 and that value. */
+type Route = (body: Record<string, unknown>, session: SimulatedSession) => Promise<unknown>
+
+function take(key: string, amount: string, code: string): Route {
+  return async (body, { table }) => {
+    const name = String(body[key])
+    const left = Number(await table.get(name))
+    if (left < Number(body[amount])) return { code, message: `${left} are left of ${name}.` }
+    return await table.put(name, left - Number(body[amount]))
+  }
+}
+
+/** The HTTP server of checkout, with services in memory that have the names and routes of the real ones. */
 async function openShop() {
   const stack = new AsyncDisposableStack()
   const { world } = stack.use(await startInProcess())
-  const [stock, money] = [memoryResource({ tea: 5 }), memoryResource({ anna: 1_000 })]
-  const [book, points] = [memoryResource(), memoryResource()]
-  const take = (key: string, amount: string, code: string) =>
-    operation({
-      input: z.record(z.string(), z.union([z.string(), z.number()])),
-      async run(input, { table }: SimulatedSession) {
-        const [name, left] = [String(input[key]), Number(await table.get(String(input[key])))]
-        if (left < Number(input[amount])) throw refuse(code, `${left} are left of ${name}.`)
-        await table.put(name, left - Number(input[amount]))
-      },
+  const start = async (name: string, path: string, values: Record<string, number>, route: Route) => {
+    const database = memoryResource(values)
+    const app = express().use(express.json())
+    app.post(path, async (request, response) => {
+      const refusal = await route(request.body, currentSession(database))
+      response.status(refusal ? 409 : 201).json(refusal)
     })
-  const place = operation({
-    input: z.looseObject({ orderId: z.string() }),
-    run: ({ orderId }, { table }: SimulatedSession) => table.put(orderId, 'placed'),
-  })
-  const reserve = take('sku', 'quantity', 'out-of-stock')
-  const charge = take('account', 'cents', 'insufficient-funds')
-  stack.use(await defineParticipant({ name: 'inventory', resource: stock, operations: { reserve } }).serve({ world }))
-  stack.use(await defineParticipant({ name: 'payments', resource: money, operations: { charge } }).serve({ world }))
-  stack.use(await defineParticipant({ name: 'orders', resource: book, operations: { place } }).serve({ world }))
-  const earn = operation({
-    input: z.looseObject({ member: z.string(), cents: z.number() }),
-    run: ({ member, cents }, { table }: SimulatedSession) => table.put(member, cents / 100),
-  })
-  stack.use(await defineParticipant({ name: 'loyalty', resource: points, operations: { earn } }).serve({ world }))
-  const verdict = stack.use(await connect({ world, owner: 'checkout' }))
+    stack.use(await startService({ name, database, http: app, routes: [`POST ${path}`], callers: ['checkout'], world }))
+    return database
+  }
+  const stock = await start('inventory', '/reservations', { tea: 5 }, take('sku', 'quantity', 'out-of-stock'))
+  const money = await start('payments', '/charges', { anna: 1_000 }, take('account', 'cents', 'insufficient-funds'))
+  const book = await start('orders', '/orders', {}, ({ orderId }, { table }) => table.put(String(orderId), 'placed'))
+  const points = await start('loyalty', '/earnings', {}, ({ member, cents }, { table }) =>
+    table.put(String(member), Number(cents) / 100),
+  )
+  const verdict = stack.use(await startService({ name: 'checkout', calls: urls, world }))
   const lines: Record<string, unknown>[] = []
   const destination = { write: (line: string) => void lines.push(JSON.parse(line) as Record<string, unknown>) }
   const log = createLog({ name: 'checkout', level: 'info', destination })
-  const server = serveHttp(verdict, log, { hasLoyalty: true }).listen(0, '127.0.0.1')
+  const server = serveHttp(
+    { newKey: () => verdict.newId(), placeOrder: (key, sent) => placeOrder(verdict, urls, key, sent) },
+    log,
+  ).listen(0, '127.0.0.1')
   await once(server, 'listening')
   stack.defer(() => void server.close())
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
@@ -71,7 +86,7 @@ async function openShop() {
     return { status: response.status, body: (await response.json()) as Record<string, unknown>, traceresponse }
   }
   const freshKey = async (): Promise<string> => String((await post('/keys')).body['key'])
-  return { stack, stock, money, book, points, post, freshKey, lines, close: () => verdict.close() }
+  return { stack, stock, money, book, points, post, freshKey, lines, verdict, close: () => verdict.close() }
 }
 
 describe('checkout over HTTP', () => {
@@ -95,6 +110,15 @@ describe('checkout over HTTP', () => {
       body: { outcome: 'refused', participant: 'payments', code: 'insufficient-funds', tryAgain: 'no' },
     })
     expect([stock.value('tea'), money.value('anna')]).toEqual([5, 1_000])
+  })
+
+  test('responds with 503 while Verdict is unavailable, so that the customer retries', async () => {
+    const { stack, post, freshKey, verdict } = await openShop()
+    await using _ = stack
+    const headers = { 'idempotency-key': await freshKey() }
+    vi.spyOn(verdict, 'transaction').mockRejectedValueOnce(new ClientError('unavailable', 'NATS is down.'))
+    expect(await post('/orders', headers, order)).toMatchObject({ status: 503 })
+    expect(await post('/orders', headers, order)).toMatchObject({ status: 201 })
   })
 
   test('rejects an invalid request with the reason before a transaction begins', async () => {

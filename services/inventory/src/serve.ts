@@ -1,26 +1,40 @@
 import { once } from 'node:events'
-import { join } from 'node:path'
-import { logEvents } from 'verdict'
-import { envOf, readText } from 'verdict/runtime'
+import express from 'express'
+import { currentSession, logEvents, startService } from 'verdict'
+import { lmdb } from 'verdict/lmdb'
 import type { Log } from 'verdict/telemetry'
 import { z } from 'zod'
-import { defineInventory } from './inventory.ts'
+import delivered from '../stock.json' with { type: 'json' }
+import { countReserved, reservationSchema, reserve } from './inventory.ts'
 
-const environment = z.object({
-  DATA_FOLDER: z.string({ error: 'DATA_FOLDER: expected the folder of the LMDB store of inventory.' }),
-  NATS_URL: z.string().default('nats://127.0.0.1:4222'),
-  /** JSON file of sku to quantity: the first stock of each item that the store does not have yet. */
-  STOCK_FILE: z.string().default(join(import.meta.dirname, '..', 'stock.json')),
-})
+const environment = z.object({ DATA_FOLDER: z.string(), PORT: z.coerce.number() })
 
-/** Serves until a signal arrives. Then it takes no new branches, ends the open ones, and closes the store. */
 export async function serve(log: Log): Promise<void> {
-  const settings = environment.parse(envOf(process.env))
-  const items = z.record(z.string(), z.number().int()).parse(JSON.parse(readText(settings.STOCK_FILE)))
-  const inventory = defineInventory(settings.DATA_FOLDER, items)
-  await using serving = await inventory.serve({ servers: settings.NATS_URL, onEvent: logEvents(log) })
-  log.info({ instance: serving.instance }, 'serving')
+  const { DATA_FOLDER, PORT } = environment.parse(process.env)
+  // LMDB has no pool that could join a transaction, so each route gets the store from `currentSession`.
+  const database = lmdb({ path: DATA_FOLDER })
+  const app = express().use(express.json())
 
-  await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')])
-  log.info('draining')
+  app.post('/reservations', async (request, response) => {
+    const { store } = currentSession(database)
+    const refusal = await reserve(store, delivered, reservationSchema.parse(request.body))
+    if (refusal) response.status(409).json(refusal)
+    else response.sendStatus(201)
+  })
+
+  app.get('/totals', async (_request, response) => {
+    const { store } = currentSession(database)
+    response.json({ items: await countReserved(store, delivered) })
+  })
+
+  await startService({
+    name: 'inventory',
+    database,
+    http: app,
+    routes: ['POST /reservations', 'GET /totals'],
+    callers: ['checkout', 'audit'],
+    onEvent: logEvents(log),
+  })
+  await once(app.listen(PORT, '127.0.0.1'), 'listening')
+  log.info({ port: PORT }, 'serving')
 }

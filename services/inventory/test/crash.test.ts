@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { crashTest } from 'verdict/testing'
 import { afterAll, test } from 'vitest'
 import { readInventory } from '../../../infra/demo/audit-inventory.ts'
-import { defineInventory } from '../src/inventory.ts'
+import { defineInventory } from './participant.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'verdict-inventory-'))
 const store = join(folder, 'store')

@@ -1,53 +1,34 @@
-import type { RowDataPacket } from 'mysql2'
-import { defineParticipant } from 'verdict'
-import { mysql } from 'verdict/mysql'
 import { z } from 'zod'
 
-const id = 'varchar(255) character set utf8mb4 collate utf8mb4_bin'
-
-/** One row for each customer who has points, and one for each order that earned them. */
-export const schema = `
-  create table if not exists member (id ${id} primary key, points bigint not null);
-  create table if not exists earning (order_id ${id} primary key, member ${id} not null, points bigint not null);
-`
+/** The pool of the service, or a single connection. */
+interface Database {
+  query(text: string, values?: (string | number)[]): Promise<unknown>
+}
 
 const centsForPoint = 100
 
-const earn = z.object({
+export const earningSchema = z.object({
   orderId: z.string().min(1).max(255),
   member: z.string().min(1).max(255),
   cents: z.number().int().positive(),
 })
 
-/** The participant `loyalty`. It owns one database of MariaDB or MySQL, which all of its instances use. */
-export function defineLoyalty(uri: string) {
-  return defineParticipant({
-    name: 'loyalty',
-    resource: mysql({ uri, strict: true }),
-    operations: {
-      earn: {
-        input: earn,
-        async run({ orderId, member, cents }, { sql }) {
-          const points = Math.floor(cents / centsForPoint)
-          await sql.query('insert into earning (order_id, member, points) values (?, ?, ?)', [orderId, member, points])
-          await sql.query('insert into member (id, points) values (?, ?) on duplicate key update points = points + ?', [
-            member,
-            points,
-            points,
-          ])
-          return { points }
-        },
-      },
-      countEarnings: {
-        input: z.undefined(),
-        async run(_, { sql }) {
-          const [[row]] = await sql.query<RowDataPacket[]>('select count(*) as earnings from earning')
-          return Number(row?.['earnings'])
-        },
-      },
-    },
-  })
+/** Gives a member the points for an order. */
+export async function earn(
+  database: Database,
+  { orderId, member, cents }: z.infer<typeof earningSchema>,
+): Promise<void> {
+  const points = Math.floor(cents / centsForPoint)
+  await database.query('insert into earning (order_id, member, points) values (?, ?, ?)', [orderId, member, points])
+  const add = 'insert into member (id, points) values (?, ?) on duplicate key update points = points + ?'
+  await database.query(add, [member, points, points])
 }
 
-/** The type that clients need to call this participant, without any of its code. */
-export type Loyalty = ReturnType<typeof defineLoyalty>
+/** Creates the tables, unless they exist. They have one row for each customer who has points, and one for each order that earned them. */
+export async function migrate(database: Database): Promise<void> {
+  const id = 'varchar(255) character set utf8mb4 collate utf8mb4_bin'
+  await database.query(`create table if not exists member (id ${id} primary key, points bigint not null)`)
+  await database.query(
+    `create table if not exists earning (order_id ${id} primary key, member ${id} not null, points bigint not null)`,
+  )
+}

@@ -3,8 +3,6 @@ import manifest from '../package.json' with { type: 'json' }
 
 // Telemetry first: the service is only imported once the SDK is there.
 const log = createLog({ name: 'loyalty', level: process.env['LOG_LEVEL'] ?? 'info' })
-const telemetry = await startTelemetry({ service: 'loyalty', version: manifest.version, log })
+await startTelemetry({ service: 'loyalty', version: manifest.version, log })
 const { serve } = await import('./serve.ts')
 await serve(log)
-await telemetry.stop()
-process.exit() // an export that hangs would keep the process

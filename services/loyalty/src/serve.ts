@@ -1,33 +1,38 @@
 import { once } from 'node:events'
-import { createConnection } from 'mysql2/promise'
-import { logEvents } from 'verdict'
-import { envOf } from 'verdict/runtime'
+import express from 'express'
+import { createPool, type RowDataPacket } from 'mysql2/promise'
+import { logEvents, startService } from 'verdict'
 import type { Log } from 'verdict/telemetry'
 import { z } from 'zod'
-import { defineLoyalty, schema } from './loyalty.ts'
+import { earn, earningSchema, migrate } from './loyalty.ts'
 
-const environment = z.object({
-  DATABASE_URL: z.url({ error: 'DATABASE_URL: expected the URL of the MariaDB or MySQL database of loyalty.' }),
-  NATS_URL: z.string().default('nats://127.0.0.1:4222'),
-})
+const environment = z.object({ DATABASE_URL: z.string(), PORT: z.coerce.number() })
 
-/** Serves until a signal arrives. Then it takes no new branches, ends the open ones, and closes the connections. */
 export async function serve(log: Log): Promise<void> {
-  const settings = environment.parse(envOf(process.env))
-  await makeTables(settings.DATABASE_URL)
-  const loyalty = defineLoyalty(settings.DATABASE_URL)
-  await using serving = await loyalty.serve({ servers: settings.NATS_URL, onEvent: logEvents(log) })
-  log.info({ instance: serving.instance }, 'serving')
+  const { DATABASE_URL, PORT } = environment.parse(process.env)
+  const pool = createPool(DATABASE_URL)
+  pool.on('connection', (connection) => void connection.query('set session transaction isolation level read committed'))
+  const app = express().use(express.json())
 
-  await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')])
-  log.info('draining')
-}
+  app.post('/earnings', async (request, response) => {
+    await earn(pool, earningSchema.parse(request.body))
+    response.sendStatus(201)
+  })
 
-async function makeTables(uri: string): Promise<void> {
-  const client = await createConnection({ uri, multipleStatements: true })
-  try {
-    await client.query(schema)
-  } finally {
-    await client.end()
-  }
+  app.get('/totals', async (_request, response) => {
+    const [[row]] = await pool.query<RowDataPacket[]>('select count(*) as earnings from earning')
+    response.json({ earnings: Number(row?.['earnings']) })
+  })
+
+  await startService({
+    name: 'loyalty',
+    database: pool,
+    http: app,
+    routes: ['POST /earnings', 'GET /totals'],
+    callers: ['checkout', 'audit'],
+    migrate: () => migrate(pool),
+    onEvent: logEvents(log),
+  })
+  await once(app.listen(PORT, '127.0.0.1'), 'listening')
+  log.info({ port: PORT }, 'serving')
 }

@@ -3,7 +3,8 @@ import { crashTest } from 'verdict/testing'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { mariaDbPrograms } from '../../../infra/servers/mysql.ts'
 import { type MysqlDatabase, startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
-import { defineLoyalty, schema } from '../src/loyalty.ts'
+import { migrate } from '../src/loyalty.ts'
+import { defineLoyalty } from './participant.ts'
 
 const programs = mariaDbPrograms()
 
@@ -15,7 +16,7 @@ describe.skipIf(programs === undefined)('with MariaDB', () => {
     if (programs === undefined) return
     server = await startMysqlDatabase(programs, 'loyalty')
     database = await createConnection({ uri: server.url, multipleStatements: true })
-    await database.query(schema)
+    await migrate(database)
   })
   afterAll(async () => {
     await database?.end()

@@ -1,6 +1,9 @@
-import { defineParticipant } from 'verdict'
-import { postgres } from 'verdict/postgres'
 import { z } from 'zod'
+
+/** The pool of the service, or a single connection. */
+interface Database {
+  query(text: string, values?: unknown[]): Promise<unknown>
+}
 
 /** One row for each order that was paid and reserved. */
 export const schema = `
@@ -10,7 +13,7 @@ export const schema = `
   );
 `
 
-const place = z.object({
+export const orderSchema = z.object({
   orderId: z.string().min(1),
   customer: z.string().min(1),
   sku: z.string().min(1),
@@ -18,38 +21,12 @@ const place = z.object({
   cents: z.number().int().positive(),
 })
 
-/** The participant `orders`. It owns one PostgreSQL database, which all of its instances use. */
-export function defineOrders(connectionString: string) {
-  return defineParticipant({
-    name: 'orders',
-    resource: postgres({ connectionString, strict: true }),
-    operations: {
-      place: {
-        input: place,
-        async run({ orderId, customer, sku, quantity, cents }, { sql }) {
-          await sql.query('insert into placed_order (id, customer, sku, quantity, cents) values ($1, $2, $3, $4, $5)', [
-            orderId,
-            customer,
-            sku,
-            quantity,
-            cents,
-          ])
-          return { orderId }
-        },
-      },
-      totals: {
-        input: z.undefined(),
-        async run(_, { sql }) {
-          const { rows } = await sql.query<Record<'orders' | 'cents' | 'items', string | null>>(
-            'select count(*) as orders, sum(cents) as cents, sum(quantity) as items from placed_order',
-          )
-          const [row] = rows
-          return { orders: Number(row?.orders), cents: Number(row?.cents ?? 0), items: Number(row?.items ?? 0) }
-        },
-      },
-    },
-  })
+export async function saveOrder(database: Database, order: z.infer<typeof orderSchema>): Promise<void> {
+  const insert = 'insert into placed_order (id, customer, sku, quantity, cents) values ($1, $2, $3, $4, $5)'
+  await database.query(insert, [order.orderId, order.customer, order.sku, order.quantity, order.cents])
 }
 
-/** The type that clients need to call this participant, without any of its code. */
-export type Orders = ReturnType<typeof defineOrders>
+/** Creates the table, unless it exists. */
+export async function migrate(database: Database): Promise<void> {
+  await database.query(`begin; select pg_advisory_xact_lock(1); ${schema}; commit`)
+}

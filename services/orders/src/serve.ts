@@ -1,34 +1,41 @@
 import { once } from 'node:events'
+import express from 'express'
 import pg from 'pg'
-import { logEvents } from 'verdict'
-import { envOf } from 'verdict/runtime'
+import { logEvents, startService } from 'verdict'
 import type { Log } from 'verdict/telemetry'
 import { z } from 'zod'
-import { defineOrders, schema } from './orders.ts'
+import { migrate, orderSchema, saveOrder } from './orders.ts'
 
-const environment = z.object({
-  DATABASE_URL: z.url({ error: 'DATABASE_URL: expected the URL of the PostgreSQL database of orders.' }),
-  NATS_URL: z.string().default('nats://127.0.0.1:4222'),
-})
+const environment = z.object({ DATABASE_URL: z.string(), PORT: z.coerce.number() })
 
-/** Serves until a signal arrives. Then it takes no new branches, ends the open ones, and closes the connections. */
 export async function serve(log: Log): Promise<void> {
-  const settings = environment.parse(envOf(process.env))
-  await makeTables(settings.DATABASE_URL)
-  const orders = defineOrders(settings.DATABASE_URL)
-  await using serving = await orders.serve({ servers: settings.NATS_URL, onEvent: logEvents(log) })
-  log.info({ instance: serving.instance }, 'serving')
+  const { DATABASE_URL, PORT } = environment.parse(process.env)
+  const pool = new pg.Pool({ connectionString: DATABASE_URL })
+  pool.on('error', (error) => log.warn({ err: error }, 'lost an idle database connection'))
+  const app = express().use(express.json())
 
-  await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')])
-  log.info('draining')
-}
+  app.post('/orders', async (request, response) => {
+    await saveOrder(pool, orderSchema.parse(request.body))
+    response.sendStatus(201)
+  })
 
-async function makeTables(url: string): Promise<void> {
-  const client = new pg.Client(url)
-  await client.connect()
-  try {
-    await client.query(`begin; select pg_advisory_xact_lock(1); ${schema}; commit`)
-  } finally {
-    await client.end()
-  }
+  app.get('/totals', async (_request, response) => {
+    const { rows } = await pool.query<Record<'orders' | 'cents' | 'items', string | null>>(
+      'select count(*) as orders, sum(cents) as cents, sum(quantity) as items from placed_order',
+    )
+    const [row] = rows
+    response.json({ orders: Number(row?.orders), cents: Number(row?.cents), items: Number(row?.items) })
+  })
+
+  await startService({
+    name: 'orders',
+    database: pool,
+    http: app,
+    routes: ['POST /orders', 'GET /totals'],
+    callers: ['checkout', 'audit'],
+    migrate: () => migrate(pool),
+    onEvent: logEvents(log),
+  })
+  await once(app.listen(PORT, '127.0.0.1'), 'listening')
+  log.info({ port: PORT }, 'serving')
 }

@@ -2,7 +2,8 @@ import pg from 'pg'
 import { crashTest } from 'verdict/testing'
 import { afterAll, beforeAll, test } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
-import { defineOrders, schema } from '../src/orders.ts'
+import { schema } from '../src/orders.ts'
+import { defineOrders } from './participant.ts'
 
 let server: PostgresServer
 let database: pg.Client

@@ -1,6 +1,10 @@
-import { defineParticipant, refuse } from 'verdict'
-import { postgres } from 'verdict/postgres'
 import { z } from 'zod'
+import accounts from '../accounts.json' with { type: 'json' }
+
+/** The pool of the service, or a single connection. */
+interface Database {
+  query(text: string, values?: unknown[]): Promise<{ readonly rowCount: number | null }>
+}
 
 /** One account for each customer, and one payment for each order. */
 export const schema = `
@@ -8,44 +12,31 @@ export const schema = `
   create table if not exists payment (order_id text primary key, account text not null references account, cents bigint not null);
 `
 
-const charge = z.object({
+export const chargeSchema = z.object({
   orderId: z.string().min(1),
   account: z.string().min(1),
   cents: z.number().int().positive(),
 })
 
-/** The participant `payments`. It owns one PostgreSQL database, which all of its instances use. */
-export function definePayments(connectionString: string) {
-  return defineParticipant({
-    name: 'payments',
-    resource: postgres({ connectionString, strict: true }),
-    operations: {
-      charge: {
-        input: charge,
-        async run({ orderId, account, cents }, { sql }) {
-          const paid = await sql.query('update account set cents = cents - $2 where id = $1 and cents >= $2', [
-            account,
-            cents,
-          ])
-          if (paid.rowCount === 0) throw refuse('insufficient-funds', `Account ${account} cannot pay ${cents} cents.`)
-          await sql.query('insert into payment (order_id, account, cents) values ($1, $2, $3)', [
-            orderId,
-            account,
-            cents,
-          ])
-          return { account, cents }
-        },
-      },
-      paidCents: {
-        input: z.undefined(),
-        async run(_, { sql }) {
-          const { rows } = await sql.query<{ cents: string | null }>('select sum(cents) as cents from payment')
-          return Number(rows[0]?.cents ?? 0)
-        },
-      },
-    },
-  })
+/** Takes the money for an order from an account, or returns why it cannot. */
+export async function charge(
+  database: Database,
+  { orderId, account, cents }: z.infer<typeof chargeSchema>,
+): Promise<{ code: string; message: string } | undefined> {
+  const take = 'update account set cents = cents - $2 where id = $1 and cents >= $2'
+  const { rowCount } = await database.query(take, [account, cents])
+  if (rowCount === 0) return { code: 'insufficient-funds', message: `Account ${account} cannot pay ${cents} cents.` }
+  await database.query('insert into payment (order_id, account, cents) values ($1, $2, $3)', [orderId, account, cents])
+  return undefined
 }
 
-/** The type that clients need to call this participant, without any of its code. */
-export type Payments = ReturnType<typeof definePayments>
+/** Creates the tables and the accounts of `accounts.json`, unless they exist. */
+export async function migrate(database: Database): Promise<void> {
+  await database.query(`begin; select pg_advisory_xact_lock(1); ${schema}; commit`)
+  // Without the `where`, this would wait for each transaction that has changed an account.
+  await database.query(
+    `insert into account (id, cents) select key, value::bigint from json_each_text($1)
+      where not exists (select from account where id = key) on conflict do nothing`,
+    [JSON.stringify(accounts)],
+  )
+}

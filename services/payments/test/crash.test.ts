@@ -1,7 +1,7 @@
 import { crashTest } from 'verdict/testing'
 import { afterAll, test } from 'vitest'
-import { definePayments } from '../src/payments.ts'
 import { startDatabase } from './database.ts' // a server with the tables of payments
+import { definePayments } from './participant.ts'
 
 const database = await startDatabase()
 afterAll(() => database.stop())

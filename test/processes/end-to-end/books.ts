@@ -61,7 +61,7 @@ export class Books {
    */
   async closed(): Promise<void> {
     const look = async (): Promise<void> => {
-      const leader = (await this.#shop.statuses()).find(({ role }) => role === 'leader')
+      const leader = await this.#shop.leader()
       const open = `select query from pg_stat_activity where state like 'idle in transaction%'`
       expect(leader).toMatchObject({ unsettled: 0 }) // checked first, because it is the cheapest query
       expect({

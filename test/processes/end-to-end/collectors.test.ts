@@ -2,10 +2,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Service } from '../../../infra/shop/service-process.ts'
-import { Shop } from '../../../infra/shop/shop.ts'
+import type { Shop } from '../../../infra/shop/shop.ts'
 import { Collector, type Manner } from './collector.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { newOrders } from './order.ts'
+import { startPartsShop } from './parts-shop/start.ts'
 
 const load = 12 // orders
 const overload = 24 // orders: more spans of checkout than its queue holds
@@ -40,7 +41,7 @@ beforeAll(async () => {
     OTEL_METRIC_EXPORT_INTERVAL: '500',
     OTEL_METRIC_EXPORT_TIMEOUT: '500',
   }
-  shop = await Shop.start()
+  shop = await startPartsShop()
   exporting = [shop.replicas[0], shop.payments[0], shop.checkout].filter((service) => service !== undefined)
   await placeMany() // the first orders of the other services are slow
 })

@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Ledger } from '../../../infra/demo/ledger.ts'
 import type { Service } from '../../../infra/shop/service-process.ts'
-import { Shop } from '../../../infra/shop/shop.ts'
+import type { Shop } from '../../../infra/shop/shop.ts'
 import { Books, everyStore } from './books.ts'
 import { armCrash, type CrashPoint } from './crash-point.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { newOrder } from './order.ts'
+import { shops } from './parts-shop/start.ts'
 
 interface Crash {
   readonly point: CrashPoint
@@ -51,51 +52,57 @@ const ofTheCustomersSide: readonly Crash[] = [
 
 let shop: Shop
 let books: Books
-const ledger = new Ledger()
+let ledger: Ledger
 
-beforeAll(async () => {
-  shop = await Shop.start({ preload: `${import.meta.dirname}/crash-points.ts` })
-  books = new Books(shop)
-})
-afterAll(() => shop.stop())
-
-describe('kill -9 of the leading coordinator', () => {
-  test.each(ofTheLeader)('$point: $expected', async (crash) => {
-    const leader = await shop.leader()
-    if (leader === undefined) throw new Error('There is no leader.')
-    await placeThroughCrash([leader.service], crash)
+describe.each(shops)('with $api', ({ api, start }) => {
+  beforeAll(async () => {
+    shop = await start({ preload: `${import.meta.dirname}/crash-points.ts` })
+    books = new Books(shop)
+    ledger = new Ledger()
   })
-})
+  afterAll(() => shop.stop())
 
-describe('kill -9 of payments, whose other instance lives on', () => {
-  test.each(ofPostgres)('$point: $expected', (crash) =>
-    placeThroughCrash(shop.payments, crash, { restart: 'afterwards' }),
-  )
-})
+  describe('kill -9 of the leading coordinator', () => {
+    // A client of startService asks for the votes itself, so its leader usually sends no `prepare`.
+    const crashes = ofTheLeader.filter(({ point }) => api === 'connect' || point !== 'after prepare')
 
-test('the last instance of payments finishes its prepared branch after kill -9 and a restart', async () => {
-  const [last, other] = shop.payments
-  await other.kill()
-  await placeThroughCrash([last], { point: 'after vote', expected: 'committed' })
-  await other.start()
-})
+    test.each(crashes)('$point: $expected', async (crash) => {
+      const leader = await shop.leader()
+      if (leader === undefined) throw new Error('There is no leader.')
+      await placeThroughCrash([leader.service], crash)
+    })
+  })
 
-describe('kill -9 of the only instance of orders', () => {
-  test.each(ofPostgres)('$point: $expected', (crash) => placeThroughCrash([shop.orders], crash))
-})
+  describe('kill -9 of payments, whose other instance lives on', () => {
+    test.each(ofPostgres)('$point: $expected', (crash) =>
+      placeThroughCrash(shop.payments, crash, { restart: 'afterwards' }),
+    )
+  })
 
-describe('kill -9 of inventory', () => {
-  test.each(ofLmdb)('$point: $expected', (crash) => placeThroughCrash([shop.inventory], crash))
-})
+  test('the last instance of payments finishes its prepared branch after kill -9 and a restart', async () => {
+    const [last, other] = shop.payments
+    await other.kill()
+    await placeThroughCrash([last], { point: 'after vote', expected: 'committed' })
+    await other.start()
+  })
 
-describe('kill -9 of checkout', () => {
-  test.each(ofTheCustomersSide)('$point: a retry with the same key places the order once', (crash) =>
-    placeThroughCrash([shop.checkout], crash),
-  )
-})
+  describe('kill -9 of the only instance of orders', () => {
+    test.each(ofPostgres)('$point: $expected', (crash) => placeThroughCrash([shop.orders], crash))
+  })
 
-test('after all crashes the independent audit finds that the stores match the outcomes that customers received', async () => {
-  expect(await books.audit(ledger)).toMatchObject({ code: 0 })
+  describe('kill -9 of inventory', () => {
+    test.each(ofLmdb)('$point: $expected', (crash) => placeThroughCrash([shop.inventory], crash))
+  })
+
+  describe('kill -9 of checkout', () => {
+    test.each(ofTheCustomersSide)('$point: a retry with the same key places the order once', (crash) =>
+      placeThroughCrash([shop.checkout], crash),
+    )
+  })
+
+  test('after all crashes the independent audit finds that the stores match the outcomes that customers received', async () => {
+    expect(await books.audit(ledger)).toMatchObject({ code: 0 })
+  })
 })
 
 /** Places one order while a service crashes. Checks that all stores match the customer's outcome, and that nothing is left behind. */

@@ -20,7 +20,7 @@ export type OrderReply =
 export async function newKey(shop: Shop): Promise<string> {
   for (;;) {
     const response = await post(shop, '/keys')
-    if (response !== undefined) return ((await response.json()) as { key: string }).key
+    if (response?.ok) return ((await response.json()) as { key: string }).key
     await sleep(retryPauseMs)
   }
 }

@@ -7,6 +7,7 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { AuditTally, type Totals } from '../../../infra/demo/audit-tally.ts'
 import { findLoyaltyServer } from '../../../infra/demo/loyalty-server.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
+import { canRunServers } from '../../../infra/shop/coordinators.ts'
 import { importsOf } from '../../repository/sources.ts'
 import { newOrder, newOrders, penniless, soldOut } from './order.ts'
 import { StartedProcesses } from './started-processes.ts'
@@ -108,6 +109,7 @@ describe('npm run demo', () => {
       await expectCleanInterrupt(demo, hasLoyalty ? 4 : 3, 0)
     }
     const code = await demo.exitCode()
+    expect(demo.text).toContain(canRunServers() ? 'with `verdict server`' : 'on one message broker')
     expect(demo.text).toMatch(/kill -9: coordinator-\w+ \(pid \d+\), leader of term (\d+)/)
     expect(demo.text).toMatch(/kill -9: payments-1 \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
     expect(demo.text).toMatch(/kill -9: orders \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
@@ -122,7 +124,8 @@ describe('npm run demo', () => {
   })
 
   test.skipIf(!canListProcesses).each([
-    { when: 'while it starts', seen: 'starting NATS', folders: 0 },
+    { when: 'while it starts', seen: 'starting two PostgreSQL servers', folders: 0 },
+    { when: 'while the coordinators start', seen: 'starting three coordinators', folders: 3 },
     { when: 'while orders are placed', seen: 'Killing the leading coordinator', folders: 3 },
   ])('Ctrl-C $when leaves no process and no folder behind', async ({ seen, folders }) => {
     const demo = new Demo('--keep', '--no-loyalty', '--orders', orderFile('many.jsonl', newOrders(many)))

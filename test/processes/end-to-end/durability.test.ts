@@ -4,9 +4,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ended, lineOf } from '../../../infra/servers/process.ts'
 import type { Service } from '../../../infra/shop/service-process.ts'
-import { Shop } from '../../../infra/shop/shop.ts'
+import type { Shop } from '../../../infra/shop/shop.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { newOrder } from './order.ts'
+import { startPartsShop } from './parts-shop/start.ts'
 import { until } from './until.ts'
 
 const delayMs = 600 // an order takes a tenth of it
@@ -18,7 +19,7 @@ const hindrance = whatHinders()
 let shop: Shop
 
 beforeAll(async () => {
-  shop = await Shop.start()
+  shop = await startPartsShop()
   await placeOrder() // the first one waits for connections and for code to be loaded
 })
 afterAll(() => shop.stop())

@@ -10,8 +10,9 @@ import { type PostgresServer, startPostgres } from '../../../infra/servers/postg
 import { query } from '../../../infra/servers/query.ts'
 import { Service } from '../../../infra/shop/service-process.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
-import type { Payments } from '../../../services/payments/src/payments.ts'
+import type { Payments } from '../../../services/payments/test/participant.ts'
 import { armCrash, type CrashPoint } from './crash-point.ts'
+import { partsProgram } from './parts-shop/start.ts'
 
 const opening = 1_000
 
@@ -30,8 +31,8 @@ beforeAll(async () => {
   coordinator = await startMemoryReplica(world)
   payments = new Service({
     name: 'payments',
-    program: 'services/payments/src/main.ts',
-    environment: { DATABASE_URL: database.url, NATS_URL: nats.url },
+    program: partsProgram,
+    environment: { SERVICE: 'payments', DATABASE_URL: database.url, VERDICT_NATS_URL: nats.url },
     logFolder,
     preload: `${import.meta.dirname}/crash-points.ts`,
   })

@@ -7,13 +7,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { placeOrders } from '../../../infra/demo/customers.ts'
 import { Ledger } from '../../../infra/demo/ledger.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
-import { Shop } from '../../../infra/shop/shop.ts'
+import type { Shop } from '../../../infra/shop/shop.ts'
 import { Books } from './books.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { ForeignClient, hostilePayloads, unreadable } from './foreign-client.ts'
 import { frameOf } from './frames.ts'
 import { MessageRecorder } from './message-recorder.ts'
 import { newOrder, newOrders, penniless } from './order.ts'
+import { startPartsShop } from './parts-shop/start.ts'
 import { until } from './until.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
@@ -33,7 +34,7 @@ const ledger = new Ledger()
 const over = new AbortController()
 
 beforeAll(async () => {
-  shop = await Shop.start()
+  shop = await startPartsShop()
   books = new Books(shop)
   tap = await MessageRecorder.on(shop.nats.url)
   stranger = await ForeignClient.on(shop.nats.url)

@@ -1,20 +1,21 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { Shop } from '../../../infra/shop/shop.ts'
+import type { Shop } from '../../../infra/shop/shop.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { Books } from './books.ts'
 import { armCrash } from './crash-point.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { documentedCommands, run } from './documented-commands.ts'
 import { newOrder } from './order.ts'
+import { startPartsShop } from './parts-shop/start.ts'
 import { until } from './until.ts'
 
 let shop: Shop
 let books: Books
 
 beforeAll(async () => {
-  shop = await Shop.start({ preload: `${import.meta.dirname}/crash-points.ts` })
+  shop = await startPartsShop({ preload: `${import.meta.dirname}/crash-points.ts` })
   books = new Books(shop)
 })
 afterEach(async () => {

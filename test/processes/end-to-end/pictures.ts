@@ -6,10 +6,10 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser, Page } from 'playwright-core'
-import { Shop } from '../../../infra/shop/shop.ts'
 import { type Trace, TraceBackend } from '../../../infra/traces/backend.ts'
 import { startChromium } from '../console/chromium.ts'
 import { photographConsole } from '../console/picture.ts'
+import { startPartsShop } from './parts-shop/start.ts'
 import { committed, recovered, refused, takenUp, takeUpOf, traceOf } from './traced-transactions.ts'
 import { until } from './until.ts'
 
@@ -34,7 +34,7 @@ await photographTraces(browser)
 
 async function photographTraces(browser: Browser): Promise<void> {
   await using backend = await TraceBackend.start()
-  await using shop = await Shop.start({
+  await using shop = await startPartsShop({
     preload: join(import.meta.dirname, 'crash-points.ts'),
     environment: backend.environment,
   })

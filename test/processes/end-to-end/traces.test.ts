@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Shop } from '../../../infra/shop/shop.ts'
+import type { Shop } from '../../../infra/shop/shop.ts'
 import { type Span, type Trace, TraceBackend } from '../../../infra/traces/backend.ts'
+import { startPartsShop } from './parts-shop/start.ts'
 import { outlineOf } from './trace-outline.ts'
 import { committed, recovered, refused, takenUp, takeUpOf, traceOf } from './traced-transactions.ts'
 import { until } from './until.ts'
@@ -90,7 +91,7 @@ let shop: Shop
 
 beforeAll(async () => {
   backend = await TraceBackend.start()
-  shop = await Shop.start({ preload: `${import.meta.dirname}/crash-points.ts`, environment: backend.environment })
+  shop = await startPartsShop({ preload: `${import.meta.dirname}/crash-points.ts`, environment: backend.environment })
   await committed(shop) // connections are opened, and looks at what is prepared are made, before what is compared
 })
 afterAll(async () => {

@@ -1,15 +1,17 @@
 // Processes of `verdict server` on loopback, each with a real `nats-server`. They end with the test's process, however that ends.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { natsProgram } from '../../../infra/servers/nats.ts'
+import { freePorts } from '../../../infra/servers/port.ts'
 import { cleanEnvironment, ended, Guard, startOptions } from '../../../infra/servers/process.ts'
 import { until } from '../end-to-end/until.ts'
+
+export { freePorts }
 
 /** The arguments with which Node runs the command line. */
 export const verdictArguments: readonly string[] = [
@@ -284,20 +286,5 @@ async function isListening(port: number): Promise<boolean> {
     return false
   } finally {
     socket.destroy()
-  }
-}
-
-const taken = new Set<number>()
-
-/** Returns the first of three free ports in a row. They are below the range of outgoing connections, so they stay free while a server is down. */
-export async function freePorts(): Promise<number> {
-  for (;;) {
-    const port = 21_000 + 3 * randomInt(3_000)
-    if (taken.has(port)) continue
-    taken.add(port)
-    const probes = [0, 1, 2].map((offset) => createServer().listen(port + offset, '127.0.0.1'))
-    const results = await Promise.allSettled(probes.map((probe) => once(probe, 'listening')))
-    await Promise.all(probes.map((probe) => new Promise((resolve) => probe.close(resolve))))
-    if (results.every(({ status }) => status === 'fulfilled')) return port
   }
 }

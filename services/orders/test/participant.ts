@@ -1,0 +1,16 @@
+import { defineParticipant } from 'verdict'
+import { postgres } from 'verdict/postgres'
+import { orderSchema, saveOrder } from '../src/orders.ts'
+
+/** Offers the code of the service's route as an operation, because `crashTest` cannot call a route. */
+export function defineOrders(connectionString: string) {
+  return defineParticipant({
+    name: 'orders',
+    resource: postgres({ connectionString, strict: true }),
+    operations: {
+      place: { input: orderSchema, run: (input, { sql }) => saveOrder(sql, input) },
+    },
+  })
+}
+
+export type Orders = ReturnType<typeof defineOrders>
