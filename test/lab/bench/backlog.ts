@@ -1,8 +1,8 @@
 /** The rate of ordinary jobs beside a backlog of jobs that cannot run, compared with the rate in an empty outbox. It is a part of `npm run bench -- growth`. */
 import { EventEmitter, once } from 'node:events'
-import { connect } from '@verdict/client'
-import { defineParticipant, type Resource } from '@verdict/participant'
+import type { Resource } from '@verdict/participant'
 import { startInProcess } from '@verdict/testing'
+import { type ServiceOptions, startService } from 'verdict'
 import { z } from 'zod'
 import { type BacklogStore, backlogStores } from './backlog-stores.ts'
 import { median, spreadOf, textOf } from './median.ts'
@@ -42,12 +42,16 @@ type Rates = Readonly<Record<'direct' | 'delayed', number>>
 
 const plan = z.object({ operation: z.string(), count: z.number(), lane: z.number(), delayMs: z.number().optional() })
 
+type ShopOptions = Pick<ServiceOptions, 'name' | 'world' | 'settings' | 'onEvent'>
+type Shop = Awaited<ReturnType<typeof startShop>>
+
 /** A service whose operation `plan` defers jobs. The operation `other` is renamed after the outbox was filled, which strands its jobs. */
-function defineShop(name: string, resource: Resource<object>, onJob: (lane: number) => void, other: string) {
+function startShop(options: ShopOptions, database: Resource<object>, onJob: (lane: number) => void, other: string) {
   const send = { input: z.number(), run: (lane: number) => onJob(lane) }
-  return defineParticipant({
-    name,
-    resource,
+  const { name } = options
+  return startService({
+    ...options,
+    database,
     operations: {
       send,
       ...({ [other]: send } as object),
@@ -78,16 +82,16 @@ async function measureStore(
 ): Promise<Readonly<Record<Backlog, readonly Rates[]>>> {
   await using verdict = await startInProcess()
   const { world } = verdict
-  await using client = await connect({ world, owner: 'bench' })
+  await using client = await startService({ name: 'bench', world })
   const defer = (name: Backlog, input: z.infer<typeof plan>): Promise<unknown> =>
-    client.transaction((tx) => tx.on<ReturnType<typeof defineShop>>(name).plan(input), { budgetMs: 30_000 })
+    client.transaction((tx) => tx.on<Shop>(name).plan(input), { budgetMs: 30_000 })
 
   async function fill(name: Backlog): Promise<void> {
     await store.create(name)
     const kind = backlogs[name]
     if (kind === undefined) return
-    const shop = defineShop(name, store.resource(name), () => undefined, 'removed')
-    await using _ = await shop.serve({ world, settings: { callsAtOnce: 0 } })
+    const options = { name, world, settings: { callsAtOnce: 0 } }
+    await using _ = await startShop(options, store.resource(name), () => undefined, 'removed')
     for (let left = backlog; left > 0; left -= maxBatch)
       await defer(name, { operation: kind.operation, delayMs: kind.delayMs, count: Math.min(left, maxBatch), lane: 0 })
     await store.analyze(name)
@@ -96,8 +100,9 @@ async function measureStore(
   /** Only one service runs at a time, so that the polls of a backlog cannot slow down the baseline. */
   async function measure(name: Backlog): Promise<Rates> {
     const started = new EventEmitter()
-    const shop = defineShop(name, store.resource(name), (lane) => void started.emit(`job ${lane}`), 'renamed')
-    await using _ = await shop.serve({ world, settings: { callLookMs }, onEvent: () => undefined })
+    const options = { name, world, settings: { callLookMs }, onEvent: () => undefined }
+    const onJob = (lane: number): void => void started.emit(`job ${lane}`)
+    await using _ = await startShop(options, store.resource(name), onJob, 'renamed')
 
     /** Defers jobs in one transaction, and returns the times at which they started. */
     async function run(lane: number, count: number, delayMs?: number): Promise<readonly number[]> {

@@ -1,11 +1,10 @@
 /** How the cost of a transaction grows with what there is of other things: one chart each. `npm run bench -- growth --help`. */
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { connect } from '@verdict/client'
-import { defineParticipant } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
+import { type ServiceOptions, startService } from 'verdict'
 import { z } from 'zod'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { measureBacklogs } from './backlog.ts'
@@ -112,9 +111,9 @@ async function againstDatabases(rows: number): Promise<readonly Curve[]> {
   for (const [index, name] of names.entries()) {
     const url = servers[index]?.url ?? ''
     await withClient(url, (client) => client.query('create table stored_values (id serial primary key, value text)'))
-    stack.use(await defineStore(name, url).serve({ world: verdict.world }))
+    stack.use(await startStore({ name, world: verdict.world }, url))
   }
-  const client = stack.use(await connect({ world: verdict.world, owner: 'bench' }))
+  const client = stack.use(await startService({ name: 'bench', world: verdict.world }))
   const measure = async (value: string, count: number): Promise<number> => {
     const times: number[] = []
     for (let done = 0; done < count; done += 1) {
@@ -143,10 +142,10 @@ async function againstDatabases(rows: number): Promise<readonly Curve[]> {
 }
 
 /** A service that stores a value, and returns it. */
-function defineStore(name: string, connectionString: string) {
-  return defineParticipant({
-    name,
-    resource: postgres({ connectionString }),
+function startStore(options: Pick<ServiceOptions, 'name' | 'world'>, connectionString: string) {
+  return startService({
+    ...options,
+    database: postgres({ connectionString, strict: true }),
     operations: {
       store: {
         input: z.string(),
@@ -159,7 +158,7 @@ function defineStore(name: string, connectionString: string) {
   })
 }
 
-type StoreContract = ReturnType<typeof defineStore>
+type StoreContract = Awaited<ReturnType<typeof startStore>>
 
 function reportPoint(what: string, size: number, ms: number): Curve['points'][number] {
   console.log(`${size.toLocaleString('en-US').padStart(10)} ${what}: ${ms.toFixed(2)} ms`)

@@ -14,12 +14,13 @@ import { parseArgs } from 'node:util'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { Collector } from '../../processes/end-to-end/collector.ts'
 import { summarise, type Turn, tableOf, turnOf } from './comparison.ts'
+import { usesServers } from './coordinators.ts'
 import { noOpSpanMicroseconds } from './no-op.ts'
 import { telemetryShare } from './profile.ts'
 import { Sink } from './sink-process.ts'
 import { System, type SystemOptions } from './system.ts'
 
-const usage = `npm run bench -- telemetry [--json] [--in-flight 32] [--warm-up 15] [--seconds 15] [--rounds 4] [--before FOLDER] [--profile]
+const usage = `npm run bench -- telemetry [--json] [--in-flight 32] [--warm-up 15] [--seconds 15] [--rounds 4] [--before FOLDER] [--profile] [--plain-nats]
 
 Prints for each variant, as medians over the rounds: rate, median and 99th percentile, the ratio of rates to \`off\` in the same round with
 its least and greatest value, the CPU seconds per 1,000 transfers of all processes but the sink with the same ratio, that ratio again with the servers' CPU as the
@@ -31,6 +32,7 @@ Last, in microseconds: what the calls of the OpenTelemetry API cost for one tran
 --before also measures a checkout of an older state of this repository, with its packages installed.
 --profile runs every process under the profiler, and prints for each variant which share of JavaScript's busy time went into telemetry's
 own code: that hardly depends on what else the machine does, yet misses garbage and longer messages. The other figures suffer from it.
+--plain-nats runs three replicas on one NATS server instead of verdict server. --before implies it.
 --json prints one JSON object a line instead, the single turns included.
 `
 
@@ -43,6 +45,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '4' },
     before: { type: 'string' },
     profile: { type: 'boolean', default: false },
+    'plain-nats': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
@@ -60,7 +63,7 @@ else await bench(Number(values.rounds))
 async function bench(rounds: number): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   try {
-    await using nats = await startNats()
+    await using nats = usesServers(values['plain-nats'] || values.before !== undefined) ? undefined : await startNats()
     await using sink = await Sink.start(folder)
     await using silent = await Collector.start()
     await silent.become('never answers')
@@ -125,8 +128,16 @@ function reportShares(folder: string, names: readonly string[]): void {
   }
 }
 
-async function takeTurn(nats: NatsServer, sink: Sink, folder: string, options: SystemOptions): Promise<Turn> {
-  const system = await System.start('verdict', nats, folder, { ...options, beside: new Map([['sink', sink.pid]]) })
+async function takeTurn(
+  nats: NatsServer | undefined,
+  sink: Sink,
+  folder: string,
+  options: SystemOptions,
+): Promise<Turn> {
+  const system = await System.start('verdict', nats ?? 'servers', folder, {
+    ...options,
+    beside: new Map([['sink', sink.pid]]),
+  })
   try {
     await system.measure(inFlight, warmUpMs)
     const before = await sink.received()
