@@ -5,8 +5,10 @@ import { type RunningService, type ServiceOptions, startService } from 'verdict'
 /** How long the first connection may take on a busy machine. */
 const connectLimitMs = 60_000
 
-/** Starts the service `bench`, which has no database. Unlike `startService`, it waits until the client has reached the coordinators. */
-export async function startClient(options: Pick<ServiceOptions, 'servers' | 'calls'> = {}): Promise<RunningService> {
+/** Starts a service without a database, named `bench` by default. Unlike `startService`, it waits until the client has reached the coordinators. */
+export async function startClient(
+  options: Partial<Pick<ServiceOptions, 'name' | 'servers' | 'calls' | 'leaseTtlMs'>> = {},
+): Promise<RunningService> {
   const client = await startService({ name: 'bench', signals: [], ...options })
   const deadlineMs = performance.now() + connectLimitMs
   for (;;) {
@@ -18,4 +20,9 @@ export async function startClient(options: Pick<ServiceOptions, 'servers' | 'cal
       await sleep(100)
     }
   }
+}
+
+/** Whether a service has refused to begin a transaction, because it is not connected. */
+export function isUnavailable(error: unknown): error is ClientError {
+  return error instanceof ClientError && error.code === 'unavailable'
 }

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import { cpSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -24,6 +25,8 @@ export interface Leader {
 export interface Coordinators extends AsyncDisposable {
   /** The ids of the processes, whose names begin with `coordinator-` or `nats-server`. */
   readonly pids: ReadonlyMap<string, number>
+  /** The folder of each store, by the name of its process. */
+  readonly stores: ReadonlyMap<string, string>
   /** Returns the address at which a service of this name connects, with its token if it needs one. */
   addressFor(service: string): Promise<string>
   /** The process that reports itself as the leader, if there is one. */
@@ -40,17 +43,19 @@ export async function startCoordinators(
   stack: AsyncDisposableStack,
   folder: string,
   isPlainNats: boolean,
+  retentionMs?: number,
 ): Promise<Coordinators> {
-  if (usesServers(isPlainNats)) return stack.use(await startServers())
-  return stack.use(await startReplicas(stack.use(await startNats()), folder))
+  if (usesServers(isPlainNats)) return stack.use(await startServers({}, retentionMs))
+  return stack.use(await startReplicas(stack.use(await startNats()), folder, { retentionMs }))
 }
 
 /** Starts three processes of `verdict server`, each with its own `nats-server`, TLS and tokens. */
-export async function startServers(environment: Environment = {}): Promise<Coordinators> {
+export async function startServers(environment: Environment = {}, retentionMs?: number): Promise<Coordinators> {
   await using stack = new AsyncDisposableStack()
   const fleet = stack.use(await Fleet.create(...replicaNames))
   // Unlike the fleet's own SIGKILL, this lets the servers export their telemetry and write their profiles.
   stack.defer(async () => void (await Promise.all(fleet.servers.map((server) => server.stop()))))
+  if (retentionMs !== undefined) await prepareVolumes(fleet, retentionMs)
   await fleet.start({ environment })
   const pids = new Map<string, number>()
   const healthPorts = new Map<string, number>()
@@ -61,10 +66,19 @@ export async function startServers(environment: Environment = {}): Promise<Coord
   const running = stack.move()
   return {
     pids,
+    stores: new Map(fleet.servers.map(({ name, data }) => [`coordinator-${name}`, join(data, name)])),
     addressFor: (service) => fleet.token(service),
     leader: () => findLeader(healthPorts),
     [Symbol.asyncDispose]: () => running.disposeAsync(),
   }
+}
+
+/** A group that servers found has the default retention. For another one, they must continue a group of `verdict group init`. */
+async function prepareVolumes(fleet: Fleet, retentionMs: number): Promise<void> {
+  const group = join(fleet.folder, 'group')
+  await initialiseGroup(group, replicaNames, root, retentionMs)
+  for (const { name, data } of fleet.servers)
+    for (const entry of [name, 'manifest.json']) cpSync(join(group, entry), join(data, entry), { recursive: true })
 }
 
 export interface ReplicaOptions {
@@ -73,18 +87,20 @@ export interface ReplicaOptions {
   /** A checkout whose programs run instead of ours. */
   readonly checkout?: string
   readonly environment?: Environment
+  /** How long the group keeps settled transactions. */
+  readonly retentionMs?: number | undefined
 }
 
 /** Starts replicas on a NATS server that is already running, and waits for a leader. The caller stops that server. */
 export async function startReplicas(
   nats: NatsAddress,
   folder: string,
-  { replicas = 3, checkout = root, environment = {} }: ReplicaOptions = {},
+  { replicas = 3, checkout = root, environment = {}, retentionMs }: ReplicaOptions = {},
 ): Promise<Coordinators> {
   await using stack = new AsyncDisposableStack()
   const names = replicaNames.slice(0, replicas)
   const group = join(folder, 'group')
-  if (replicas > 0) await initialiseGroup(group, names, checkout)
+  if (replicas > 0) await initialiseGroup(group, names, checkout, retentionMs)
   const services = names.map(
     (name) =>
       new Service({
@@ -110,14 +126,21 @@ export async function startReplicas(
   const running = stack.move()
   return {
     pids,
+    stores: new Map(names.map((name) => [`coordinator-${name}`, join(group, name)])),
     addressFor: () => Promise.resolve(nats.url),
     leader: () => findLeader(healthPorts),
     [Symbol.asyncDispose]: () => running.disposeAsync(),
   }
 }
 
-async function initialiseGroup(folder: string, names: readonly string[], checkout: string): Promise<void> {
+async function initialiseGroup(
+  folder: string,
+  names: readonly string[],
+  checkout: string,
+  retentionMs: number | undefined,
+): Promise<void> {
   const args = ['group', 'init', '--name', 'main', '--replicas', names.join(','), '--folder', folder]
+  if (retentionMs !== undefined) args.push('--retention-minutes', String(retentionMs / 60_000))
   const cli = join(checkout, 'packages', 'cli', 'src', 'main.ts')
   await promisify(execFile)(process.execPath, ['--conditions=@verdict/source', cli, ...args], { cwd: checkout })
 }

@@ -1,12 +1,13 @@
 /** Reads the total of all banks again and again: in transactions that lock everything they read, and in snapshots, which lock nothing. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { ClientError, connect, isInDoubt, isTransactionAborted, type Transaction } from '@verdict/client'
+import { ClientError, isInDoubt, isTransactionAborted, type Transaction } from '@verdict/client'
 import { z } from 'zod'
+import { isUnavailable, startClient } from '../bench/client.ts'
 import type { Bank } from './bank.ts'
 import { type Audited, type Entry, Ledger, type SnapshotAudit } from './ledger.ts'
 
-const { name, natsUrls, banks, ledgerFile } = z
-  .object({ name: z.string(), natsUrls: z.array(z.string()), banks: z.array(z.string()), ledgerFile: z.string() })
+const { name, servers, banks, ledgerFile } = z
+  .object({ name: z.string(), servers: z.string(), banks: z.array(z.string()), ledgerFile: z.string() })
   .parse(JSON.parse(process.env['SETTINGS'] ?? '{}'))
 
 const budgetMs = 20_000 // it waits for every lock
@@ -14,7 +15,7 @@ const snapshotBudgetMs = 2_000 // shorter than many faults, so that a snapshot a
 const pauseMs = 300 // while it locks everything, all transfers wait
 
 const ledger = new Ledger(ledgerFile)
-const verdict = await connect({ servers: natsUrls, owner: name })
+const verdict = await startClient({ name, servers })
 let stopping = false
 process.once('SIGTERM', () => {
   stopping = true
@@ -63,6 +64,7 @@ async function auditWithLocks(): Promise<Audited> {
     if (isTransactionAborted(error)) {
       return { kind: 'audited', what: 'aborted', code: error.reason.code, atMs: Date.now() }
     }
+    if (isUnavailable(error)) return { kind: 'audited', what: 'aborted', code: error.code, atMs: Date.now() }
     if (isInDoubt(error)) return { kind: 'audited', what: 'doubt', code: error.code, atMs: Date.now() }
     throw error
   }

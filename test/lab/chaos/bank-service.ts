@@ -1,15 +1,16 @@
 /** One instance of a participant, as a process. */
-import { once } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
 import { logEvents } from '@verdict/participant'
+import { localInstances } from '@verdict/protocol/internal'
 import { createLog } from '@verdict/telemetry'
 import { z } from 'zod'
-import { defineBank, defineMysqlBank, defineVault, witnessIn } from './bank.ts'
+import { type BankOptions, startBank, startMysqlBank, startVault, witnessIn } from './bank.ts'
 
-const { name, instance, natsUrls, databaseUrl, dataFolder, accounts, witnessPath } = z
+const { name, instance, servers, databaseUrl, dataFolder, accounts, witnessPath } = z
   .object({
     name: z.string(),
     instance: z.string(),
-    natsUrls: z.array(z.string()),
+    servers: z.string(),
     databaseUrl: z.string().optional(),
     dataFolder: z.string().optional(),
     accounts: z.number(),
@@ -22,18 +23,12 @@ const lockTimeoutMs = 6_000
 
 const log = createLog({ name: instance, level: 'info' })
 const witness = witnessIn(witnessPath)
-const bank = databaseUrl === undefined ? vault() : inDatabase(databaseUrl)
-const serving = await bank.serve({ servers: natsUrls, onEvent: logEvents(log), settings: { lockTimeoutMs } })
-log.info({ instance: serving.instance }, 'serving')
-await once(process, 'SIGTERM')
-log.info('draining')
-await serving.stop()
+const options: BankOptions = { name, servers, onEvent: logEvents(log), settings: { lockTimeoutMs } }
+if (databaseUrl?.startsWith('mysql:')) await startMysqlBank(options, databaseUrl, witness)
+else if (databaseUrl !== undefined) await startBank(options, databaseUrl, witness)
+else if (dataFolder !== undefined) await startVault(options, dataFolder, accounts, witness)
+else throw new Error('Expected a databaseUrl or a dataFolder.')
 
-function inDatabase(url: string) {
-  return url.startsWith('mysql:') ? defineMysqlBank(name, url, witness) : defineBank(name, url, witness)
-}
-
-function vault() {
-  if (dataFolder === undefined) throw new Error('Expected a databaseUrl or a dataFolder.')
-  return defineVault(name, dataFolder, accounts, witness)
-}
+// While NATS is down, the instance starts in the background. The final checks must notice if it never does.
+while (localInstances.size === 0) await pause(50)
+log.info({ instance: [...localInstances][0]?.instance }, 'serving')

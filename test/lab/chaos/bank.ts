@@ -2,9 +2,10 @@ import { appendFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type LmdbStore, lmdb } from '@verdict/lmdb'
 import { mysql } from '@verdict/mysql'
-import { defineParticipant, refuse } from '@verdict/participant'
+import { refuse } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
 import type { ResultSetHeader, RowDataPacket } from 'mysql2'
+import { type ServiceOptions, startService } from 'verdict'
 import { z } from 'zod'
 import type { DatabaseKind } from './database.ts'
 
@@ -66,10 +67,12 @@ const hang = {
 /** A short time limit, so that the last hanging jobs end soon after the faults. */
 const outbox = { hang: { budgetMs: 2_000 } }
 
-export function defineBank(name: string, connectionString: string, witness: Witness) {
-  return defineParticipant({
-    name,
-    resource: postgres({ connectionString }),
+export type BankOptions = Pick<ServiceOptions, 'name' | 'servers' | 'settings' | 'onEvent'>
+
+export function startBank(options: BankOptions, connectionString: string, witness: Witness) {
+  return startService({
+    ...options,
+    database: postgres({ connectionString, strict: true }),
     outbox,
     operations: {
       hang,
@@ -115,10 +118,10 @@ export function defineBank(name: string, connectionString: string, witness: Witn
 }
 
 /** A bank in MySQL or MariaDB, where no calls can be deferred. */
-export function defineMysqlBank(name: string, uri: string, witness: Witness) {
-  return defineParticipant({
-    name,
-    resource: mysql({ uri }),
+export function startMysqlBank(options: BankOptions, uri: string, witness: Witness) {
+  return startService({
+    ...options,
+    database: mysql({ uri, strict: true }),
     operations: {
       move: {
         input: move,
@@ -152,7 +155,7 @@ export function defineMysqlBank(name: string, uri: string, witness: Witness) {
 
 const held = z.number().int().optional()
 
-export function defineVault(name: string, path: string, accounts: number, witness: Witness) {
+export function startVault(options: BankOptions, path: string, accounts: number, witness: Witness) {
   /** A `get` locks its key in a transaction, and takes no lock in a snapshot. */
   const sumOf = async (store: LmdbStore): Promise<number> => {
     let sum = 0
@@ -160,10 +163,10 @@ export function defineVault(name: string, path: string, accounts: number, witnes
       sum += held.parse(await store.get(`account/${account}`)) ?? openingCents
     return sum
   }
-  return defineParticipant({
-    name,
+  return startService({
+    ...options,
     // Its disk may be one in memory, which can be filled; no fault here is a power cut.
-    resource: lmdb({ path, durability: 'weak' }),
+    database: lmdb({ path, durability: 'weak' }),
     outbox,
     operations: {
       hang,
@@ -201,4 +204,4 @@ export function defineVault(name: string, path: string, accounts: number, witnes
 }
 
 /** What a client needs to call any of them: all kinds offer the same, except for `confirm` and `hang`. */
-export type Bank = ReturnType<typeof defineBank>
+export type Bank = Awaited<ReturnType<typeof startBank>>

@@ -16,12 +16,12 @@ import { enterSandbox } from './sandbox.ts'
 import { System } from './system.ts'
 import { TransferTotals } from './transfer-totals.ts'
 
-const usage = `npm run chaos -- [--minutes 10] [--seed N] [--keep]
-npm run chaos -- --calls 10 [--seed N] [--keep]
-npm run chaos -- --mysql 10 [--seed N] [--keep]
-npm run chaos -- --locks [--minutes 2]
+const usage = `npm run chaos -- [--minutes 10] [--seed N] [--keep] [--plain-nats]
+npm run chaos -- --calls 10 [--seed N] [--keep] [--plain-nats]
+npm run chaos -- --mysql 10 [--seed N] [--keep] [--plain-nats]
+npm run chaos -- --locks [--minutes 2] [--plain-nats]
 
-Three hosts with three coordinators, two PostgreSQL servers, five instances of three participants, three NATS servers and three clients, that
+Three hosts with three processes of verdict server, two PostgreSQL servers, five instances of three participants and three clients, that
 move money between accounts, while processes and servers are killed and paused, disks filled and the network cut, at random. An auditor reads
 the total all the while, with locks and by snapshots. In the end everything must be settled, and an independent audit compares what the stores
 hold with the clients' results. Exit code 1 if anything is wrong; logs, ledgers and data then stay where the last line shows.
@@ -30,6 +30,7 @@ hold with the clients' results. Exit code 1 if anything is wrong; logs, ledgers 
   --seed N     the plan of the faults; the same number gives the same plan
   --lanes N    how many transfers each client runs at the same time; the default is 4
   --keep       keeps logs, ledgers and data also when all is well
+  --plain-nats runs plain replicas and separate NATS servers instead of verdict server, so that each can be killed without the other
   --calls N    the same for N minutes, and each transfer defers a call by tx.after. The audit also checks whether each took effect once, and whether
                requests to other systems were repeated only under their keys
   --mysql N    the same for N minutes, with a bank in MySQL, one in PostgreSQL and one in MariaDB
@@ -51,6 +52,7 @@ const { values } = parseArgs({
     calls: { type: 'string' },
     mysql: { type: 'string' },
     locks: { type: 'boolean', default: false },
+    'plain-nats': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
@@ -73,7 +75,11 @@ else if (values.calls !== undefined && values.mysql !== undefined) {
 async function strikeHolders(durationMs: number): Promise<number> {
   let lostUnderLease = 0
   for (const guarded of [true, false]) {
-    const { committed, lost, frozen, killed } = await runLockTest({ guarded, forMs: durationMs / 2 })
+    const { committed, lost, frozen, killed } = await runLockTest({
+      guarded,
+      forMs: durationMs / 2,
+      isPlainNats: values['plain-nats'],
+    })
     const how = guarded ? 'under the lease' : 'relying on the lock'
     console.log(
       `${how}: ${committed} committed, ${lost.length} of them lost; ${frozen} holders stopped, ${killed} killed`,
@@ -92,6 +98,7 @@ async function main(durationMs: number, seed: number): Promise<number> {
   const startingMs = Date.now()
   const system = await System.start({
     network,
+    isPlainNats: values['plain-nats'],
     databases: values.mysql === undefined ? ['PostgreSQL', 'PostgreSQL'] : ['MySQL', 'PostgreSQL', 'MariaDB'],
     clients: 3,
     load: { ...load, lanes: Number(values.lanes), defers: values.calls !== undefined },
@@ -140,16 +147,23 @@ async function run(system: System, plan: ReturnType<typeof planFaults>, signal: 
   print(`${seconds(Date.now() - startedMs)}  ${open.length === 0 ? 'settled' : `NOT SETTLED: ${open.join('; ')}`}`)
   const falls = unexplainedFalls(system.programs, injector.done)
   for (const { name, how } of falls) print(`ENDED BY ITSELF: ${name}, with ${how}; see its log`)
+  const missedExits = system.programs.flatMap(({ name, missedExits }) =>
+    missedExits.map((event) => `${name}, after ${event}`),
+  )
+  for (const missed of missedExits) print(`DID NOT EXIT: ${missed}; see its log`)
   await Promise.all(system.participants.map((program) => program.stop()))
   print(report({ totals, faults: injector.done, startedMs, faultsOverMs }))
   const needed = Math.floor((faultsOverMs - startedMs) / faultMsPerSnapshot)
   const hasEnoughSnapshots = totals.snapshotsRead(startedMs, faultsOverMs) >= needed
   if (!hasEnoughSnapshots)
     print(`TOO FEW SNAPSHOTS: ${needed} must succeed in the time of the faults; see auditor.jsonl`)
+  const hasUsedShortPath = totals.committedOnShortPath > 0
+  if (!hasUsedShortPath) print('SHORT PATH NOT TESTED: no receipt of a transfer shows it')
   print('The independent audit:')
   const { balanced, text } = await auditIndependently(system, load.accounts)
   print(text.trimEnd())
-  const sound = balanced && open.length === 0 && falls.length === 0 && hasEnoughSnapshots
+  const sound =
+    balanced && open.length + falls.length + missedExits.length === 0 && hasEnoughSnapshots && hasUsedShortPath
   print(sound ? 'CHAOS SURVIVED.' : 'CHAOS FOUND SOMETHING.')
   return sound
 }

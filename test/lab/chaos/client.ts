@@ -2,15 +2,16 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import {
-  connect,
   isCommittedWithHazards,
   isInDoubt,
   isTransactionAborted,
   type PlannedCall,
+  type Receipt,
   type Transaction,
   type Verdict,
 } from '@verdict/client'
 import { z } from 'zod'
+import { isUnavailable, startClient } from '../bench/client.ts'
 import type { Bank } from './bank.ts'
 import { type BankAccount, type Begun, entriesIn, Ledger, type TransferResult } from './ledger.ts'
 
@@ -20,10 +21,10 @@ const hangEvery = 10
 /** For how long after the start of its transfer that call hangs. */
 const hangMs = 5_000
 
-const { name, natsUrls, banks, ledgerFile, lanes, accounts, ownAccounts, keepEvery, paceMs, defers } = z
+const { name, servers, banks, ledgerFile, lanes, accounts, ownAccounts, keepEvery, paceMs, defers } = z
   .object({
     name: z.string(),
-    natsUrls: z.array(z.string()),
+    servers: z.string(),
     banks: z.tuple([z.string()], z.string()),
     ledgerFile: z.string(),
     lanes: z.number(),
@@ -42,11 +43,13 @@ const againPauseMs = 200
 /** Part of the transfers that are one-shots: their branches lock at the same time, in no order, and so may wait for the auditor while it waits for them. */
 const oneShots = ownAccounts ? 0.5 : 0.25
 /** Runs of one transfer: so many that only a system that never comes back exhausts them. */
-const maxRuns = 200
+const maxRuns = 2_000
+/** The hops of a commit that the log decides, if the client has asked for the votes itself (R35). The normal commit has six. */
+const shortPathHops = 5
 
 const before = unfinished()
 const ledger = new Ledger(ledgerFile)
-const verdict = await connect({ servers: natsUrls, owner: name })
+const verdict = await startClient({ name, servers })
 let stopping = false
 let made = before.made
 process.once('SIGTERM', () => {
@@ -110,11 +113,13 @@ async function runOnce(transfer: Begun, run: number): Promise<TransferResult> {
   // The outcome can no longer be found out, and a run under another id could transfer twice.
   if (run > 1 && transfer.id === undefined) return resultEntry('doubt', 'cannot-retry')
   try {
-    await execute(verdict, transfer)
-    return resultEntry('committed')
+    const { cost } = await execute(verdict, transfer)
+    return { ...resultEntry('committed'), ...(cost?.hops === shortPathHops && { isShortPath: true }) }
   } catch (error) {
     if (isCommittedWithHazards(error)) return resultEntry('hazard', error.code, error.message)
     if (isInDoubt(error)) return resultEntry('doubt', error.code, error.message)
+    // This run has done nothing, but an earlier one may have committed.
+    if (isUnavailable(error)) return resultEntry(run === 1 ? 'aborted' : 'doubt', error.code, error.message)
     if (!isTransactionAborted(error)) throw error
     // The request of an earlier run may still be decided otherwise, so this run's failure is final only once it is recorded.
     return resultEntry(run === 1 || error.recorded ? 'aborted' : 'doubt', error.reason.code, error.message)
@@ -124,7 +129,7 @@ async function runOnce(transfer: Begun, run: number): Promise<TransferResult> {
 async function execute(
   client: Verdict,
   { transfer, id, bankAccounts, cents, way, confirmedBy, atMs }: Begun,
-): Promise<void> {
+): Promise<Receipt> {
   // Every run of a transfer must defer the same calls, so this depends only on its ledger entry.
   const hanging = Math.floor(atMs) % hangEvery === 0 ? { untilMs: atMs + hangMs } : undefined
   const [from, to] = bankAccounts
@@ -139,8 +144,7 @@ async function execute(
     )
     const after = confirmedBy === undefined ? [] : [client.call<Bank>(confirmedBy).confirm({ transfer })]
     if (confirmedBy !== undefined && hanging) after.push(client.call<Bank>(confirmedBy).hang(hanging))
-    await client.submit(calls, { ...idOption, after })
-    return
+    return (await client.submit(calls, { ...idOption, after })).receipt
   }
   const work = async (tx: Transaction): Promise<void> => {
     for (const { target, cents: moved } of moves)
@@ -148,7 +152,7 @@ async function execute(
     if (confirmedBy !== undefined) tx.after<Bank>(confirmedBy).confirm({ transfer })
     if (confirmedBy !== undefined && hanging) tx.after<Bank>(confirmedBy).hang(hanging)
   }
-  await (id === undefined ? client.transaction(work) : client.transaction(work, { id }))
+  return (await (id === undefined ? client.transaction(work) : client.transaction(work, { id }))).receipt
 }
 
 function randomAccount(): BankAccount {

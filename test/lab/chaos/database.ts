@@ -11,6 +11,7 @@ import {
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import type { Disk } from './disk.ts'
 import type { Host } from './hosts.ts'
+import { signal } from './program.ts'
 
 const restartPauseMs = 500
 const patientLooks = 40 // half a minute: recovery takes a second, on a busy machine ten
@@ -182,13 +183,5 @@ function parentOf(pid: number): number | undefined {
     return Number(parent)
   } catch {
     return undefined // it ended meanwhile
-  }
-}
-
-function signal(pid: number, name: 'SIGSTOP' | 'SIGCONT'): void {
-  try {
-    process.kill(pid, name)
-  } catch {
-    // It ended meanwhile.
   }
 }

@@ -4,7 +4,7 @@ import type { Database } from './database.ts'
 import type { Disk } from './disk.ts'
 import { type HostName, hostNames, type Way } from './hosts.ts'
 import type { FaultKind, PlannedFault } from './plan.ts'
-import type { Program } from './program.ts'
+import type { Program, Target } from './program.ts'
 import type { System } from './system.ts'
 
 /** A fault that can strike now. */
@@ -94,11 +94,11 @@ export function hindrances(system: System, networkHindrance: string | undefined)
   return found
 }
 
-function kill(programs: readonly Program[]): Fault | undefined {
+function kill(programs: readonly Target[]): Fault | undefined {
   if (programs.length === 0) return undefined
   return {
     target: names(programs),
-    parts: programs.map(({ name }) => name),
+    parts: programs.flatMap(({ name, dependent }) => [name, ...some(dependent)]),
     begin: async () => {
       await Promise.all(programs.map((program) => program.kill()))
     },
@@ -110,7 +110,7 @@ function kill(programs: readonly Program[]): Fault | undefined {
   }
 }
 
-function pause(programs: readonly Program[]): Fault | undefined {
+function pause(programs: readonly Target[]): Fault | undefined {
   if (programs.length === 0) return undefined
   return {
     target: names(programs),
@@ -181,7 +181,7 @@ function fillDatabase(database: Database, disk: Disk): Fault {
 }
 
 function fillStore(program: Program, disk: Disk): Fault {
-  const seen = program.watchLog(/No space left on device|Input\/output error/)
+  const seen = program.watchLog(/No space left on device|Input\/output error/i)
   return {
     target: `the disk of ${program.name}`,
     parts: [program.name],
@@ -269,6 +269,6 @@ function some<T>(value: T | undefined): readonly T[] {
   return value === undefined ? [] : [value]
 }
 
-function names(programs: readonly Program[]): string {
+function names(programs: readonly Target[]): string {
   return programs.map(({ name }) => name).join(' and ')
 }

@@ -58,7 +58,7 @@ async function getsOn(system: System, totals: TransferTotals, left: () => number
 }
 
 async function whatIsOpen(system: System): Promise<readonly string[]> {
-  const open: string[] = []
+  const open = [...(await system.groupProblems())]
   const leader = await system.leader()
   if (leader === undefined) open.push('there is no leader')
   else {

@@ -12,6 +12,7 @@ export interface Seen {
   /** Transfers in flight when a leader was killed, added up. */
   readonly inFlight: number
   readonly committed: number
+  readonly committedOnShortPath: number
   readonly aborted: number
   /** Why, and whether it was in flight when a leader was killed. */
   readonly aborts: readonly string[]
@@ -36,22 +37,24 @@ const progressBetweenKills = 20
 const pollMs = 10
 const patienceMs = 60_000
 
-/** How much load there is: the number of client processes, at most 3, and the longest pause between two transfers of a lane. */
-export interface Demand {
-  readonly clients: number
-  readonly paceMs: number
+export interface KillOptions {
+  /** The number of client processes, at most 3. */
+  readonly clients?: number
+  /** The longest pause between two transfers of a lane. */
+  readonly paceMs?: number
+  /** Whether the leader is a plain replica, whose NATS server survives it. */
+  readonly isPlainNats?: boolean
 }
-
-const fullDemand: Demand = { clients: 3, paceMs: 20 }
 
 /** Kills the leader so often, as `kill -9` does, while clients move money; the killed one comes back each time. */
 export async function killLeaders(
   kills: number,
   onKill: (kill: number, pauseMs: number) => void,
-  { clients, paceMs }: Demand = fullDemand,
+  { clients = 3, paceMs = 20, isPlainNats = false }: KillOptions = {},
 ): Promise<Seen> {
   const system = await System.start({
     network: oneMachine(),
+    isPlainNats,
     databases: ['PostgreSQL', 'PostgreSQL'],
     clients,
     load: { ...load, paceMs },
@@ -87,16 +90,17 @@ export async function killLeaders(
       pausesMs.push(pauseMs)
       onKill(kill, pauseMs)
       await leader.program.start()
+      await system.waitForGroup()
     }
     const open = await waitUntilIdle(system, totals)
     totals.poll()
-    const { committed, aborted, doubts } = totals
+    const { committed, committedOnShortPath, aborted, doubts } = totals
     const aborts = totals.abortNotes.map(({ transfer, note, atMs }) => {
       const where = struck.has(transfer) ? 'in flight at a kill' : 'not in flight at any kill'
       return `${new Date(atMs).toISOString()} ${where}: ${note}`
     })
     const { balanced, text } = await auditIndependently(system, load.accounts)
-    const seen = { kills, inFlight, committed, aborted, aborts, doubts, pausesMs, open, balanced }
+    const seen = { kills, inFlight, committed, committedOnShortPath, aborted, aborts, doubts, pausesMs, open, balanced }
     const again = executedAgain(system.folder, totals)
     isFlawless = aborted + doubts + open.length + again === 0 && balanced
     return { ...seen, executedAgain: again, audit: text, isFlawless }

@@ -24,6 +24,8 @@ export interface TransferResult {
   readonly kind: 'result'
   readonly transfer: string
   readonly what: 'committed' | 'aborted' | 'doubt' | 'unknown' | 'hazard'
+  /** Whether its receipt shows the short path. */
+  readonly isShortPath?: boolean
   readonly code?: string
   /** The error message. */
   readonly note?: string

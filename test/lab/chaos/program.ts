@@ -25,12 +25,25 @@ export interface Fall {
   readonly how: string
 }
 
+/** A process that a fault can kill or pause. */
+export interface Target {
+  readonly name: string
+  /** The name of another process that exits when this one is killed. */
+  readonly dependent?: string
+  start(): Promise<void>
+  kill(): Promise<void>
+  pause(): void
+  resume(): void
+}
+
 /** One process of the system, which is kept running: whenever it ends by itself it is started again. */
-export class Program {
+export class Program implements Target {
   readonly name: string
   readonly host: Host
   /** When it ended by itself after it had served. */
   readonly falls: Fall[] = []
+  /** The events after which it should have exited, but had to be killed. */
+  readonly missedExits: string[] = []
   /** Starts that ended before it served, as while a database is down. */
   failedStarts = 0
   readonly #options: ProgramOptions
@@ -86,7 +99,19 @@ export class Program {
   }
 
   /** Signals it to stop, and waits for its end. Returns false if it had to be killed. */
-  async stop(timeoutMs: number = stopTimeoutMs): Promise<boolean> {
+  stop(timeoutMs: number = stopTimeoutMs): Promise<boolean> {
+    return this.#exitsAfter(timeoutMs, () => {
+      this.#child?.kill('SIGTERM')
+      this.resume()
+    })
+  }
+
+  /** Causes an event after which the process must exit by itself, and leaves it down until `start`. */
+  async expectExit(event: string, cause: () => void): Promise<void> {
+    if (!(await this.#exitsAfter(stopTimeoutMs, cause))) this.missedExits.push(event)
+  }
+
+  async #exitsAfter(timeoutMs: number, cause: () => void): Promise<boolean> {
     this.#wanted = false
     const child = this.#child
     let obeyed = true
@@ -94,8 +119,7 @@ export class Program {
       obeyed = false
       child?.kill('SIGKILL')
     }, timeoutMs)
-    child?.kill('SIGTERM')
-    child?.kill('SIGCONT')
+    cause()
     await this.#running
     clearTimeout(timer)
     return obeyed
@@ -170,4 +194,13 @@ export class Program {
 
 function howItEnded({ exitCode, signalCode }: ChildProcess): string {
   return signalCode === null ? `exit code ${exitCode}` : `signal ${signalCode}`
+}
+
+/** Signals a process that may have ended a moment ago. */
+export function signal(pid: number, name: NodeJS.Signals): void {
+  try {
+    process.kill(pid, name)
+  } catch {
+    // It ended meanwhile.
+  }
 }

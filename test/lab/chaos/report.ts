@@ -37,6 +37,7 @@ export function report({
   const spent = seconds(totals.longestPauseMs(startedMs, faultsOverMs)).trim()
   return [
     `Transfers: ${begun} begun, ${committed} committed, ${aborted} aborted, ${unknown} not known to their clients, ${hazards} with hazards, ${open.size} open`,
+    `Committed on the short path: ${totals.committedOnShortPath}`,
     `Aborted because of: ${reasons.join(', ') || 'nothing'}`,
     `In doubt ${doubts} times, and retried`,
     `Audits: ${audited} read the total, ${audits.length - audited} were aborted or in doubt`,

@@ -1,15 +1,13 @@
-import { execFile } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
-import { natsProgram } from '../../../infra/servers/nats.ts'
-import { freePort } from '../../../infra/servers/port.ts'
+import { setTimeout as pause } from 'node:timers/promises'
 import { startOptions } from '../../../infra/servers/process.ts'
 import { openingScript } from './bank.ts'
+import { type Coordinators, preparePlainReplicas, prepareServers, type Replica } from './coordinators.ts'
 import { Database, type DatabaseKind } from './database.ts'
 import { Disk } from './disk.ts'
-import { type Host, type HostName, hostNames, type Network } from './hosts.ts'
-import { Program } from './program.ts'
+import { type HostName, hostNames, type Network } from './hosts.ts'
+import { Program, type Target } from './program.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 // Not the system's folder for temporary files: that may lie in memory, where nothing is durable.
@@ -19,10 +17,14 @@ const megabyte = 1024 * 1024
 /** Disks that can be filled: room for all of a long run, and little enough to be full within a moment. */
 const diskBytes = { n3: 128 * megabyte, 'bank-b': 320 * megabyte, vault: 128 * megabyte } as const
 const statusTimeoutMs = 500
+const groupTimeoutMs = 60_000
+const groupPollMs = 100
 const openingTimeoutMs = 30_000 // a machine that is busy with other things flushes slowly
 
 export interface SystemOptions {
   readonly network: Network
+  /** Whether plain replicas run on a NATS cluster, instead of `verdict server`. */
+  readonly isPlainNats: boolean
   /** Of the banks, one on each host. */
   readonly databases: readonly DatabaseKind[]
   /** How many client processes, and what each does. */
@@ -45,6 +47,8 @@ export interface SystemOptions {
 /** The status that a replica reports. */
 export interface ReplicaStatus {
   readonly replica: string
+  readonly voters?: readonly string[]
+  readonly leader?: string
   readonly role: string
   readonly term: number
   readonly unsettled: number
@@ -57,7 +61,7 @@ export class System implements AsyncDisposable {
   /** Logs, ledgers and data. */
   readonly folder: string
   readonly network: Network
-  readonly nats: readonly Program[]
+  readonly nats: readonly Target[]
   readonly databases: readonly Database[]
   /** The names of the participants, in the order in which transactions lock. */
   readonly banks: readonly string[]
@@ -69,12 +73,15 @@ export class System implements AsyncDisposable {
   /** Why no disk can be filled, if none can. */
   readonly diskHindrance: string | undefined
   readonly vaultFolder: string
+  readonly #coordinators: Coordinators
+  /** The id of each replica, once the group has formed. */
+  #replicaIds: readonly (string | undefined)[] = []
 
   private constructor(
     folder: string,
     { network, clients, load, withSecondInstances, withAuditor }: SystemOptions,
     parts: {
-      readonly natsPorts: Readonly<Record<HostName, readonly [client: number, route: number]>>
+      readonly coordinators: Coordinators
       readonly databases: readonly Database[]
       readonly disks: ReadonlyMap<string, Disk>
       readonly diskHindrance: string | undefined
@@ -83,51 +90,34 @@ export class System implements AsyncDisposable {
     this.folder = folder
     this.network = network
     this.databases = parts.databases
-    this.banks = [...parts.databases.map(({ name }) => name), 'vault']
+    this.banks = bankNames(parts.databases)
     this.disks = parts.disks
     this.diskHindrance = parts.diskHindrance
-    const { hosts } = network
-    const natsUrls = (nearest: HostName): string[] =>
-      [nearest, ...hostNames.filter((name) => name !== nearest)].map(
-        (name) => `nats://${hosts[name].address}:${parts.natsPorts[name][0]}`,
-      )
-    const program = (
-      name: string,
-      at: HostName,
-      command: readonly string[],
-      ready: RegExp,
-      environment: Readonly<Record<string, string>> = {},
-    ): Program => new Program({ name, host: hosts[at], command, ready, environment, logFolder: folder })
-    const script = (name: string, at: HostName, file: string, settings: object): Program =>
-      program(name, at, [...node, join(import.meta.dirname, file)], /serving/, {
-        SETTINGS: JSON.stringify({ name, natsUrls: natsUrls(at), banks: this.banks, ...settings }),
+    this.#coordinators = parts.coordinators
+    this.nats = parts.coordinators.nats
+    this.replicas = parts.coordinators.replicas.map(({ program }) => program)
+    const script = (name: string, at: HostName, file: string, settings: object, service: string = name): Program => {
+      const servers = parts.coordinators.addressFor(service, at)
+      return new Program({
+        name,
+        host: network.hosts[at],
+        command: [...node, join(import.meta.dirname, file)],
+        ready: /serving/,
+        environment: { SETTINGS: JSON.stringify({ name: service, servers, banks: this.banks, ...settings }) },
+        logFolder: folder,
       })
-
-    this.nats = hostNames.map((at) =>
-      program(`nats-${at}`, at, natsCommand(hosts, at, parts.natsPorts), /Server is ready/),
-    )
-    this.replicas = hostNames.map((at, index) => {
-      const name = `n${index + 1}`
-      return program(name, at, [...node, join(root, 'services/coordinator/src/main.ts')], /^.*"msg":"serving".*$/, {
-        VERDICT_REPLICA: name,
-        VERDICT_GROUP_FILE: join(folder, 'group', 'manifest.json'),
-        VERDICT_DATA_FOLDER: join(this.disks.get(name)?.folder ?? join(folder, 'group'), name),
-        VERDICT_NATS_URL: natsUrls(at).join(','),
-        VERDICT_HTTP_HOST: hosts[at].launcher.length === 0 ? '127.0.0.1' : '0.0.0.0',
-        VERDICT_HTTP_PORT: '0',
-      })
-    })
+    }
     this.vaultFolder = join(this.disks.get('vault')?.folder ?? folder, 'vault')
     const bank = (name: string, number: number, at: HostName): Program => {
       const instance = `${name}-${number}`
       const database = this.databases.find((one) => one.name === name)
-      return script(instance, at, 'bank-service.ts', {
-        name,
+      const settings = {
         instance,
         accounts: load.accounts,
         witnessPath: join(folder, instance),
         ...(database === undefined ? { dataFolder: this.vaultFolder } : { databaseUrl: database.url }),
-      })
+      }
+      return script(instance, at, 'bank-service.ts', settings, name)
     }
     const instances = (number: 1 | 2): Program[] =>
       this.databases.map(({ name }, index) =>
@@ -135,13 +125,9 @@ export class System implements AsyncDisposable {
       )
     this.participants = [...instances(1), bank('vault', 1, 'c'), ...(withSecondInstances ? instances(2) : [])]
     const ledgerFile = (name: string): string => join(folder, `${name}.jsonl`)
-    this.clients = Array.from({ length: clients }, (_, index) => {
-      const name = `client-${index}`
-      return script(name, hostNames[index % hostNames.length] ?? 'a', 'client.ts', {
-        ledgerFile: ledgerFile(name),
-        ...load,
-      })
-    })
+    this.clients = clientNames(clients).map((name, index) =>
+      script(name, hostNames[index % hostNames.length] ?? 'a', 'client.ts', { ledgerFile: ledgerFile(name), ...load }),
+    )
     this.auditors = withAuditor ? [script('auditor', 'c', 'auditor.ts', { ledgerFile: ledgerFile('auditor') })] : []
   }
 
@@ -150,8 +136,6 @@ export class System implements AsyncDisposable {
     mkdirSync(data, { recursive: true })
     const folder = mkdtempSync(join(data, 'chaos-'))
     const { hosts } = options.network
-    const ports = async (): Promise<readonly [number, number]> => [await freePort(), await freePort()]
-    const natsPorts = { a: await ports(), b: await ports(), c: await ports() }
     const { disks, diskHindrance } = mountDisks(options.withSmallDisks)
     const databases = await Promise.all(
       options.databases.map((kind, index) => {
@@ -159,13 +143,17 @@ export class System implements AsyncDisposable {
         return Database.start({ name: `bank-${at}`, kind, host: hosts[at], disk: disks.get(`bank-${at}`) })
       }),
     )
-    const system = new System(folder, options, { natsPorts, databases, disks, diskHindrance })
+    const services = [...bankNames(databases), ...clientNames(options.clients), 'auditor']
+    const prepare = options.isPlainNats ? preparePlainReplicas : prepareServers
+    const coordinators = await prepare({ network: options.network, folder, disks, services })
+    const system = new System(folder, options, { coordinators, databases, disks, diskHindrance })
     try {
-      await system.#initialiseGroup()
       for (const database of databases)
         await database.query(openingScript(database.kind, options.load.accounts), openingTimeoutMs)
-      await startAll(system.nats)
+      await startAll(coordinators.natsPrograms)
       await startAll(system.replicas)
+      await system.waitForGroup()
+      system.#replicaIds = (await system.#statuses()).map(({ status }) => status?.replica)
       await startAll(system.participants)
       await startAll([...system.clients, ...system.auditors])
       return system
@@ -175,9 +163,15 @@ export class System implements AsyncDisposable {
     }
   }
 
-  /** Everything that is a program of ours or a server of NATS. */
+  /** All processes that are started from here, except for the databases. */
   get programs(): readonly Program[] {
-    return [...this.nats, ...this.replicas, ...this.participants, ...this.clients, ...this.auditors]
+    return [
+      ...this.#coordinators.natsPrograms,
+      ...this.replicas,
+      ...this.participants,
+      ...this.clients,
+      ...this.auditors,
+    ]
   }
 
   /** The files in which the clients and the auditor record their results. */
@@ -185,17 +179,33 @@ export class System implements AsyncDisposable {
     return [...this.clients, ...this.auditors].map(({ name }) => join(this.folder, `${name}.jsonl`))
   }
 
-  /** The status of each replica that replies. */
-  async statuses(): Promise<readonly ReplicaStatus[]> {
-    const answers = await Promise.all(this.replicas.map(statusOf))
-    return answers.filter((answer) => answer !== undefined)
+  /** Describes each replica that is not a working voter of the whole group, with the store that it had at the start. */
+  async groupProblems(): Promise<readonly string[]> {
+    return (await this.#statuses()).flatMap(({ program: { name }, status }, index) => {
+      if (status === undefined) return [`the replica of ${name} does not run`]
+      const { replica, leader, voters = [] } = status
+      // No fault loses or copies a volume, so a server has no reason to join under a new id.
+      if (replica !== (this.#replicaIds[index] ?? replica)) return [`${name} has replaced its store`]
+      if (voters.length !== this.replicas.length) return [`${name} knows ${voters.length} voters`]
+      return leader === undefined ? [`${name} knows no leader`] : []
+    })
+  }
+
+  /** Waits until all replicas vote and know a leader. */
+  async waitForGroup(): Promise<void> {
+    for (const endMs = performance.now() + groupTimeoutMs; ; await pause(groupPollMs)) {
+      const problems = await this.groupProblems()
+      if (problems.length === 0) return
+      if (performance.now() > endMs)
+        throw new Error(`The group is not complete: ${problems.join('; ')}. See the logs in ${this.folder}.`)
+    }
   }
 
   /** The replica that considers itself leader, with its term. */
   async leader(): Promise<{ readonly program: Program; readonly status: ReplicaStatus } | undefined> {
-    const [newest] = (await this.statuses()).filter(({ role }) => role === 'leader').toSorted((a, b) => b.term - a.term)
-    const program = this.replicas.find(({ name }) => name === newest?.replica)
-    return newest === undefined || program === undefined ? undefined : { program, status: newest }
+    return (await this.#statuses())
+      .flatMap(({ program, status }) => (status?.role === 'leader' ? [{ program, status }] : []))
+      .toSorted((a, b) => b.status.term - a.status.term)[0]
   }
 
   /** Ends everything at once; what lies on its disks is removed, unless it is to be kept. */
@@ -214,13 +224,13 @@ export class System implements AsyncDisposable {
     rmSync(this.folder, { recursive: true, force: true })
   }
 
-  async #initialiseGroup(): Promise<void> {
-    const group = join(this.folder, 'group')
-    const cli = join(root, 'packages', 'cli', 'src', 'main.ts')
-    const args = ['group', 'init', '--name', 'main', '--replicas', 'n1,n2,n3', '--folder', group]
-    await promisify(execFile)(process.execPath, [...node.slice(1), cli, ...args], { cwd: root })
-    const small = this.disks.get('n3')
-    if (small !== undefined) cpSync(join(group, 'n3'), join(small.folder, 'n3'), { recursive: true })
+  #statuses(): Promise<readonly { readonly program: Program; readonly status: ReplicaStatus | undefined }[]> {
+    return Promise.all(
+      this.#coordinators.replicas.map(async (replica) => ({
+        program: replica.program,
+        status: await statusOf(replica),
+      })),
+    )
   }
 }
 
@@ -228,17 +238,12 @@ async function startAll(programs: readonly Program[]): Promise<void> {
   await Promise.all(programs.map((program) => program.start()))
 }
 
-function natsCommand(
-  hosts: Readonly<Record<HostName, Host>>,
-  at: HostName,
-  ports: Readonly<Record<HostName, readonly [client: number, route: number]>>,
-): readonly string[] {
-  const routes = hostNames
-    .filter((name) => name !== at)
-    .map((name) => `nats://${hosts[name].address}:${ports[name][1]}`)
-  const [client, route] = ports[at]
-  const own = ['-a', hosts[at].address, '-p', String(client), '--name', at, '--cluster_name', 'chaos']
-  return [natsProgram(), ...own, '--cluster', `nats://${hosts[at].address}:${route}`, '--routes', routes.join(',')]
+function bankNames(databases: readonly Database[]): readonly string[] {
+  return [...databases.map(({ name }) => name), 'vault']
+}
+
+function clientNames(count: number): readonly string[] {
+  return Array.from({ length: count }, (_, index) => `client-${index}`)
 }
 
 function mountDisks(wanted: boolean): {
@@ -255,13 +260,10 @@ function mountDisks(wanted: boolean): {
   return { disks, diskHindrance: undefined }
 }
 
-async function statusOf({ serves, ready, host }: Program): Promise<ReplicaStatus | undefined> {
-  if (!serves || ready === undefined) return undefined
+async function statusOf({ program, healthUrl }: Replica): Promise<ReplicaStatus | undefined> {
+  if (!program.serves) return undefined
   try {
-    const { address } = JSON.parse(ready[0]) as { readonly address: { readonly port: number } }
-    const answer = await fetch(`http://${host.ourAddress}:${address.port}/status`, {
-      signal: AbortSignal.timeout(statusTimeoutMs),
-    })
+    const answer = await fetch(`${healthUrl}/status`, { signal: AbortSignal.timeout(statusTimeoutMs) })
     return (await answer.json()) as ReplicaStatus
   } catch {
     return undefined

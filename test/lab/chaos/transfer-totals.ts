@@ -20,6 +20,7 @@ export class TransferTotals {
   readonly snapshots: SnapshotAudit[] = []
   begun = 0
   committed = 0
+  committedOnShortPath = 0
   aborted = 0
   /** The number of results "in doubt", after which a client retried. */
   doubts = 0
@@ -81,6 +82,7 @@ export class TransferTotals {
         return
       case 'committed':
         this.committed += 1
+        if (entry.isShortPath) this.committedOnShortPath += 1
         this.#committedAtMs.push(atMs)
         break
       case 'aborted':

@@ -2,31 +2,17 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { defineParticipant } from '@verdict/participant'
-import { postgres } from '@verdict/postgres'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { ended, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { root, startDev } from '../../processes/readme/program.ts'
+import { Service } from '../../../infra/shop/service-process.ts'
+import { root } from '../bench/checkout.ts'
+import { startCoordinators } from '../bench/coordinators.ts'
 
 /** How long a writer thinks between reading and writing back. */
 const pauseMs = 300
 
 const writerCount = 3
-
-/** A service that stores the set in its database. */
-function defineSetStore(name: string, connectionString: string) {
-  return defineParticipant({
-    name,
-    resource: postgres({ connectionString }),
-    operations: {
-      store: async (members: readonly string[], { sql }) => {
-        await sql.query('update member_set set members = $1', [members])
-      },
-    },
-  })
-}
-export type SetStore = ReturnType<typeof defineSetStore>
 
 export interface LockTestResult {
   /** Elements whose writers got `committed`. */
@@ -48,22 +34,25 @@ export async function runLockTest(options: {
   readonly strikes?: number
   /** Or for how long. */
   readonly forMs?: number
+  /** Whether plain replicas run on one NATS server, instead of `verdict server`. */
+  readonly isPlainNats?: boolean
 }): Promise<LockTestResult> {
   await using resources = new AsyncDisposableStack()
   const data = join(root, '.tools', 'data')
   mkdirSync(data, { recursive: true })
   const folder = mkdtempDisposableSync(join(data, 'locks-'))
   resources.defer(() => folder.remove())
-  const [server, dev] = await Promise.all([startPostgres(), startDev(folder.path)])
-  resources.use(server)
-  resources.use(dev)
+  const server = resources.use(await startPostgres())
+  const coordinators = await startCoordinators(resources, folder.path, options.isPlainNats ?? false)
   const urls = await Promise.all(['north', 'south'].map((name) => makeDatabase(server, name)))
-  const servers = Object.values(dev.setting)
   for (const [index, name] of ['north', 'south'].entries()) {
-    const settings = { idleMs: 1_000 } // a writer that stands still keeps no rows locked
-    resources.use(await defineSetStore(name, urls[index] ?? '').serve({ servers, settings }))
+    const environment = { NAME: name, DATABASE_URL: urls[index] ?? '', NATS_URL: await coordinators.addressFor(name) }
+    const store = new Service({ name, program: 'test/lab/locks/set-store.ts', environment, logFolder: folder.path })
+    resources.defer(() => store.stop())
+    await store.start()
   }
-  const writers = new Writers([options.guarded ? 'guarded' : 'trusting', urls], dev.setting)
+  const access = { VERDICT_NATS_URL: await coordinators.addressFor('writer') }
+  const writers = new Writers([options.guarded ? 'guarded' : 'trusting', urls], access)
   resources.defer(() => writers.stop())
   const [frozen, killed] = await writers.strike(options)
   await writers.stop()

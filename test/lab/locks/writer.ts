@@ -3,13 +3,14 @@
  * `holding` when it has read, and each element once that is committed. With `guarded` as its argument the lease stands in the commit.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, isLeaseLost, isTransactionAborted, LeaseUnavailable } from '@verdict/client'
+import { isLeaseLost, isTransactionAborted, LeaseUnavailable } from '@verdict/client'
 import { query } from '../../../infra/servers/query.ts'
-import type { SetStore } from './lock-test.ts'
+import { isUnavailable, startClient } from '../bench/client.ts'
+import type { SetStore } from './set-store.ts'
 
 const [, , kind, name, pauseMs, north, south] = process.argv
 const databases = [north, south].map((url = '') => ({ url }))
-const verdict = await connect({ owner: 'writer', leaseTtlMs: 2_000 })
+const verdict = await startClient({ name: 'writer', leaseTtlMs: 2_000 })
 
 for (let made = 1; ; made += 1) {
   try {
@@ -27,6 +28,7 @@ for (let made = 1; ; made += 1) {
     })
     console.log(element)
   } catch (error) {
-    if (!isLeaseLost(error) && !isTransactionAborted(error) && !(error instanceof LeaseUnavailable)) throw error
+    if (isUnavailable(error)) await sleep(Number(pauseMs))
+    else if (!isLeaseLost(error) && !isTransactionAborted(error) && !(error instanceof LeaseUnavailable)) throw error
   }
 }

@@ -1,15 +1,18 @@
 /** The load of the soak: a closed loop of transfers between its banks in a separate process, controlled like that of the benchmark. */
 import { createHistogram } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
-import { connect, isTransactionAborted } from '@verdict/client'
+import { isTransactionAborted } from '@verdict/client'
 import { accounts, type Bank } from '../bench/bank.ts'
+import { startClient } from '../bench/client.ts'
 import type { Measured, Round } from '../bench/generator-process.ts'
 
 /** Of so many transfers one is refused by a bank, and so aborted; of so many one calls its banks one after the other. */
 const [refusedOf, interactiveOf] = [20, 10]
 
-const { NATS_URL = 'nats://127.0.0.1:4222' } = process.env
-const client = await connect({ servers: NATS_URL, owner: 'soak' })
+const { NATS_URL } = process.env
+if (NATS_URL === undefined) throw new Error('NATS_URL is needed')
+
+const client = await startClient({ name: 'soak', servers: NATS_URL })
 console.log(JSON.stringify({ msg: 'serving' }))
 process.once('SIGTERM', () => {
   client.close().then(

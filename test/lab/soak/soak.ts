@@ -11,11 +11,12 @@ import type { Sample, Watched } from './sample.ts'
 import { retentionMs, Shop } from './shop.ts'
 import { gauges, simulate } from './simulated.ts'
 
-const usage = `npm run soak -- --minutes N [--in-flight 32] [--svg FILE]
+const usage = `npm run soak -- --minutes N [--in-flight 32] [--plain-nats] [--svg FILE]
 npm run soak -- --simulated N [--per-epoch 20000] [--svg FILE]
 
-  --minutes N      three replicas and two banks as processes, under load for so long, keeping half a minute: eight times as long at least
+  --minutes N      three servers and two banks as processes, under load for so long, keeping half a minute: eight times as long at least
   --in-flight N    transfers at a time
+  --plain-nats     runs three replicas on one NATS server instead of verdict server, which is also done without nats-server
   --simulated N    decides so many simulated transactions in a real log and store
   --per-epoch N    how many of them come in one epoch
   --svg FILE       draws memory, files and rows over the run
@@ -34,6 +35,7 @@ const { values } = parseArgs({
     'in-flight': { type: 'string', default: '32' },
     simulated: { type: 'string' },
     'per-epoch': { type: 'string', default: '20000' },
+    'plain-nats': { type: 'boolean', default: false },
     svg: { type: 'string' },
     help: { type: 'boolean', default: false },
   },
@@ -57,7 +59,7 @@ if (values.help || isReal === isSimulated) {
 }
 
 async function soak(folder: string): Promise<Watched> {
-  await using shop = await Shop.open(folder)
+  await using shop = await Shop.open(folder, values['plain-nats'])
   const samples: Sample[] = []
   const measureMs = (minutes * 60_000) / samplesPerRun
   const startedMs = performance.now()
