@@ -16,6 +16,8 @@ export class BenchGroup implements AsyncDisposable {
   readonly group: GroupId
   readonly #folder = mkdtempSync(join(tmpdir(), 'verdict-branches-'))
   readonly #manifest = makeManifest('main', [replica], systemRandom)
+  /** The replica's timers do not keep the process running, and this bus has no socket that would. */
+  readonly #keepAlive = setInterval(() => undefined, 60_000)
   #coordinator: Coordinator | undefined
 
   constructor() {
@@ -60,6 +62,7 @@ export class BenchGroup implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#keepAlive)
     await this.stop()
     rmSync(this.#folder, { recursive: true, force: true })
   }
