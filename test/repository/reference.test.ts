@@ -1,3 +1,4 @@
+import { ClientError, LeaseLost, LeaseUnavailable, ParticipantError, SettingChanged, SettingInDoubt } from 'verdict'
 import * as verdict from 'verdict'
 import * as lmdb from 'verdict/lmdb'
 import * as postgres from 'verdict/postgres'
@@ -84,4 +85,18 @@ test('every warning links to its code on the page of errors', () => {
     direct.filter((call) => !isLinked(call)),
     'use `emitWarning` of the package protocol',
   ).toEqual([])
+})
+
+test.each([
+  new ClientError('overloaded', new ClientError('closed', 'A quoted message.').message),
+  new ParticipantError('bad-definition', 'A message.'),
+  new LeaseLost({ name: 'report' }, 'it has expired'),
+  new LeaseUnavailable('lock', 'report', 0, 'it is held'),
+  new SettingChanged('rate'),
+  new SettingInDoubt('rate'),
+])('a $name has one link, to the section of its code', ({ name, code, message }) => {
+  const page = sources('docs/reference/errors.md')[0]?.text ?? ''
+  const isShared = page.includes(`### \`${code}\` (\`${name}\`)`)
+  expect(page).toContain(`### \`${code}\``)
+  expect(message.match(/(?<=errors\.md#)[\w-]+/g)).toEqual([isShared ? `${code}-${name.toLowerCase()}` : code])
 })

@@ -1,3 +1,5 @@
+import { withLinkToCode } from '@verdict/protocol/internal'
+
 /** The codes of `ParticipantError`. None of these errors is retryable. */
 export type ParticipantErrorCode =
   /** The name, schema or function of an operation is invalid, or the resource, an option or a setting is invalid. */
@@ -30,7 +32,7 @@ export class ParticipantError extends Error {
   readonly retryable = false
 
   constructor(code: ParticipantErrorCode, message: string, options?: { readonly cause?: unknown }) {
-    super(message, options)
+    super(withLinkToCode(message, code), options)
     this.code = code
   }
 }

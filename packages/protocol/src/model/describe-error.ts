@@ -11,9 +11,13 @@ export function appendMessage(text: string, addition: string): string {
   return `${text}${/[.?!]$/.test(text) ? '' : '.'} ${addition}`
 }
 
-/** Adds the section of the manual that explains a code. It adds no full stop, because a message may end with SQL or a command that the reader copies. */
+/**
+ * Adds the section of the manual that explains a code, in place of the link of a quoted message. If several classes have the code, pass the section's anchor.
+ * It adds no full stop, because a message may end with SQL or a command that the reader copies.
+ */
 export function withLinkToCode(message: string, code: string): string {
-  return `${message} (See docs/reference/errors.md#${code.toLowerCase()})`
+  const text = message.replaceAll(/ \(See docs\/reference\/errors\.md#[\w-]+\)/g, '')
+  return `${text} (See docs/reference/errors.md#${code.toLowerCase()})`
 }
 
 /** An error with everything inside it, from the outside in: its `cause`, and the `errors` of an AggregateError. Each appears once. */
