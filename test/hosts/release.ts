@@ -32,10 +32,10 @@ function releaseIn(folder: string, env: Environment): Release {
 
 export const currentRelease: Release = releaseIn(root, {})
 
-/** Takes the previous release from Git, and writes it into a new folder. It uses the libraries of this clone. */
-export function checkOutPreviousRelease(folder: string): Release {
+/** Takes the previous release, or an earlier one, from Git, and writes it into a new folder. It uses the libraries of this clone. */
+export function checkOutPreviousRelease(folder: string, commit: string = previousCommit): Release {
   mkdirSync(folder)
-  checkOutSources(previousCommit, folder)
+  checkOutSources(commit, folder)
   // With this manifest and this link, the programs and the packages can import the folder as `verdict`.
   const { name, type, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ name, type, exports }))

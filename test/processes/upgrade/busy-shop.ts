@@ -1,0 +1,120 @@
+// The README's two services under constant load, with instances that can be replaced by those of another release.
+import { expect } from 'vitest'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
+import { Program } from '../../hosts/program.ts'
+import type { Release } from '../../hosts/release.ts'
+
+const names = ['stock', 'orders'] as const
+type ServiceName = (typeof names)[number]
+
+const customers = 4
+/** Ends the load even if the test hangs. */
+const maxOrders = 200_000
+
+interface ShopOptions {
+  /** The prefix of the programs' files. */
+  readonly programs: 'loopback' | 'parts'
+  /** The value of `VERDICT_NATS_URL` for each service. */
+  readonly addresses: Readonly<Record<ServiceName, string>>
+}
+
+export class BusyShop {
+  readonly #postgres: PostgresServer
+  readonly #options: ShopOptions
+  readonly #end: AsyncDisposableStack
+  readonly #instances = new Map<ServiceName, Program>()
+  readonly #pending = new Set<Promise<void>>()
+  readonly #failures: string[] = []
+  #load: Promise<unknown> | undefined
+  #isOpen = false
+  #port = ''
+  #lastId = 0
+
+  static async start(release: Release, options: ShopOptions, end: AsyncDisposableStack): Promise<BusyShop> {
+    const shop = new BusyShop(end.use(await startPostgres()), options, end)
+    for (const name of names) {
+      await query(shop.#postgres, `create database ${name}`)
+      // Without a key, an order that runs twice leaves two rows.
+      await query(shop.#databaseOf(name), 'create table book (id int)')
+      await shop.#startInstance(name, release)
+    }
+    end.defer(() => shop.#stopLoad())
+    return shop
+  }
+
+  private constructor(postgres: PostgresServer, options: ShopOptions, end: AsyncDisposableStack) {
+    this.#postgres = postgres
+    this.#options = options
+    this.#end = end
+  }
+
+  async startLoad(): Promise<void> {
+    this.#isOpen = true
+    this.#load = Promise.all(Array.from({ length: customers }, () => this.#keepOrdering()))
+    await this.expectOrders()
+  }
+
+  /** Waits for the orders in progress and for some new ones, and checks that none has failed so far. */
+  async expectOrders(): Promise<void> {
+    await Promise.all(this.#pending)
+    const wanted = this.#lastId + 3 * customers
+    await expect.poll(() => this.#lastId >= wanted || this.#failures.length > 0).toBe(true)
+    expect(this.#failures).toEqual([])
+  }
+
+  /** For each service, starts an instance of the release, and then stops the earlier instance. */
+  async replaceServices(release: Release): Promise<void> {
+    for (const name of names) {
+      const earlier = this.#instances.get(name)
+      await this.#startInstance(name, release)
+      await this.expectOrders()
+      await earlier?.stop()
+      await this.expectOrders()
+    }
+  }
+
+  /** Stops the load, and checks that each database has each order exactly once. */
+  async audit(): Promise<void> {
+    await this.#stopLoad()
+    expect(this.#failures).toEqual([])
+    await expect.poll(() => query(this.#postgres, 'select gid from pg_prepared_xacts')).toEqual([])
+    const orders = Array.from({ length: this.#lastId }, (_, index) => ({ id: index + 1 }))
+    for (const name of names)
+      expect(await query(this.#databaseOf(name), 'select id from book order by id')).toEqual(orders)
+  }
+
+  async #stopLoad(): Promise<void> {
+    this.#isOpen = false
+    await this.#load
+  }
+
+  async #keepOrdering(): Promise<void> {
+    while (this.#isOpen && this.#failures.length === 0 && this.#lastId < maxOrders) {
+      const order = this.#order(++this.#lastId).catch((error) => void this.#failures.push(String(error)))
+      this.#pending.add(order)
+      await order
+      this.#pending.delete(order)
+    }
+  }
+
+  async #order(id: number): Promise<void> {
+    const response = await fetch(`http://127.0.0.1:${this.#port}/orders/stock/${id}`, { method: 'POST' })
+    const text = await response.text()
+    if (!response.ok) throw new Error(`Order ${id} failed: ${text}`)
+  }
+
+  async #startInstance(name: ServiceName, release: Release): Promise<void> {
+    const { programs, addresses } = this.#options
+    const env = { ...release.env, DATABASE_URL: this.#databaseOf(name).url, VERDICT_NATS_URL: addresses[name] }
+    const program = new Program([...release.program(`${programs}-${name}`), 'stock'], env)
+    this.#end.defer(() => program.stop('SIGKILL'))
+    const line = await program.line(/^listening/)
+    this.#instances.set(name, program)
+    if (name === 'orders') this.#port = line.replace('listening on ', '')
+  }
+
+  #databaseOf(name: ServiceName): { readonly url: string } {
+    return { url: this.#postgres.url.replace(/[^/]*$/, name) }
+  }
+}
