@@ -1,6 +1,5 @@
 // The command that checks a release: `npm run test:release -- --help`.
 
-import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,6 +9,7 @@ import {
   addCounts,
   changesMark,
   formatTable,
+  fullSearchMinutes,
   hasPassed,
   haveAllPassed,
   noCounts,
@@ -18,8 +18,8 @@ import {
   statusOf,
 } from './results.ts'
 import { runCommand } from './run-command.ts'
+import { resultsFolder as folder, testedCommit } from './tested-commit.ts'
 
-const folder = '.release-check'
 const maxPartMinutes = 30
 /** Leaves a search time to start its servers, and to finish its last history or its audit. */
 const maxSearchMinutes = 25
@@ -27,10 +27,10 @@ const maxSearchMinutes = 25
 const usage = `npm run test:release -- [PART ...] [--minutes 10] [--seed N] [--missing] [--list | --table]
 
 Runs the named parts, or all, and prints a table of all parts. A prefix such as "simulate" names a group. A part fails after ${maxPartMinutes} minutes.
-Different parts can run at the same time. Results and logs are kept in ${folder}/.
+Different parts can run at the same time. Results and logs are kept in ${folder}/. Commit the results to continue in another clone.
 The exit code is 0 only if all named parts have passed on the current commit, without uncommitted changes.
 
---minutes N  the time for each search, at most ${maxSearchMinutes}
+--minutes N  the time for each search, at most ${maxSearchMinutes}. A search of less than ${fullSearchMinutes} minutes does not count as passed
 --seed N     the first seed. Default: a random one, or the seed of the part's last run if that did not pass
 --missing    leaves out the parts that have passed on this commit
 --list       only prints the names of the parts
@@ -39,7 +39,7 @@ The exit code is 0 only if all named parts have passed on the current commit, wi
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    minutes: { type: 'string', default: '10' },
+    minutes: { type: 'string', default: String(fullSearchMinutes) },
     seed: { type: 'string' },
     missing: { type: 'boolean' },
     list: { type: 'boolean' },
@@ -58,11 +58,6 @@ function partsNamed(word: string): Part[] {
   return found.length > 0 ? found : fail(`There is no part ${word}. --list prints the names.`)
 }
 
-function currentCommit(): string {
-  const git = (...args: string[]): string => execFileSync('git', ['--no-optional-locks', ...args], { encoding: 'utf8' })
-  return git('rev-parse', 'HEAD').slice(0, 8) + (git('status', '--porcelain') === '' ? '' : changesMark)
-}
-
 function readRow({ name, unit }: Part): Row {
   const file = join(folder, `${name}.json`)
   return { name, unit, result: existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Result) : undefined }
@@ -71,7 +66,7 @@ function readRow({ name, unit }: Part): Row {
 function save({ name }: Part, result: Result): void {
   const draft = join(folder, `${process.pid}.draft`)
   mkdirSync(folder, { recursive: true })
-  writeFileSync(draft, JSON.stringify(result))
+  writeFileSync(draft, `${JSON.stringify(result, null, 2)}\n`)
   renameSync(draft, join(folder, `${name}.json`))
 }
 
@@ -83,7 +78,7 @@ function chooseSeed(part: Part): number {
 }
 
 async function runPart(part: Part, interrupted: AbortSignal): Promise<void> {
-  const [seed, commit, startMs] = [chooseSeed(part), currentCommit(), Date.now()]
+  const [seed, commit, startMs] = [chooseSeed(part), testedCommit(), Date.now()]
   const log = join(folder, `${part.name}.${commit}.${startMs}.log`)
   const settings = { ...(part.usesSeed && { seed }), ...(part.isTimed && { searchMinutes }) }
   let state: Result['state'] = 'unfinished'
@@ -101,7 +96,7 @@ async function runPart(part: Part, interrupted: AbortSignal): Promise<void> {
     if (state === 'failed') break
   }
   if (signal.aborted) state = timeout.aborted ? 'timed out' : 'unfinished'
-  const tested = currentCommit() === commit ? commit : commit.replace(changesMark, '') + changesMark
+  const tested = testedCommit() === commit ? commit : commit.replace(changesMark, '') + changesMark
   save(part, { ...settings, state, counts, commit: tested, minutes: (Date.now() - startMs) / 60_000 })
   console.log(`${part.name}: ${state}`)
 }
@@ -117,13 +112,13 @@ else if (values.list) console.log(chosen.map(({ name }) => name).join('\n'))
 else {
   const interrupted = new AbortController()
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupted.abort())
-  if (currentCommit().endsWith(changesMark))
+  if (testedCommit().endsWith(changesMark))
     console.log('There are uncommitted changes, so all results count as stale.')
   for (const part of values.table ? [] : chosen) {
-    const isDone = values.missing && statusOf(readRow(part).result, currentCommit()) === 'passed'
+    const isDone = values.missing && statusOf(readRow(part).result, testedCommit()) === 'passed'
     if (!isDone && !interrupted.signal.aborted) await runPart(part, interrupted.signal)
   }
-  const commit = currentCommit()
+  const commit = testedCommit()
   console.log(`\n${formatTable(parts.map(readRow), commit)}`)
   process.exitCode = haveAllPassed(chosen.map(readRow), commit) ? 0 : 1
 }

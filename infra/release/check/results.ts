@@ -30,6 +30,9 @@ export const noCounts: Counts = { passed: 0, failed: 0, skipped: 0 }
 /** Follows the name of a commit if the working tree differs from it. */
 export const changesMark = '+changes'
 
+/** A shorter search can find faults, but does not count for a release. */
+export const fullSearchMinutes = 10
+
 export function addCounts(one: Counts, other: Counts): Counts {
   return { passed: one.passed + other.passed, failed: one.failed + other.failed, skipped: one.skipped + other.skipped }
 }
@@ -83,11 +86,13 @@ export function countLockedWrites(output: string): Counts {
   return { passed: all - failed, failed, skipped: 0 }
 }
 
-/** Returns `passed` only for a part that has passed on exactly this commit, without uncommitted changes. */
+/** Returns `passed` only for a part that has passed at its full length on exactly this commit, without uncommitted changes. */
 export function statusOf(result: Result | undefined, commit: string): string {
   if (result === undefined) return 'not run'
   const isCurrent = result.commit === commit && !commit.endsWith(changesMark)
-  return isCurrent ? result.state : `stale (${result.state})`
+  const isShort = (result.searchMinutes ?? fullSearchMinutes) < fullSearchMinutes
+  const state = result.state === 'passed' && isShort ? 'too short' : result.state
+  return isCurrent ? state : `stale (${state})`
 }
 
 export function haveAllPassed(rows: readonly Row[], commit: string): boolean {

@@ -1,4 +1,6 @@
-import { mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { resultsFolder, testedCommit } from '../../../infra/release/check/tested-commit.ts'
+import { copyFileSync, mkdirSync, writeFileSync, readdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -31,6 +33,7 @@ test.each<[string, Result | undefined]>([
   ['failed', { ...good, state: 'failed' }],
   ['timed out', { ...good, state: 'timed out' }],
   ['unfinished', { ...good, state: 'unfinished' }],
+  ['too short', { ...good, searchMinutes: 9 }],
   ['stale (passed)', { ...good, commit: 'def' }],
 ])('the release check fails if one part shows "%s"', (status, result) => {
   expect(statusOf(result, 'abc')).toBe(status)
@@ -43,10 +46,38 @@ test('the release check passes only with at least one part, and without uncommit
   expect(haveAllPassed([row({ ...good, commit: 'abc+changes' })], 'abc+changes')).toBe(false)
 })
 
+test('committed results count in another clone until any other file changes', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-release-'))
+  const [first, second] = [join(folder.path, 'first'), join(folder.path, 'second')]
+  const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgsign=false'].flatMap((one) => ['-c', one])
+  const git = (cwd: string, ...args: string[]) => execFileSync('git', [...settings, ...args], { cwd, stdio: 'ignore' })
+  const commit = (cwd: string) => {
+    git(cwd, 'add', '.')
+    git(cwd, 'commit', '-m', 'A change')
+  }
+  mkdirSync(join(first, resultsFolder), { recursive: true })
+  copyFileSync('.gitignore', join(first, '.gitignore'))
+  git(first, 'init')
+  commit(first)
+  const frozen = testedCommit(first)
+  expect(frozen).toMatch(/^[\da-f]{8}$/)
+
+  for (const file of ['part.json', 'part.log']) writeFileSync(join(first, resultsFolder, file), '{}')
+  expect(testedCommit(first)).toBe(frozen)
+  commit(first)
+  git(first, 'clone', '.', second)
+  expect([testedCommit(second), readdirSync(join(second, resultsFolder))]).toEqual([frozen, ['part.json']])
+
+  writeFileSync(join(second, 'README.md'), '')
+  expect(testedCommit(second)).toBe(`${frozen}+changes`)
+  commit(second)
+  expect(testedCommit(second)).not.toContain(frozen)
+})
+
 test('the table shows counts, seeds, the time that a search was given, and the commit', () => {
-  const table = formatTable([row({ ...good, seed: 7, searchMinutes: 1 }), row()], 'abc')
+  const table = formatTable([row({ ...good, seed: 7, searchMinutes: 10 }), row()], 'abc')
   expect(table.replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
-    '| part | passed | 5 tests, 0 failed, 2 skipped | from 7 | 1.2 (1 given) | abc |',
+    '| part | passed | 5 tests, 0 failed, 2 skipped | from 7 | 1.2 (10 given) | abc |',
     '| part | not run | | | | |',
     '',
     '1 of 2 parts have passed on abc. The release check has NOT passed.',
