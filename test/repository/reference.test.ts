@@ -1,5 +1,5 @@
-import { ClientError, LeaseLost, LeaseUnavailable, ParticipantError, SettingChanged, SettingInDoubt } from 'verdict'
 import * as verdict from 'verdict'
+import { ClientError, LeaseLost, LeaseUnavailable, ParticipantError, SettingChanged, SettingInDoubt } from 'verdict'
 import * as lmdb from 'verdict/lmdb'
 import * as postgres from 'verdict/postgres'
 import * as raft from 'verdict/raft'

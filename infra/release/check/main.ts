@@ -112,8 +112,7 @@ else if (values.list) console.log(chosen.map(({ name }) => name).join('\n'))
 else {
   const interrupted = new AbortController()
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupted.abort())
-  if (testedCommit().endsWith(changesMark))
-    console.log('There are uncommitted changes, so all results count as stale.')
+  if (testedCommit().endsWith(changesMark)) console.log('There are uncommitted changes, so all results count as stale.')
   for (const part of values.table ? [] : chosen) {
     const isDone = values.missing && statusOf(readRow(part).result, testedCommit()) === 'passed'
     if (!isDone && !interrupted.signal.aborted) await runPart(part, interrupted.signal)

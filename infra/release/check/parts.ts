@@ -86,9 +86,9 @@ function batches(name: string, unit: string, least: number, batch: (from: number
   return { name, unit, ...search, commands }
 }
 
-function chaos(name: string, option: string): Part {
+function chaos(name: string, option: string, ...more: readonly string[]): Part {
   const commands: Part['commands'] = (seed, minutes) => [
-    { script: 'chaos', args: [option, minutes, '--seed', seed], count: countChaos },
+    { script: 'chaos', args: [option, minutes, '--seed', seed, ...more], count: countChaos },
   ]
   return { name: `chaos-${name}`, unit: 'commits', ...search, commands }
 }
@@ -182,6 +182,8 @@ export const parts: readonly Part[] = [
   batches('differential-http', 'seeds', 200, seededTest('packages/http/test/differential', 'HTTP_CASES')),
   chaos('calls', '--calls'),
   chaos('mysql', '--mysql'),
+  // Only here can a replica outlive its NATS server, or the reverse.
+  chaos('plain-nats', '--calls', '--plain-nats'),
   {
     name: 'chaos-locks',
     unit: 'commits',

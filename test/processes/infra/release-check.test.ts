@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { resultsFolder, testedCommit } from '../../../infra/release/check/tested-commit.ts'
-import { copyFileSync, mkdirSync, writeFileSync, readdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -19,6 +18,7 @@ import {
   statusOf,
 } from '../../../infra/release/check/results.ts'
 import { runCommand } from '../../../infra/release/check/run-command.ts'
+import { resultsFolder, testedCommit } from '../../../infra/release/check/tested-commit.ts'
 import { slowTests } from '../../../infra/test-runner/slow-tests.ts'
 
 const good: Result = { state: 'passed', counts: { passed: 5, failed: 0, skipped: 2 }, commit: 'abc', minutes: 1.23 }
@@ -49,7 +49,10 @@ test('the release check passes only with at least one part, and without uncommit
 test('committed results count in another clone until any other file changes', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-release-'))
   const [first, second] = [join(folder.path, 'first'), join(folder.path, 'second')]
-  const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgsign=false'].flatMap((one) => ['-c', one])
+  const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgsign=false'].flatMap((one) => [
+    '-c',
+    one,
+  ])
   const git = (cwd: string, ...args: string[]) => execFileSync('git', [...settings, ...args], { cwd, stdio: 'ignore' })
   const commit = (cwd: string) => {
     git(cwd, 'add', '.')

@@ -25,7 +25,8 @@ async function verdict(release: Release, env: Environment, ...args: string[]): P
 }
 
 async function expectReplicas(operator: Environment, expected: object): Promise<void> {
-  const status = async (): Promise<GroupStatus> => JSON.parse(await verdict(currentRelease, operator, 'status', '--json'))
+  const status = async (): Promise<GroupStatus> =>
+    JSON.parse(await verdict(currentRelease, operator, 'status', '--json'))
   await expect.poll(status).toMatchObject({ replicas: [expected, expected, expected] })
 }
 
