@@ -45,7 +45,7 @@ const caughtErrorAdvice =
   'refusing, or call it afterwards in a separate transaction.'
 
 const caughtResponseAdvice =
-  'A request that fails aborts the whole transaction, even if its error is caught. If the request is optional, make it in outside(() => …) or in afterCommit(() => …).'
+  'A request that fails aborts the whole transaction, even if its error is caught. Only if the request need not commit with the rest, make it in outside(() => …) or in afterCommit(() => …).'
 
 /** The state that the parts of an interactive transaction share, and the ways in which they make it fail. */
 export class TransactionState {

@@ -102,7 +102,7 @@ export function unit(key: string, replica?: string): readonly string[] {
 
 /** How long a command may take to exit after SIGTERM, including the export of its last telemetry. */
 export function longestStopSeconds(command: 'server' | 'replica'): number {
-  const [source] = sources(`packages/cli/src/${command}/run.ts`)
+  const [source] = sources(`packages/server/src/${command}/run.ts`)
   const [, ms] = /const max\w*StopMs = ([\d_]+)/.exec(source?.text ?? '') ?? []
   if (ms === undefined) throw new Error(`The source of verdict ${command} has no maxStopMs.`)
   return (Number(ms.replaceAll('_', '')) + Number(valueBehind('const maxStopMs = ', 'telemetry'))) / 1000

@@ -49,8 +49,8 @@ test('a NATS outage during a transaction is named in the error, and reported by 
     )
   const lost = `The connection to NATS at ${nats.url} is lost. Check that a server is running there.`
   const aborted: unknown = await both(() => nats.kill()).catch((error: unknown) => error)
-  const expected = expect.stringMatching(new RegExp(`was spent before south.add answered\\. ${lost}$`))
-  expect(aborted).toMatchObject({ message: expected, reason: { message: expected } })
+  const ending = (link: string) => expect.stringMatching(`was spent before south.add answered\\. ${lost}${link}$`)
+  expect(aborted).toMatchObject({ message: ending(' \\(See \\S+\\)'), reason: { message: ending('') } })
   await expect(client.look(client.newId(), { budgetMs: 100 })).rejects.toThrow(lost)
   expect(events).toContainEqual(expect.objectContaining({ kind: 'failed', what: 'the connection to NATS' }))
   await nats.restart()

@@ -244,7 +244,9 @@ test('a group of an earlier format reports which feature it lacks, and has the f
   const stage = await Stage.set({ format: 2 })
   const refused = stage.client.begin((verdict) => verdict.lock('stock'))
   await stage.until(() => refused.done)
-  expect(String(refused.error)).toMatch(/has format 2, .* need format 3\. .* run: verdict group upgrade --group main$/)
+  expect(String(refused.error)).toMatch(
+    /has format 2, .* need format 3\. .* run: verdict group upgrade --group main \(See \S+#needs-upgrade\)$/,
+  )
   stage.wire.request('ops', under.operate(stage.group.id, 'ops' as never), { type: 'upgrade', to: 3 })
   await stage.until(() => stage.group.status().format === 3)
   await holding(stage, stage.client)

@@ -50,7 +50,10 @@ export function refusingStatus(error: unknown): number | undefined {
  * a release that does not know a code goes by `retryable`.
  */
 export const reasonCodes = {
-  /** The client aborted the transaction, because the callback threw an error or requested the abort. */
+  /**
+   * The client aborted the transaction. The callback threw an error or requested the abort, or it did something that Verdict refuses, such as a query through
+   * a second client or a missing `await`. The message names the cause.
+   */
   clientAborted: 'client-aborted',
   /** An operator aborted the transaction manually. The message contains the operator's reason. Ask the operator before you retry. */
   operatorAborted: 'operator-aborted',
