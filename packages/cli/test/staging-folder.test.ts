@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -32,6 +32,32 @@ test('a staging folder is removed when its command is interrupted', async () => 
   child.kill('SIGINT')
   expect(await once(child, 'exit')).toEqual([null, 'SIGINT'])
   expect(existsSync(draft)).toBe(false)
+})
+
+test('a signal during the move leaves the target complete or absent', async () => {
+  const draft = made()
+  const target = `${draft}-target`
+  for (let file = 1; file < 2_000; file += 1) writeFileSync(join(draft, `${file}`), '')
+  const module = pathToFileURL(join(import.meta.dirname, '../../server/src/store/staging-folder.ts')).href
+  // The only thread of the pool is busy, so an asynchronous rename would run just after the removal has begun.
+  const program = `import { moveIntoPlace, withStagingFolder } from '${module}'
+    import { pbkdf2 } from 'node:crypto'
+    import { stat } from 'node:fs'
+    const [target, draft] = ${JSON.stringify([target, draft])}
+    await withStagingFolder(draft, () => {
+      void moveIntoPlace(target, draft)
+      stat(draft, () => process.emit('SIGTERM', 'SIGTERM'))
+      pbkdf2('', '', 20_000, 32, 'sha256', () => {})
+      return new Promise(() => {})
+    })`
+  const child = spawn(process.execPath, ['--conditions=@verdict/source', '--input-type=module', '--eval', program], {
+    env: { ...process.env, UV_THREADPOOL_SIZE: '1' },
+    stdio: 'inherit',
+  })
+  const ending = await once(child, 'exit')
+  expect(existsSync(target) ? readdirSync(target).length : 'absent').toBeOneOf([2_000, 'absent'])
+  expect(ending).toEqual([null, 'SIGTERM'])
+  rmSync(target, { recursive: true, force: true })
 })
 
 test('a staging folder is removed when its command fails, with its error', async () => {

@@ -88,7 +88,8 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0']))(
       await Promise.all(fleet.servers.map((server) => server.kill()))
       for (const server of fleet.servers) server.wipe()
       const saved = readdirSync(backupsOf(writer)).filter((name) => /-a-\d+T\d+Z$/.test(name))
-      const from = join(backupsOf(writer), saved.toSorted().at(-1) ?? 'no backup')
+      // 0.5.0 can leave an incomplete backup when it stops, so its last one is not used.
+      const from = join(backupsOf(writer), saved.toSorted().at(writer === old ? -2 : -1) ?? 'no backup')
       const target = ['--folder', fleet.server('a').data, '--yes']
       await verdict(reader, {}, 'group', 'restore', 'a', '--from', from, ...target)
       await fleet.start({ ...serverOf(reader), args: [] })

@@ -1,5 +1,5 @@
-import { rmSync } from 'node:fs'
-import { readdir, rename, rmdir } from 'node:fs/promises'
+import { renameSync, rmSync } from 'node:fs'
+import { readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { flushNames } from '@verdict/runtime'
 
@@ -31,7 +31,8 @@ export async function withStagingFolder<T>(draft: string, use: (ended: AbortSign
 /** Moves a staging folder to its target, which may be an empty folder. Flushes the directory entries, so that they survive a power failure. */
 export async function moveIntoPlace(target: string, draft: string): Promise<void> {
   await rmdir(target).catch(ignoreMissing)
-  await rename(draft, target)
+  // A rename on another thread could overlap with the removal after a signal, which would then empty the folder under its final name.
+  renameSync(draft, target)
   for (const entry of await readdir(target, { withFileTypes: true }))
     if (entry.isDirectory()) await flushNames(join(target, entry.name))
 }
