@@ -12,8 +12,8 @@ export interface Difference {
 }
 
 /**
- * Each reason names a wrong result or a needless refusal that this release corrects, a new warning, or a mock that cannot reach a packed file. Any other failure
- * breaks a user's program, so fix the code.
+ * Each reason names a wrong result or a needless refusal that this release corrects, a new warning, a shortened message, or a mock that cannot reach a packed
+ * file. Any other failure breaks a user's program, so fix the code.
  */
 export const differences: readonly Difference[] = [
   {
@@ -30,6 +30,26 @@ export const differences: readonly Difference[] = [
     ],
     reason:
       'These checks also refused correct programs of 0.4.0. They now refuse with startService, and otherwise warn.',
+  },
+  {
+    file: 'packages/http/test/requests.test.ts',
+    titles: ['takes part with a warning if it skips custom code'],
+    reason: 'This warning appears once in a process, and an earlier test that expected a refusal has now caused it.',
+  },
+  {
+    file: 'packages/http/test/requests.test.ts',
+    titles: ["lets the requests of OpenTelemetry's exporters pass"],
+    reason: 'The packed file reads the registered context manager, so a mock of context.active does not reach it.',
+  },
+  {
+    file: 'packages/http/test/requests.test.ts',
+    titles: ['The URL of stock in joinHttp is undefined'],
+    reason: 'The message no longer names joinHttp, because users of startService get it too.',
+  },
+  {
+    file: 'packages/postgres/test/service-pool.test.ts',
+    titles: ['an address replaces only that of the pool'],
+    reason: 'A direct address silently dropped the TLS of its pool. It now inherits it, unless it has sslmode=disable.',
   },
   {
     file: 'packages/http/test/snapshots.test.ts',

@@ -29,3 +29,9 @@ test('a test of the previous release may fail only if it is listed, and must fai
   expect(checkResults([{ ...failed, state: 'pending' }], []).problems).toHaveLength(1)
   expect(checkResults([failed, { ...failed, file: 'b' }, { ...failed, title: 'two' }], listed).problems).toHaveLength(2)
 })
+
+test('a message that has only gained a link counts as reworded, but a different one with a link does not', () => {
+  const received = 'It is closed. (See docs/reference/errors.md#closed)'
+  const expected = ['It is closed.', /is closed\.$/, 'It is open.', /is open\.$/]
+  expect(expected.map((one) => isRewording(received, one, '', ''))).toEqual([true, true, false, false])
+})
