@@ -87,7 +87,7 @@ export const releaseMutants: readonly Mutant[] = [
     package: 'service',
     code: 'pending.otherProblem = () => service.#starter?.problem',
     replacement: '',
-    caughtBy: [outage],
+    caughtBy: [processes('starting', 'runs no callback until its instance has started')],
   },
   {
     fault: 'the code before a hot reload starts when NATS returns',

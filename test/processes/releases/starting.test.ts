@@ -61,6 +61,22 @@ test('a service that starts in an outage migrates, fails its transactions quickl
   expect(recoverOld).not.toHaveBeenCalled()
 })
 
+test('a service that is connected after an outage runs no callback until its instance has started', async () => {
+  await using stack = new AsyncDisposableStack()
+  const nats = stack.use(await startBroker(whyNoNatsServer() === undefined ? 'nats-server' : 'own'))
+  const replica = await createReplica(nats.url, stack)
+  await nats.kill()
+  const database = memoryResource()
+  await using stock = await startService({ ...quiet, name: 'stock', servers: nats.url, database })
+  vi.spyOn(database, 'start').mockRejectedValue(new Error('The database is down.'))
+  await nats.restart()
+  await replica.start()
+  await stock.election('cleaner').lead(() => 'connected')
+  const work = vi.fn()
+  await expect(stock.transaction(work)).rejects.toMatchObject({ code: 'unavailable' })
+  expect(work).not.toHaveBeenCalled()
+})
+
 test('an unfit database or a failing migration fails the start during an outage', async () => {
   const options = { ...quiet, name: 'stock', servers: await unusedAddress() }
   const fail = () => Promise.reject(new Error('It does not fit.'))
