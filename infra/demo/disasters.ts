@@ -6,6 +6,7 @@ import { lookIntoMysql, lookIntoPostgres, type PreparedBranches } from './prepar
 
 const pollMs = 20
 const idleMs = 500 // orders that were let pass are in flight by then
+const frozenMs = 150 // the branches of other instances usually end in this time
 const maxTries = 40 // to kill a service while it holds prepared branches; under load the first or second does
 
 /** What happened, for the screen. */
@@ -101,7 +102,7 @@ interface KilledWhilePrepared {
 }
 
 /**
- * Waits for a moment when branches are prepared, kills at once, and counts what was left prepared: none means trying again.
+ * Waits for a moment when branches are prepared, kills the service, and counts what was left prepared: none means trying again.
  * Undefined when all orders were over before.
  */
 async function killWhilePrepared(
@@ -110,7 +111,9 @@ async function killWhilePrepared(
   scene: Scene,
 ): Promise<KilledWhilePrepared | undefined> {
   for (let attempt = 1; attempt <= maxTries; attempt += 1) {
-    if (!(await isPrepared(database, scene))) return undefined
+    do {
+      if (!(await isPrepared(database, scene))) return undefined
+    } while (!(await freezeIfPrepared(service, database)))
     const { pid } = service
     const pause = watchPause(scene)
     await service.kill()
@@ -120,6 +123,24 @@ async function killWhilePrepared(
     await pause.end()
   }
   throw new Error(`${service.name} was never killed with a branch prepared, in ${maxTries} kills.`)
+}
+
+/**
+ * Freezes the service, and lets it continue unless a branch stays prepared. A kill that comes too late costs a restart, during which the orders may run out.
+ * Windows cannot freeze a process.
+ */
+async function freezeIfPrepared({ pid }: Service, database: PreparedBranches): Promise<boolean> {
+  if (pid === undefined || process.platform === 'win32') return true
+  let isHeld = false
+  process.kill(pid, 'SIGSTOP')
+  try {
+    const before = await database.list()
+    await sleep(frozenMs)
+    isHeld = (await database.list()).some((name) => before.includes(name))
+    return isHeld
+  } finally {
+    if (!isHeld) process.kill(pid, 'SIGCONT')
+  }
 }
 
 /** Waits until a branch is prepared. Returns false when no more orders are placed. */
