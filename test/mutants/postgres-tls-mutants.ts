@@ -16,20 +16,20 @@ export const postgresTlsMutants: readonly Mutant[] = [
     package: 'postgres',
     code: "ssl = raisedTo(tls ?? 'none', ssl)",
     replacement: "ssl = raisedTo('none', ssl)",
-    caughtBy: [tls('that ignores a request for TLS causes a warning')],
+    caughtBy: [tls('that ignores a request for TLS causes a warning, and Verdict honours the request')],
   },
   {
     fault: 'channel_binding and require_auth are not enforced',
     package: 'postgres',
     code: 'enforceLoginRules(client, plan.rules)',
     replacement: '',
-    caughtBy: [tls('is refused for')],
+    caughtBy: [tls('is refused for require_auth in "require_auth=md5"')],
   },
   {
     fault: 'pg_dump does not verify the server',
     package: 'cli',
     code: "verified: 'verify-full'",
     replacement: "verified: 'require'",
-    caughtBy: [tls('makes pg_dump verify the server')],
+    caughtBy: [tls('makes pg_dump verify the server for "sslmode=require&channel_binding=require"')],
   },
 ]

@@ -508,7 +508,7 @@ describe('the network is used', () => {
     joinHttp({}, { strict: true })
     work = () => Promise.all([both(), post(undeclared)])
     await verdict.transaction((tx) => tx.after<typeof orders>('orders').run(undefined))
-    await vi.waitFor(() => expect(arrived).toBe(3), { timeout: 5000 })
+    await vi.waitFor(() => expect(arrived).toBe(3))
     expect(await written()).toBe(0)
   })
 

@@ -144,7 +144,7 @@ test('the loss of a lock or of leadership is reported in the context of its hold
   await expect.poll(() => seen).toContain('work of eve: eve')
   await running.stop() // leases are not renewed from now on
   const lost = ['ben', 'eve'].flatMap((name) => [`lock of ${name}: ${name}`, `leadership of ${name}: ${name}`])
-  await expect.poll(() => seen, { timeout: 5_000 }).toEqual(expect.arrayContaining(lost))
+  await expect.poll(() => seen).toEqual(expect.arrayContaining(lost))
 })
 
 test('the first request that connects and locks is not retained in memory', async () => {

@@ -79,7 +79,7 @@ async function expectNoLeak(provoke: () => unknown, sign: string): Promise<void>
     })),
   })
   await expect
-    .poll(() => inspect(all(), { depth: 8, maxArrayLength: null }), { interval: 10, timeout: 2_000 })
+    .poll(() => inspect(all(), { depth: 8, maxArrayLength: null }), { interval: 10 })
     .toContain(sign)
   const metrics = await recorded.metrics()
   const found = pathsOfSecret({ ...all(), metrics })
