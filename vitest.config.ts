@@ -93,17 +93,20 @@ const everything = [
   part('released-http', [joiningHttp], { isolate: true }),
 ]
 
-function everythingExcept(files: readonly string[]): TestProjectInlineConfiguration[] {
+/** A slow test runs a whole system or installs a project, and so needs about one processor. */
+const slowLimits = { maxWorkers: availableParallelism(), testTimeout: 3 * testTimeout }
+
+function everythingExcept(files: readonly string[], limits?: typeof slowLimits): TestProjectInlineConfiguration[] {
   return everything.map(({ test, ...project }) => ({
     ...project,
-    test: { ...test, exclude: [...(test?.exclude ?? []), ...files] },
+    test: { ...test, ...limits, exclude: [...(test?.exclude ?? []), ...files] },
   }))
 }
 
 /** What `npm test -- --mode NAME` runs. Vitest's default mode is `test`. */
 const modes: Readonly<Record<string, () => TestProjectInlineConfiguration[]>> = {
   test: () => everythingExcept(slowTests()),
-  slow: () => everythingExcept(usualTests()),
+  slow: () => everythingExcept(usualTests(), slowLimits),
   quick: () => {
     const files = quickTests()
     return [
@@ -124,7 +127,12 @@ const config: ViteUserConfig = {
   test: {
     globalSetup: './infra/test-runner/setup.ts',
     setupFiles: ['./infra/test-runner/seeded-properties.ts', './infra/test-runner/wait-timeout.ts'],
-    reporters: ['default', './infra/test-runner/file-times.ts', './infra/test-runner/closing-line.ts'],
+    reporters: [
+      'default',
+      './infra/test-runner/early-failures.ts',
+      './infra/test-runner/file-times.ts',
+      './infra/test-runner/closing-line.ts',
+    ],
     sequence: { sequencer: OrderOfFiles },
     allowOnly: false,
     testTimeout,

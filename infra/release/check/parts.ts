@@ -25,6 +25,7 @@ export interface Part {
 }
 
 const mutantShares = 6
+const slowShares = 8
 /** Each share has about 22 days, which take less than a minute each. */
 const hostShares = 6
 const natsVersions = ['2.9.10', '2.15']
@@ -55,9 +56,17 @@ const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|
 const slowNatsTests = (): string[] =>
   testsMatching(dependsOnNats, true).filter((file) => !/(?:\.release|\/night)\.test\.ts$/.test(file))
 
-const slowFolders = ['changing', 'server', 'end-to-end']
-const slowGroupOf = (file: string): string =>
-  [...slowFolders, 'chart'].find((folder) => file.startsWith(`test/processes/${folder}/`)) ?? 'other'
+/** Folders of slow tests that each have a part: `chart` needs further programs, and `trial` takes as long as a share. */
+const slowFolders = ['chart', 'trial']
+const slowFolderOf = (file: string): string | undefined =>
+  slowFolders.find((folder) => file.startsWith(`test/processes/${folder}/`))
+
+/** Files of one folder take similar times, so each share gets some from every folder. */
+const slowShare = (share: number): string[] =>
+  slowTests()
+    .filter((file) => slowFolderOf(file) === undefined)
+    .toSorted()
+    .filter((_, index) => index % slowShares === share)
 
 /** Runs the simulator of the whole system, with an equal share of the time for each mix. */
 function simulator(name: string, mixes: readonly Overrides[]): Part {
@@ -111,10 +120,10 @@ export const parts: readonly Part[] = [
   ...['npm', 'pnpm'].map((installer) => tests(`previous-${installer}`, 'test:previous', () => [installer])),
   testMode('versions', 'versions', () => []),
   testMode('image', 'image', () => []),
-  ...[...slowFolders, 'other'].map((group) =>
-    testMode(`slow-${group}`, 'slow', () => slowTests().filter((file) => slowGroupOf(file) === group)),
+  ...Array.from({ length: slowShares }, (_, index) => testMode(`slow-${index + 1}`, 'slow', () => slowShare(index))),
+  ...slowFolders.map((folder) =>
+    testMode(folder, 'slow', () => slowTests().filter((file) => slowFolderOf(file) === folder)),
   ),
-  testMode('chart', 'slow', () => slowTests().filter((file) => slowGroupOf(file) === 'chart')),
   ...natsVersions.flatMap((version) => [
     tests(`nats-${version}`, 'test', () => testsMatching(dependsOnNats), { NATS_VERSION: version }),
     testMode(`nats-slow-${version}`, 'slow', slowNatsTests, { NATS_VERSION: version }),

@@ -112,7 +112,10 @@ test('the summary of each command gives its counts', () => {
 })
 
 test('the parts run every slow test once, and every kind of history', () => {
-  const files = [...argsOf('slow-'), ...argsOf('chart')].map(String).filter((arg) => arg !== '--mode=slow')
+  const files = ['slow-', 'chart', 'trial']
+    .flatMap(argsOf)
+    .map(String)
+    .filter((arg) => arg !== '--mode=slow')
   expect(files.toSorted()).toEqual(slowTests().toSorted())
   const kinds = readFileSync('test/simulation/simulate.ts', 'utf8').match(/(?<=--with )\w+=1/g)
   expect(argsOf('simulate-')).toEqual(expect.arrayContaining(kinds ?? ['no kinds']))
