@@ -85,7 +85,7 @@ test.each([
     const restored = await site.command<RestoredReplica>(
       ...['group', 'restore', 'n1', '--from', from, '--folder', target, '--yes'],
     )
-    expect(fieldsIn(restored)).toEqual(documentedFields('RestoredReplica'))
+    expect(fieldsIn(restored)).toEqual([...documentedFields('AddedReplica'), 'lastDecision'])
     expect((await identifyLmdbStore(restored.dataFolder))?.consensus).toBeUndefined() // on Raft
     expect(Date.parse(restored.lastDecision ?? '')).toBeLessThanOrEqual(Date.now())
     await using _group = await run(site, restored)

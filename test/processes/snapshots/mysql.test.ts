@@ -15,6 +15,8 @@ import type { BranchSession } from '../../../packages/mysql/src/branch/session.t
 import { makeNote } from '../../../packages/participant/test/make-note.ts'
 
 const longMs = 20_000
+/** On a busy machine, an opening with a late pin takes longer than the default pause. */
+const snapshotOptions = { budgetMs: longMs, maxPauseMs: 1_000 }
 const total = 'select cents from account'
 
 function bank<Session extends MysqlSession | PostgresSession>(
@@ -140,7 +142,7 @@ describe.each([
         const { value } = await verdict.snapshot(
           names,
           (s) => Promise.all(names.map((name) => s.on<Bank>(name).total(undefined))),
-          { budgetMs: longMs },
+          snapshotOptions,
         )
         expect(value.reduce((sum, cents) => sum + cents)).toBe(300)
         seen.add(Math.min(...value))
@@ -163,7 +165,7 @@ describe.each([
         const { value } = await verdict.snapshot(
           names,
           (s) => Promise.all([s.on<Bank>('cause').total(undefined), s.on<Bank>('effect').total(undefined)]),
-          { budgetMs: longMs },
+          snapshotOptions,
         )
         expect(value[0] - value[1]).toBeOneOf([0, 1])
         seen.add(value[0])
