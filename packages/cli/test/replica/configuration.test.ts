@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -158,6 +158,15 @@ describe('the command line of a replica', () => {
 
   test('works while the variables of other commands are set', () => {
     expect(readConfiguration({ ...needed, VERDICT_OWNER: 'ops', VERDICT_GROUP: 'eu' })).toMatchObject({ group: 'eu' })
+  })
+
+  test('works with every variable that a service reads, because they may share an environment file', () => {
+    const sources = globSync('packages/*/src/**/*.ts').map((file) => readFileSync(file, 'utf8'))
+    const read = sources.join().match(/(?<=\b(?:env|environment)(?:\.|\['))VERDICT_\w+/g) ?? []
+    const own = Object.values(settings).map(({ variable }) => variable)
+    expect(read).toContain('VERDICT_ALLOW')
+    for (const name of read.filter((name) => !own.some((variable) => variable === name)))
+      expect(readConfiguration({ ...needed, [name]: 'text' })).toEqual(readConfiguration(needed))
   })
 })
 

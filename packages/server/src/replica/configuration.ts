@@ -187,8 +187,8 @@ export const serverVariables = {
   backupsKept: 'VERDICT_BACKUPS_KEPT',
 } as const
 
-/** Variables that only other commands use. A replica ignores them. */
-const ofOthers = ['VERDICT_OWNER', 'VERDICT_SECRET', ...Object.values(serverVariables)]
+/** Variables that only services or other commands use. A replica ignores them. */
+const ofOthers = ['VERDICT_ALLOW', 'VERDICT_OWNER', 'VERDICT_SECRET', ...Object.values(serverVariables)]
 
 /** Settings that may begin and end with any character. */
 const secrets: ReadonlySet<string> = new Set<keyof Configuration>(['natsPassword', 'natsToken'])
