@@ -1,6 +1,6 @@
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { Ledgers } from './ledgers.ts'
 import { Fleet, type Machine, shell, verdict } from './servers.ts'
@@ -25,7 +25,8 @@ async function restoreAsPrinted(message: string, backup = ''): Promise<void> {
 async function save(fleet: Fleet, { data, name }: Machine): Promise<string> {
   const to = join(fleet.folder, 'backup')
   const source = ['--data-folder', join(data, name), '--group-file', join(data, 'manifest.json')]
-  await verdict({}, 'group', 'save', '--to', to, ...source)
+  // A replica writes its applied state with a delay, so the command refuses to save a group that has only just been founded.
+  await vi.waitFor(() => verdict({}, 'group', 'save', '--to', to, ...source))
   return to
 }
 
