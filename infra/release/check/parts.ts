@@ -26,6 +26,7 @@ export interface Part {
 
 const mutantShares = 6
 const slowShares = 8
+const versionShares = 2
 /** Each share has about 22 days, which take less than a minute each. */
 const hostShares = 6
 const natsVersions = ['2.9.10', '2.15']
@@ -61,12 +62,14 @@ const slowFolders = ['chart', 'trial']
 const slowFolderOf = (file: string): string | undefined =>
   slowFolders.find((folder) => file.startsWith(`test/processes/${folder}/`))
 
-/** Files of one folder take similar times, so each share gets some from every folder. */
-const slowShare = (share: number): string[] =>
-  slowTests()
-    .filter((file) => slowFolderOf(file) === undefined)
-    .toSorted()
-    .filter((_, index) => index % slowShares === share)
+/** Divides the files of a test mode into parts. Files of one folder take similar times, so each part gets some from every folder. */
+function testShares(mode: string, shares: number, files: () => readonly string[]): Part[] {
+  const filesOf = (share: number): string[] =>
+    files()
+      .toSorted()
+      .filter((_, index) => index % shares === share)
+  return Array.from({ length: shares }, (_, share) => testMode(`${mode}-${share + 1}`, mode, () => filesOf(share)))
+}
 
 /** Runs the simulator of the whole system, with an equal share of the time for each mix. */
 function simulator(name: string, mixes: readonly Overrides[]): Part {
@@ -118,9 +121,9 @@ function seededTest(file: string, variable: string): (from: number, seeds: numbe
 /** The parts of the release check. Paths are relative to the root of the repository, where npm runs scripts. */
 export const parts: readonly Part[] = [
   ...['npm', 'pnpm'].map((installer) => tests(`previous-${installer}`, 'test:previous', () => [installer])),
-  testMode('versions', 'versions', () => []),
+  ...testShares('versions', versionShares, () => globSync('test/versions/**/*.test.ts')),
   testMode('image', 'image', () => []),
-  ...Array.from({ length: slowShares }, (_, index) => testMode(`slow-${index + 1}`, 'slow', () => slowShare(index))),
+  ...testShares('slow', slowShares, () => slowTests().filter((file) => slowFolderOf(file) === undefined)),
   ...slowFolders.map((folder) =>
     testMode(folder, 'slow', () => slowTests().filter((file) => slowFolderOf(file) === folder)),
   ),
