@@ -87,12 +87,12 @@ function batches(name: string, unit: string, least: number, batch: (from: number
   const longestBatchMs = 120_000
   function* commands(seed: number, minutes: number): Iterable<Command> {
     const endMs = performance.now() + minutes * 60_000
-    for (let from = seed, seeds = least; seeds >= least; ) {
+    for (let from = seed, seeds = least; performance.now() < endMs; ) {
       const startMs = performance.now()
       yield batch(from, seeds)
       const nowMs = performance.now()
       from += seeds
-      seeds = Math.floor((seeds * Math.min(endMs - nowMs, longestBatchMs)) / (nowMs - startMs))
+      seeds = Math.max(least, Math.floor((seeds * Math.min(endMs - nowMs, longestBatchMs)) / (nowMs - startMs)))
     }
   }
   return { name, unit, ...search, commands }

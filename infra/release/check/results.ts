@@ -90,7 +90,8 @@ export function countLockedWrites(output: string): Counts {
 export function statusOf(result: Result | undefined, commit: string): string {
   if (result === undefined) return 'not run'
   const isCurrent = result.commit === commit && !commit.endsWith(changesMark)
-  const isShort = (result.searchMinutes ?? fullSearchMinutes) < fullSearchMinutes
+  const isShort =
+    result.searchMinutes !== undefined && Math.min(result.searchMinutes, result.minutes) < fullSearchMinutes
   const state = result.state === 'passed' && isShort ? 'too short' : result.state
   return isCurrent ? state : `stale (${state})`
 }

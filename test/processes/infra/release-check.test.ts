@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { parts } from '../../../infra/release/check/parts.ts'
 import {
   countChaos,
@@ -21,7 +21,7 @@ import { runCommand } from '../../../infra/release/check/run-command.ts'
 import { resultsFolder, testedCommit } from '../../../infra/release/check/tested-commit.ts'
 import { slowTests } from '../../../infra/test-runner/slow-tests.ts'
 
-const good: Result = { state: 'passed', counts: { passed: 5, failed: 0, skipped: 2 }, commit: 'abc', minutes: 1.23 }
+const good: Result = { state: 'passed', counts: { passed: 5, failed: 0, skipped: 2 }, commit: 'abc', minutes: 11.23 }
 const row = (result?: Result): Row => ({ name: 'part', unit: 'tests', result })
 const argsOf = (group: string): unknown[] =>
   parts
@@ -34,6 +34,7 @@ test.each<[string, Result | undefined]>([
   ['timed out', { ...good, state: 'timed out' }],
   ['unfinished', { ...good, state: 'unfinished' }],
   ['too short', { ...good, searchMinutes: 9 }],
+  ['too short', { ...good, searchMinutes: 10, minutes: 4 }],
   ['stale (passed)', { ...good, commit: 'def' }],
 ])('the release check fails if one part shows "%s"', (status, result) => {
   expect(statusOf(result, 'abc')).toBe(status)
@@ -80,7 +81,7 @@ test('committed results count in another clone until any other file changes', ()
 test('the table shows counts, seeds, the time that a search was given, and the commit', () => {
   const table = formatTable([row({ ...good, seed: 7, searchMinutes: 10 }), row()], 'abc')
   expect(table.replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
-    '| part | passed | 5 tests, 0 failed, 2 skipped | from 7 | 1.2 (10 given) | abc |',
+    '| part | passed | 5 tests, 0 failed, 2 skipped | from 7 | 11.2 (10 given) | abc |',
     '| part | not run | | | | |',
     '',
     '1 of 2 parts have passed on abc. The release check has NOT passed.',
@@ -119,6 +120,17 @@ test('the parts run every slow test once, and every kind of history', () => {
   expect(files.toSorted()).toEqual(slowTests().toSorted())
   const kinds = readFileSync('test/simulation/simulate.ts', 'utf8').match(/(?<=--with )\w+=1/g)
   expect(argsOf('simulate-')).toEqual(expect.arrayContaining(kinds ?? ['no kinds']))
+})
+
+test('a search in batches uses all of its time, even if the smallest batch takes minutes', () => {
+  let nowMs = 0
+  using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  const firstSeeds: unknown[] = []
+  for (const { args } of parts.find(({ name }) => name === 'differential-strict')?.commands(1, 10) ?? []) {
+    firstSeeds.push(args[args.indexOf('--from') + 1])
+    nowMs += 4 * 60_000
+  }
+  expect(firstSeeds).toEqual([1, 31, 61])
 })
 
 test('a command that is stopped fails even if it exits with 0, and its children are stopped too', async () => {
