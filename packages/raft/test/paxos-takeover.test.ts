@@ -223,6 +223,13 @@ describe('a stalled proposer', () => {
     expect(core.tick(1).state.role.kind).toBe('preCandidate')
   })
 
+  test('a proposer that was refused stops pinging, so that its acceptors can support another replica', () => {
+    const core = proposer().receive('n3', page(1, [], true))
+    expect(core.tick(50).sent).toHaveLength(4)
+    core.receive('n2', { kind: 'voteReply', term, granted: false })
+    expect(core.tick(50).sent).toEqual([])
+  })
+
   test('a stalled proposer pings so rarely that its acceptors can start an election', () => {
     const core = proposer()
     const times: number[] = []

@@ -103,8 +103,8 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: an acceptor that has promised receives nothing more from its proposer',
     package: 'raft',
-    code: "acceptor !== id && ballot !== 'refused'",
-    replacement: "acceptor !== id && ballot === 'pending'",
+    code: 'acceptor !== id && !isRefused(role)',
+    replacement: "acceptor !== id && role.ballots.get(acceptor) === 'pending'",
     caughtBy: [
       test(
         'raft/paxos',
@@ -401,16 +401,26 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: an election timeout discards the pages of a proposer',
     package: 'raft',
-    code: "!(isDue && [...role.ballots.values()].includes('refused'))",
+    code: '!(isDue && isRefused(role))',
     replacement: '!isDue',
     caughtBy: [takeover('a proposer keeps its number and its pages after an election timeout')],
   },
   {
     fault: 'Paxos: a proposer that was refused keeps its number',
     package: 'raft',
-    code: "!(isDue && [...role.ballots.values()].includes('refused'))",
+    code: '!(isDue && isRefused(role))',
     replacement: 'true',
     caughtBy: [takeover('a proposer that was refused starts a new election after an election timeout')],
+  },
+  {
+    fault: 'Paxos: a proposer that was refused keeps its acceptors from supporting another replica',
+    package: 'raft',
+    code: 'acceptor !== id && !isRefused(role)',
+    replacement: "acceptor !== id && role.ballots.get(acceptor) !== 'refused'",
+    caughtBy: [
+      takeover('a proposer that was refused stops pinging, so that its acceptors can support another replica'),
+      test('raft/simulation/bare-majority', 'of 5 on paxos commits if all but one lack compacted entries'),
+    ],
   },
   {
     fault: 'Paxos: a stalled proposer keeps its acceptors from starting an election',
@@ -422,7 +432,7 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: 'Paxos: a stalled proposer refuses pre-votes',
     package: 'raft',
-    code: 'return !isStalled && ',
+    code: 'return !role.isStalled && ',
     replacement: 'return ',
     caughtBy: [
       takeover('a stalled proposer grants pre-votes, and waits twice as long for its next page, up to 16 timeouts'),
@@ -480,8 +490,8 @@ export const paxosMutants: readonly Mutant[] = [
   {
     fault: "Paxos: two proposers of one number refuse each other's pre-votes",
     package: 'raft',
-    code: "!isStalled && ![...ballots.values()].includes('refused')",
-    replacement: '!isStalled',
+    code: '!role.isStalled && !isRefused(role)',
+    replacement: '!role.isStalled',
     caughtBy: [takeover('a proposer refuses pre-votes until an acceptor refuses its number')],
   },
   {

@@ -199,7 +199,7 @@ async function failLeader(group: Group, plan: Plan, random: SeededRandom): Promi
 }
 
 /** Proposes commands without waiting for their results, which the invariants check. */
-function propose({ replica }: Member, name: string, { commands, bytes }: Burst): void {
+export function propose({ replica }: Member, name: string, { commands, bytes }: Burst): void {
   for (let count = 0; count < commands; count++) {
     const command = encodeCommand({ id: `${name}${count}`, call: { kind: 'write', key: name, value: String(count) } })
     // JSON may end in spaces.
@@ -210,7 +210,7 @@ function propose({ replica }: Member, name: string, { commands, bytes }: Burst):
 }
 
 /** Proposes one small command to each new leader, and returns whether one of them is committed in time. */
-async function commitsWithin(group: Group, withinMs: number): Promise<boolean> {
+export async function commitsWithin(group: Group, withinMs: number): Promise<boolean> {
   const { simulation, config } = group
   const untilMs = simulation.nowMs + withinMs
   const outcome = { isCommitted: false }
@@ -230,7 +230,7 @@ async function commitsWithin(group: Group, withinMs: number): Promise<boolean> {
   return outcome.isCommitted
 }
 
-function servingLeader({ leader }: Group): Member | undefined {
+export function servingLeader({ leader }: Group): Member | undefined {
   const role = leader?.replica?.state.role
   return role?.kind === 'leader' && role.ready ? leader : undefined
 }

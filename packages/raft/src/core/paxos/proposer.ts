@@ -30,8 +30,7 @@ export function waitForLeader(state: RaftState, elapsedMs: number, chance: numbe
   const { id, isVoter, role } = state
   const isDue = advanceElectionTimer(state, elapsedMs)
   // Only a refusal makes a proposer give up its number. Without one, the missing pages may just be slow.
-  if (role.kind === 'preparing' && !(isDue && [...role.ballots.values()].includes('refused')))
-    waitForPages(state, role, elapsedMs, effects)
+  if (role.kind === 'preparing' && !(isDue && isRefused(role))) waitForPages(state, role, elapsedMs, effects)
   // A pre-vote comes first, so that a number is taken only if a majority would promise it.
   else if (isDue && isVoter && !isInstalling(state))
     receiveBallot(state, startPreVote(state, chance, effects), id, true, effects)
@@ -60,8 +59,12 @@ export function receiveRequestPreVote(
 }
 
 /** Whether a proposer can expect to succeed: its pages arrive, and no acceptor has promised its number to a rival. */
-function isCollecting({ isStalled, ballots }: Preparing): boolean {
-  return !isStalled && ![...ballots.values()].includes('refused')
+function isCollecting(role: Preparing): boolean {
+  return !role.isStalled && !isRefused(role)
+}
+
+function isRefused({ ballots }: Preparing): boolean {
+  return [...ballots.values()].includes('refused')
 }
 
 export function receivePreVoteReply(state: RaftState, from: ReplicaId, reply: PreVoteReply, effects: Effect[]): void {
@@ -119,6 +122,8 @@ function firstUnknownIndex({ log, commitIndex, hardState }: RaftState): LogIndex
  *
  * If no page arrives for an election timeout, the proposer is stalled. It keeps its number and its pages, because a slow page may still arrive, but it pings so
  * rarely that another replica can take over. Next time it waits twice as long, so that some proposer succeeds however slow the links are.
+ *
+ * A refusal ends the pings. The acceptor may have compacted what this proposer lacks, and then needs the pre-votes of the others to take over.
  */
 function waitForPages(state: RaftState, role: Preparing, elapsedMs: number, effects: Effect[]): void {
   const { id, settings, hardState } = state
@@ -137,8 +142,8 @@ function waitForPages(state: RaftState, role: Preparing, elapsedMs: number, effe
     from: plus(pingBase, role.pings),
     isTransfer: role.isTransfer,
   } as const
-  for (const [acceptor, ballot] of role.ballots)
-    if (acceptor !== id && ballot !== 'refused') send(state, acceptor, ping, effects)
+  for (const acceptor of role.ballots.keys())
+    if (acceptor !== id && !isRefused(role)) send(state, acceptor, ping, effects)
 }
 
 /**
