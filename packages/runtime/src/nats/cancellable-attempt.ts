@@ -11,30 +11,34 @@ const newSockets = 'net.client.socket'
 const currentAttempt = new AsyncLocalStorage<readonly Socket[]>()
 let openAttempts = 0
 
-/** Runs an attempt to connect, and closes its sockets if it fails or is cancelled. The signal has no effect on a connection that has been made. */
+/**
+ * Runs an attempt to connect, and closes its sockets if it fails. The signal cancels it only while the server is silent. After the server's greeting, the
+ * attempt continues until it succeeds or times out, and the caller must close a connection that it no longer needs.
+ */
 export async function attemptUntil<T>(signal: AbortSignal, connect: () => Promise<T>): Promise<T> {
   const sockets: Socket[] = []
   const cancelled = AbortSignal.any([signal]) // Node warns of many listeners on one signal
-  const closeSockets = (): void => {
-    for (const socket of sockets) socket.destroy()
+  // TLS begins after the greeting. Destroying the socket beneath it during the login crashes the process.
+  const closeSilentSockets = (): void => {
+    for (const socket of sockets) if (socket.bytesRead === 0) socket.destroy()
   }
   const onSocket = (message: unknown): void => {
     if (currentAttempt.getStore() !== sockets) return
     sockets.push((message as { readonly socket: Socket }).socket)
-    if (cancelled.aborted) queueMicrotask(closeSockets) // the socket has not begun to connect yet
+    if (cancelled.aborted) queueMicrotask(closeSilentSockets) // the socket has not begun to connect yet
   }
   subscribe(newSockets, onSocket)
-  cancelled.addEventListener('abort', closeSockets)
+  cancelled.addEventListener('abort', closeSilentSockets)
   openAttempts += 1
   try {
     return await currentAttempt.run(sockets, connect)
   } catch (error) {
-    closeSockets()
+    for (const socket of sockets) socket.destroy()
     throw error
   } finally {
     // In Node 22, a storage that is enabled makes every promise of the process slower.
     if (--openAttempts === 0) currentAttempt.disable()
     unsubscribe(newSockets, onSocket)
-    cancelled.removeEventListener('abort', closeSockets)
+    cancelled.removeEventListener('abort', closeSilentSockets)
   }
 }

@@ -1,7 +1,12 @@
 import { once } from 'node:events'
+import { mkdtempDisposableSync } from 'node:fs'
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { connect } from '@nats-io/transport-node'
 import { expect, onTestFinished, test } from 'vitest'
+import { startConfiguredNats } from '../../../../infra/servers/configured-nats.ts'
+import { makeCertificates } from '../../../../infra/servers/nats-keys.ts'
 import { attemptUntil } from '../../src/nats/cancellable-attempt.ts'
 import { connectToResponsive } from '../../src/nats/first-connection.ts'
 
@@ -45,6 +50,20 @@ test('cancels an attempt, and leaves the other sockets of the process open', asy
   await expect(attempt).rejects.toBeInstanceOf(Error)
   expect(other.destroyed).toBe(false)
   other.destroy()
+})
+
+test('an attempt that is cancelled during its login over TLS finishes, and does not crash the process', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-attempt-'))
+  const { ca, server } = makeCertificates(folder.path, 'IP:127.0.0.1')
+  await using nats = await startConfiguredNats(`tls { cert_file: "${server.cert}", key_file: "${server.key}" }`)
+  const cancel = new AbortController()
+  const options = { servers: `127.0.0.1:${nats.port}`, tls: { caFile: ca, host: '127.0.0.1' } }
+  const connection = await attemptUntil(cancel.signal, () =>
+    connect({ ...options, authenticator: () => cancel.abort() }),
+  )
+  expect(cancel.signal.aborted).toBe(true)
+  await connection.flush()
+  await connection.close()
 })
 
 test('a first connection through a load balancer leaves no socket at a silent server', async () => {
