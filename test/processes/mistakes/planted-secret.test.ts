@@ -78,9 +78,7 @@ async function expectNoLeak(provoke: () => unknown, sign: string): Promise<void>
       links,
     })),
   })
-  await expect
-    .poll(() => inspect(all(), { depth: 8, maxArrayLength: null }), { interval: 10 })
-    .toContain(sign)
+  await expect.poll(() => inspect(all(), { depth: 8, maxArrayLength: null }), { interval: 10 }).toContain(sign)
   const metrics = await recorded.metrics()
   const found = pathsOfSecret({ ...all(), metrics })
   // What arrives from now on is searched by the next test.
