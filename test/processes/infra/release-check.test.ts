@@ -72,6 +72,11 @@ test('committed results count in another clone until any other file changes', ()
   git(first, 'clone', '.', second)
   expect([testedCommit(second), readdirSync(join(second, resultsFolder))]).toEqual([frozen, ['part.json']])
 
+  mkdirSync(join(second, 'docs', 'internals'), { recursive: true })
+  writeFileSync(join(second, 'docs', 'internals', 'performance.md'), '')
+  commit(second)
+  expect(testedCommit(second)).toBe(frozen)
+
   writeFileSync(join(second, 'README.md'), '')
   expect(testedCommit(second)).toBe(`${frozen}+changes`)
   commit(second)
