@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { isCommitted, type Order } from './order.ts'
 import type { Site } from './site.ts'
 import { until } from './until.ts'
@@ -13,20 +14,29 @@ export interface Books {
   readonly preparedBranches: number
 }
 
-/** Reads both databases, once no branch is prepared or the wait for that has timed out. */
+/**
+ * Reads both databases until no branch is prepared and two readings agree, or until the wait times out. One reading is not enough, because an overloaded
+ * service still runs orders after their customers have given up.
+ */
 export async function readBooks(site: Site): Promise<Books> {
+  let books = await readOnce(site)
+  await until(async () => {
+    const earlier = books
+    books = await readOnce(site)
+    return books.preparedBranches === 0 && isDeepStrictEqual(books, earlier)
+  })
+  return books
+}
+
+async function readOnce(site: Site): Promise<Books> {
   const [orders, stock] = [site.database('orders'), site.database('stock')]
-  const countPrepared = async (): Promise<number> => {
-    const prepared = 'select 1 as n from pg_prepared_xacts'
-    return (await orders.numbers(prepared)).length + (await stock.numbers(prepared)).length
-  }
-  await until(async () => (await countPrepared()) === 0)
+  const prepared = 'select 1 as n from pg_prepared_xacts'
   const [itemsTaken = Number.NaN] = await stock.numbers('select -sum(free) as n from items')
   return {
     orders: new Set(await orders.numbers('select id as n from book')),
     reservations: new Set(await stock.numbers('select id as n from book')),
     itemsTaken,
-    preparedBranches: await countPrepared(),
+    preparedBranches: (await orders.numbers(prepared)).length + (await stock.numbers(prepared)).length,
   }
 }
 

@@ -26,4 +26,6 @@ const handleError: ErrorRequestHandler = (error, _request, response, _next) => {
 app.use(handleError)
 
 blockOnSignal()
-app.listen(3000, () => console.log('listening'))
+const server = app.listen(3000, () => console.log('listening'))
+// After a blocked event loop, Node closes connections as idle before it reads the requests that are waiting on them.
+server.keepAliveTimeout = 0
