@@ -152,13 +152,13 @@ export const mysqlClientMutants: readonly Mutant[] = [
     'the option strict lets a MySQL scan after a row lock use an older view',
     'transaction.hasLocked = true',
     '',
-    'the option strict alone refuses a scan of another table',
+    'the option strict alone refuses a scan of another table after select v from cell where id = 1 for update',
   ),
   mutant(
     'a READ COMMITTED transaction in a MySQL branch scans without a lock',
     'if (mayScan) return true',
     '',
-    'the option strict alone gives current rows',
+    'the option strict alone gives current rows to a READ COMMITTED transaction that has locked',
   ),
   mutant(
     'a MySQL read by a key is sent without its lock',

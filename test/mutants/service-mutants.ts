@@ -121,12 +121,7 @@ export const serviceMutants: readonly Mutant[] = [
     code: `this.#isTied = true
       void attempt(connection.query(\`set wait_timeout = \${tiedSilenceS}\`))`,
     replacement: 'this.#isTied = false',
-    caughtBy: [
-      conformance(
-        'mariadb',
-        'finish committed: effects and a row with digest, token and results are final and durable',
-      ),
-    ],
+    caughtBy: [conformance('mariadb', 'session state does not outlive its branch, however that ends')],
   },
   {
     fault: 'a one-phase commit that a crash of MariaDB has interrupted stays prepared for ever, with its locks',
