@@ -81,9 +81,10 @@ test('a burst of 400 transfers from one client, all on the same rows, commits wi
   expect(new Set(runs.map(({ result, reason }) => reason ?? result))).toEqual(new Set(['committed']))
 })
 
-test.each(['submit', 'parallel calls'])(
-  'transactions that fill two services in opposite orders by %s all commit',
-  async (kind) => {
+// Three transactions fill a service if its reserved slot is part of the capacity, and four if that slot is on top.
+test.each([3, 4].flatMap((count) => ['submit', 'parallel calls'].map((kind) => [count, kind] as const)))(
+  'two groups of %i transactions that fill two services in opposite orders by %s all commit',
+  async (count, kind) => {
     const stage = await Stage.set({ services: { alpha: { capacity: 4 }, beta: { capacity: 4 } } })
     let late = ''
     stage.simulation.network.intercept(({ subject }) => (subject.split('.').includes(late) ? { delayMs: 100 } : 'pass'))
@@ -97,11 +98,11 @@ test.each(['submit', 'parallel calls'])(
           )
     const runs: ReturnType<typeof begin>[] = []
     for (late of ['alpha', 'beta']) {
-      runs.push(...[1, 2, 3].map((n) => begin(`${late} ${n}`)))
+      runs.push(...Array.from({ length: count }, (_, n) => begin(`${late} ${n}`)))
       await stage.pass(20)
     }
     late = ''
     await stage.until(() => runs.every(({ done }) => done), 2_000)
-    expect(runs.map(({ result }) => result)).toEqual(Array(6).fill('committed'))
+    expect(runs.map(({ result }) => result)).toEqual(Array(2 * count).fill('committed'))
   },
 )
