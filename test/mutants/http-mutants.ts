@@ -427,7 +427,7 @@ export const httpMutants: readonly Mutant[] = [
     package: 'protocol',
     code: 'if (hasEnded(activity)) return hasOutcome',
     replacement: 'if (hasEnded(activity) || hasOutcome) return hasOutcome',
-    caughtBy: held('never arrives, and its transaction aborts, with any client, timing and outcome'),
+    caughtBy: held('never arrives if the branch of its route is cancelled'),
   },
   {
     fault: 'H11: a transaction commits although its held request has timed out',
@@ -441,14 +441,14 @@ export const httpMutants: readonly Mutant[] = [
     package: 'participant',
     code: 'hasEnded && response?.writableEnded !== false',
     replacement: 'hasEnded',
-    caughtBy: held('never arrives, and its transaction aborts, with any client, timing and outcome'),
+    caughtBy: held('never arrives if the branch of its route is cancelled'),
   },
   {
     fault: 'H11: code that outlives an abort sends its request',
     package: 'protocol',
     code: ' || (mayWrite(method) && isStillRunning(calls))',
     replacement: '',
-    caughtBy: held('never arrives, and its transaction aborts, with any client, timing and outcome'),
+    caughtBy: held('never arrives if its route makes it after the abort'),
   },
   {
     fault: 'H11: the callback cannot wait for a request of tx.local',

@@ -179,6 +179,45 @@ describe('a request that the code waits for', () => {
     expect(countOf(path)).toBe(1)
   })
 
+  test('never arrives if the branch of its route is cancelled', async () => {
+    const path = newPath()
+    // Requests to an endpoint of background requests stay held until the outcome, however slow the machine is.
+    await verdict.transaction(() => void post(path))
+    await vi.waitFor(() => expect(countOf(path)).toBe(1), patience)
+    let sending: Promise<unknown> | undefined
+    await reasonOf(
+      verdict.transaction(async () => {
+        void inRoute(stock.url, () => (sending = post(path))).catch(ignore)
+        await vi.waitFor(() => expect(sending).toBeDefined(), patience)
+        throw declined
+      }),
+    )
+    await expect(sending).rejects.toThrow('fetch failed')
+    expect(countOf(path)).toBe(1)
+  })
+
+  test('never arrives if its route makes it after the abort', async () => {
+    const path = newPath()
+    const started = Promise.withResolvers<void>()
+    let sending: Promise<unknown> | undefined
+    const work = async (): Promise<void> => {
+      started.resolve()
+      await currentUnit()?.ended()
+      sending = post(path)
+      await sending
+    }
+    await reasonOf(
+      verdict.transaction(async () => {
+        void inRoute(stock.url, work).catch(ignore)
+        await started.promise
+        throw declined
+      }),
+    )
+    await vi.waitFor(() => expect(sending).toBeDefined(), patience)
+    await expect(sending).rejects.toThrow('fetch failed')
+    expect(countOf(path)).toBe(0)
+  })
+
   test.for(['tx.local', 'an operation', 'a route'])(
     'leaves an earlier lock timeout as the reason in %s',
     async (place) => {
