@@ -104,6 +104,22 @@ export const releaseMutants: readonly Mutant[] = [
     caughtBy: [test('service/take-over', 'takeOver ends the election, locks and watches of a service with a database')],
   },
   {
+    fault: 'an instance stops between its last commit and the callbacks',
+    package: 'participant',
+    code: 'if (this.#isIdle) return',
+    replacement: 'return',
+    caughtBy: [test('participant/draining', 'waits for the callbacks of its last commit, in one phase')],
+  },
+  {
+    fault: 'an instance stops while it looks up the result of its last commit',
+    package: 'participant',
+    code: '.then(() => this.#checkCommitted(runner))',
+    replacement: '.then(() => void this.#checkCommitted(runner))',
+    caughtBy: [
+      test('participant/draining', 'waits for the callbacks of its last commit, in one phase whose reply is lost'),
+    ],
+  },
+  {
     fault: 'a service starts with an unfit database while NATS is down',
     package: 'service',
     code: 'if (resource !== undefined) await checkResource(resource, participantName(name))',

@@ -1,6 +1,6 @@
 import { digestOf } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
-import { calledList, idOf, oneShotList, payloadOf, tokenOf } from './names.ts'
+import { calledList, id, idOf, loneList, oneShotList, payloadOf, tokenOf } from './names.ts'
 import { TestEnvironment, writing } from './test-environment.ts'
 
 const settings = { drainMs: 2_000, idleMs: 60_000 }
@@ -29,6 +29,41 @@ describe('an instance that stops', () => {
     expect(env.store.effects).toEqual(['a', 'b'])
     expect(env.sent('ack')).toHaveLength(1)
     expect(stopped.done).toBe(true)
+  })
+
+  test.each(['two phases', 'one phase', 'one phase whose reply is lost'])(
+    'waits for the callbacks of its last commit, in %s',
+    async (kind) => {
+      const env = await TestEnvironment.set(settings)
+      const token = await env.opened('mail', { operation: 'notifySlowly' })
+      const stopped = track(env.servings[0]?.stop())
+      const to = env.instance()
+      const list = kind === 'two phases' ? calledList(to, token, 1) : loneList(to, token, 1)
+      if (kind.endsWith('lost')) {
+        env.store.script('commit', new Error('the connection broke'))
+        env.store.rows.set(id, { state: 'committed', mode: 'lone', digest: digestOf(id, list), token })
+      }
+      if (kind === 'two phases') {
+        env.prepare(list, { to })
+        await env.advance()
+        env.outcome('committed', list, token, { to })
+      } else env.commitOnePhase(list, { to })
+      await env.advance()
+      expect([env.gates.entered, stopped.done]).toEqual([['mail'], false])
+      env.gates.open('mail')
+      await env.advance()
+      expect(stopped.done).toBe(true)
+    },
+  )
+
+  test('waits no longer than its time limit for a callback', async () => {
+    const env = await TestEnvironment.set(settings)
+    const token = await env.opened('mail', { operation: 'notifySlowly' })
+    const stopped = track(env.servings[0]?.stop())
+    await env.advance(settings.drainMs / 2)
+    env.commitOnePhase(loneList(env.instance(), token, 1), { to: env.instance() })
+    await env.advance(settings.drainMs / 2 + 20)
+    expect([env.gates.entered, stopped.done]).toEqual([['mail'], true])
   })
 
   test('takes no new calls: another instance does', async () => {

@@ -116,6 +116,13 @@ function define(store: MemoryStore, gates: Gates) {
         },
       },
       large: { input: fields({ bytes: 'number' }), run: ({ bytes }) => 'x'.repeat(bytes) },
+      notifySlowly: {
+        input: fields({ value: 'string' }),
+        run({ value }, { write }) {
+          write(value)
+          afterCommit(() => gates.wait(value))
+        },
+      },
       notify: {
         input: fields({ value: 'string' }),
         run({ value }, { write }) {

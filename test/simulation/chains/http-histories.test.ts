@@ -13,6 +13,10 @@ describe('random trees of HTTP requests, with slow, paused, stopping and killed 
     expect(unreached(reached, httpStates)).toEqual([])
   })
 
+  test('start a job that a stopping instance commits with its last branch', async () => {
+    await expect(runHttpHistory(292_914_347)).resolves.toHaveProperty('reached')
+  })
+
   test('have the same history when a seed is run again', async () => {
     expect(await runHttpHistory(7)).toEqual(await runHttpHistory(7))
   })

@@ -83,7 +83,7 @@ export class Branches {
   readonly #table: BranchTable
   readonly #admission: AdmissionQueue<Admittable>
   readonly #rollbacks = new Set<Promise<void>>()
-  /** Callbacks of committed branches that are running. */
+  /** Callbacks of committed branches that are running, and look-ups that may start them. */
   readonly #callbacks = new Set<Promise<void>>()
   /** The functions that receive the reply to `endReadOnly` for clients in this process. */
   readonly #localReplyHandlers = new WeakMap<ReplyAddress, (answer: EndReadOnlyAnswer) => void>()
@@ -318,7 +318,12 @@ export class Branches {
 
   #committed(runner: BranchRunner): void {
     this.#context.outbox.onCommitted(runner.id, runner.deferred.splice(0))
-    const running = runner.committed().then(() => {
+    this.#trackCallbacks(runner.committed())
+  }
+
+  /** Keeps a stopping instance running until `work` has ended. */
+  #trackCallbacks(work: Promise<void>): void {
+    const running = work.then(() => {
       this.#callbacks.delete(running)
       this.#context.changed()
     })
@@ -597,9 +602,9 @@ export class Branches {
         this.#sendOnePhaseAnswer(runner, effect)
         return
       case 'abort-with-tombstone':
-        void this.#onePhase
-          .abortWithTombstone({ id, ...effect }, effect.reason)
-          .then(() => this.#checkCommitted(runner))
+        this.#trackCallbacks(
+          this.#onePhase.abortWithTombstone({ id, ...effect }, effect.reason).then(() => this.#checkCommitted(runner)),
+        )
         return
       case 'rollback':
         this.#rollback(runner)

@@ -15,7 +15,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 import { httpOperation, snapshotOperation } from '@verdict/protocol/internal'
-import { type BusMessage, FairQueue, type Subscription, type Timer, type World } from '@verdict/runtime'
+import { type BusMessage, FairQueue, type Subscription, type World } from '@verdict/runtime'
 import { type LocalLink, sleep } from '@verdict/runtime/internal'
 import { localName } from '../context/local-code.ts'
 import type { AnyOperation } from '../contract/operation.ts'
@@ -479,18 +479,32 @@ export class Instance {
   }
 
   async #idle(withinMs?: number): Promise<void> {
-    let timer: Timer | undefined
-    await new Promise<void>((resolve) => {
-      this.#whenIdle.add(resolve)
-      if (withinMs !== undefined) timer = this.#options.world.clock.after(withinMs, resolve)
-      this.#checkIdle()
-    })
+    const { clock } = this.#options.world
+    const startMs = clock.nowMs()
+    // The step that ends the last branch may go on to start its jobs and callbacks, so the state is checked again after that step.
+    for (let leftMs = withinMs; await this.#nextIdleMoment(leftMs); ) {
+      if (this.#isIdle) return
+      if (withinMs !== undefined) leftMs = Math.max(0, startMs + withinMs - clock.nowMs())
+    }
+  }
+
+  /** Resolves with false if the time runs out first. */
+  async #nextIdleMoment(withinMs: number | undefined): Promise<boolean> {
+    const { promise, resolve } = Promise.withResolvers<boolean>()
+    const timer = withinMs === undefined ? undefined : this.#options.world.clock.after(withinMs, () => resolve(false))
+    this.#whenIdle.add(() => resolve(true))
+    this.#checkIdle()
+    const wasIdle = await promise
     timer?.cancel()
+    return wasIdle
+  }
+
+  get #isIdle(): boolean {
+    return [this.#branches, this.#phaseTwo, this.#outbox].every(({ isIdle }) => isIdle)
   }
 
   #checkIdle(): void {
-    const parts = [this.#branches, this.#phaseTwo, this.#outbox]
-    if (!parts.every(({ isIdle }) => isIdle)) return
+    if (!this.#isIdle) return
     for (const resolve of this.#whenIdle) resolve()
     this.#whenIdle.clear()
   }
