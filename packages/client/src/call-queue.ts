@@ -24,6 +24,7 @@ import {
   currentContext,
   type DelegationResult,
   type LocalBranch,
+  localOperation,
   type SendCall,
   type StrictHttp,
   strictHttpToSend,
@@ -187,6 +188,10 @@ export class CallQueue {
 
   /** Returns the abort reason for a spent budget, which names the calls that have no reply. */
   budgetSpent(): Reason {
+    // If the slow participant's own timer has fired first, its call is no longer pending, and only that earlier reason names it.
+    // The timer of the caller's own branch says nothing about who is slow.
+    const earlier = this.#state.branches.rollbackReason
+    if (earlier?.code === reasonCodes.budgetSpent && earlier.operation !== localOperation) return earlier
     const { begunAtMs, endsAtMs } = this.#state.plan
     const calls = [...this.#pendingCalls.values()].map(({ label }) => label)
     const before = calls.length === 0 ? 'the transaction callback had returned' : `${calls.join(', ')} answered`

@@ -1,6 +1,15 @@
-import { connect } from '@verdict/client'
-import { decodePacket, type Epoch, encodePacket, type InstanceReport, namespace, subjects } from '@verdict/protocol'
+import { connect, type Transaction } from '@verdict/client'
+import {
+  decodePacket,
+  type Epoch,
+  encodePacket,
+  type InstanceReport,
+  namespace,
+  type Reason,
+  subjects,
+} from '@verdict/protocol'
 import type { AbortCount } from '@verdict/protocol/internal'
+import type { Clock, World } from '@verdict/runtime'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Context, call, open, start } from './services.ts'
 
@@ -38,6 +47,9 @@ function fail(): never {
   throw new Error('a bug')
 }
 
+const hang = ({ signal }: Pick<Context, 'signal'>): Promise<never> =>
+  new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)))
+
 test('an error in a nested call counts only against the service that has thrown it', async () => {
   expect(await blamed(fail)).toEqual({ byClient: ['stock'], byInstances: ['stock'] })
 })
@@ -47,10 +59,32 @@ test('an error after a nested call has returned counts against the caller', asyn
 })
 
 test('a nested call that hangs does not count against the service that waits for it', async () => {
-  const { byClient, byInstances } = await blamed(
-    ({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
-    { budgetMs: 1_500 },
-  )
+  const { byClient, byInstances } = await blamed(hang, { budgetMs: 1_500 })
   expect(byClient).toEqual(['stock'])
   expect(byInstances).not.toContain('orders')
+})
+
+/** Returns the reason of a transaction that never returns, and whose budget timer fires only after `work` has failed. */
+async function reasonOfLateTimer(world: World, work: (tx: Transaction) => Promise<unknown>): Promise<Reason> {
+  const failed = Promise.withResolvers<void>()
+  const after: Clock['after'] = (delayMs, callback) =>
+    world.clock.after(delayMs, delayMs > 2_000 ? () => void failed.promise.then(callback) : callback)
+  await using client = await connect({ world: { ...world, clock: { ...world.clock, after } }, owner: 'shop' })
+  const callback = async (tx: Transaction) => {
+    await work(tx).catch(failed.resolve)
+    await new Promise(() => undefined)
+  }
+  return (await client.transaction(callback, { budgetMs: 3_000 }).catch((error) => error)).reason
+}
+
+test("the reason names the service that hangs, although its reply arrives before the client's timer fires", async () => {
+  const { world } = await start({ orders: open, stock: open })
+  const reason = await reasonOfLateTimer(world, (tx) => call(tx, 'orders', (orders) => call(orders, 'stock', hang)))
+  expect([reason.code, reason.participant ?? reason.waitingFor]).toEqual(['budget-spent', 'stock'])
+})
+
+test("the reason names a callback that hangs, although the caller's own branch expires first", async () => {
+  const { world, services } = await start({ orders: open })
+  const { message } = await reasonOfLateTimer(world, (tx) => tx.local(services.orders, hang))
+  expect(message).toContain('was spent before the transaction callback had returned')
 })
