@@ -181,3 +181,9 @@ test.for([1, 3, 5])('%i servers never vote twice or form a second group, whateve
   const problems = size === 1 ? ['same-name'] : ['same-name', 'no-store', 'lost-majority', 'restored-beside-old']
   expect(search(size, 'any')).toEqual(expect.arrayContaining(problems))
 })
+
+test('a server asks the operator if a replaced volume hides the loss of the majority', () => {
+  const history = new History(209_202_700, 3, 'any')
+  history.run()
+  expect(history.model.seen).toContain('different-voters')
+})

@@ -134,6 +134,16 @@ test.each([0, epoch, undefined])(
   },
 )
 
+test('a server asks the operator, and keeps running, if one volume is lost and a replaced one has come back', () => {
+  const given = facts(running(c1, { voters: ['a', b2, c1] }), [wiped('a'), running(b1)])
+  const problem = { code: 'different-voters', absent: ['a', b2] } as const
+  const waiting = { kind: 'wait', awaited: { code: 'leader' } }
+  expect(nextStep(given)).toEqual(waiting)
+  expect(nextStep({ ...given, isLeaderless: true })).toEqual({ kind: 'ask', problem, keepsRunning: true })
+  expect(nextStep({ ...given, isLeaderless: true, others: [running(b1)] })).toEqual(waiting)
+  expect(describeProblem(problem, given.me, '/data')).toContain(`the voters a and ${b2} have other stores or none`)
+})
+
 test('the message about a restore says when it was made, and which store comes from it', () => {
   const problem = { code: 'restored-beside-old', peer: 'a', restored: 'peer', epoch } as const
   expect(describeProblem(problem, stopped(c1), '/data')).toContain(

@@ -27,6 +27,8 @@ export function describeProblem(problem: Problem, { name, group, replica = name 
       return `${data}/${name} has a store of the group ${group}, but ${data}/manifest.json is missing. Copy that file from another server or from a backup. If \`verdict group restore\` was interrupted, move the store away and repeat the command. See ${manual}.`
     case 'lost-majority':
       return `The stores of ${problem.lost.join(' and ')} are gone, so the group has no majority. If their volumes can be mounted again, do that. If they are lost, restore the group from the newest remaining store, such as this one: ${fromOwnStore}. See ${manual}.`
+    case 'different-voters':
+      return `No leader answers, and the servers of the voters ${problem.absent.join(' and ')} have other stores or none. Check that every server has its latest volume, and not one that was replaced. Keep all volumes until you know which are current. See ${manual}.`
     case 'restored-beside-old': {
       const stores = ['The store of this server', `The store of ${problem.peer}`]
       const [restored, old] = problem.restored === 'own' ? stores : stores.toReversed()

@@ -46,6 +46,7 @@ export type Problem =
   | { readonly code: 'same-name' | 'old-secret' | 'outdated' | 'no-store' | 'no-manifest' }
   | { readonly code: 'earlier-group'; readonly group: string }
   | { readonly code: 'lost-majority'; readonly lost: readonly string[] }
+  | { readonly code: 'different-voters'; readonly absent: readonly string[] }
 
 /** What a server waits for. It needs no operator, unless a peer stays away. */
 export type Awaited =
@@ -224,9 +225,23 @@ function starting(facts: Facts): Step {
     : wait({ code: 'confirmation', peers: me.peers.filter((name) => !knowing.includes(name)) })
 }
 
+/**
+ * The replica is running, and no leader answers. If a peer votes under another id than this store expects, the cards do not show which of the two is
+ * behind. An election succeeds if it is this store, so the replica keeps running.
+ */
+function awaitingLeader({ me, others, isLeaderless }: Facts): Step {
+  const isAbsent = (id: string): boolean =>
+    others.some(({ name }) => hasName(id, name)) && others.every(({ replica }) => replica !== id)
+  const absent = me.voters.filter(isAbsent)
+  return isLeaderless && knowsItself(me) && absent.length >= me.voters.length / 2
+    ? { kind: 'ask', problem: { code: 'different-voters', absent }, keepsRunning: true }
+    : wait({ code: 'leader' })
+}
+
 /** The replica is running. It becomes a voter when all peers can (rule 6). */
-function tending({ me, others, leadership, isUnlisted }: Facts, replica: string): Step {
-  if (leadership === undefined) return wait({ code: 'leader' })
+function tending(facts: Facts, replica: string): Step {
+  const { me, others, leadership, isUnlisted } = facts
+  if (leadership === undefined) return awaitingLeader(facts)
   const { voters, learners, silent } = leadership
   if (voters.includes(replica)) return { kind: 'idle' }
   if (!learners.includes(replica)) return isUnlisted ? { kind: 'set-aside' } : wait({ code: 'leader' })
