@@ -65,11 +65,12 @@ test('a reply from another server process does not prove that the session surviv
 
 test('the check of the server process takes no additional round trip', async () => {
   await using wire = await Wire.to(testDb.server.port)
-  const connection = await Connection.open(proxiedTo(wire.url))
+  const sessionSettings = { default_transaction_read_only: 'on' } // as for a branch
+  const connection = await Connection.open({ ...proxiedTo(wire.url), sessionSettings })
   const before = wire.turns
   connection.begin(['begin'])
   await connection.command('select')
-  expect(wire.turns - before).toBe(1)
+  expect(wire.turns - before).toBe(2) // BEGIN and the statement, which are not pipelined behind a proxy
   await connection.end()
 })
 
@@ -127,6 +128,20 @@ describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () =
     expect(await resource.examine?.()).toMatchObject({ findings: [] })
     await resource.stop()
     expect(await settingsInPool(proxy)).toEqual([])
+  })
+
+  test('the next client of the pool gets no replies of a connection that was lost between two statements', async () => {
+    await using proxy = await pgBouncer('session', { default_pool_size: 1 })
+    const connection = await Connection.open(proxiedTo(proxy.url))
+    const next = new pg.Client({ connectionString: proxy.url })
+    await next.connect()
+    const answer = next.query(`select 'own' as reply`) // waits for the only session
+    const slow = `select 'foreign' as reply from pg_sleep(0.3)`
+    const statements = ['select', slow, slow].map((text) => connection.command(text).catch(() => undefined))
+    await statements[0]
+    connection.destroy()
+    expect((await answer).rows).toEqual([{ reply: 'own' }])
+    await next.end()
   })
 
   test('the options for a proxy, for storage and for a server without prepared transactions work together', async () => {

@@ -145,6 +145,19 @@ export const resourceMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R14',
+    fault: `statements are pipelined through a proxy`,
+    package: 'postgres',
+    code: `isProxied && { pipeline: false }`,
+    replacement: `false`,
+    caughtBy: [
+      test(
+        'postgres/session-proxy',
+        `the next client of the pool gets no replies of a connection that was lost between two statements`,
+      ),
+    ],
+  },
+  {
+    rule: 'R14',
     fault: `a pooler in transaction mode is not probed`,
     package: 'postgres',
     code: `if (declared.isProxied) await`,
