@@ -1,4 +1,4 @@
-// Programs that once had a wrong result, one for each cause. `programs.ts` explains their steps.
+// Programs that once had a wrong result or a needless refusal, one for each cause. `programs.ts` explains their steps.
 
 const onEveryServer = [
   'local, pool at read-committed: destroyed(set.statement) settings',
@@ -26,6 +26,7 @@ export const postgresFaults: readonly string[] = [
   'local, pool at serializable: transaction.read-only(survey) manual(withdraw.cte)',
   'local, pool at read-committed: transaction(add0 cursor0.library)',
   'local, pool at read-committed, statement savepoints: caught(duplicate) note',
+  'local, pool at read-committed, statement savepoints, subclass, hooks: settings callback | caught(duplicate)',
 ]
 
 export const mysqlFaults: readonly string[] = [

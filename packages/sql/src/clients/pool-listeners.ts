@@ -34,6 +34,17 @@ export class PoolListeners {
     return call !== undefined && call.client === client && !call.isDone ? call : undefined
   }
 
+  /** Sends a listener's statement as part of its call. A listener that does not await the statement may have returned before the statement gets its turn. */
+  sendFor<T>(call: ListenerCall, send: () => Promise<T>): Promise<T> {
+    const resumed: ListenerCall = { ...call, isDone: false }
+    const reply = running.run(resumed, send)
+    const end = (): void => {
+      resumed.isDone = true
+    }
+    reply.then(end, end)
+    return reply
+  }
+
   /** Resolves when the listeners have returned, with the replies to their statements. */
   async acquire(client: object): Promise<readonly Promise<unknown>[]> {
     if (!this.exist) return []
