@@ -154,6 +154,11 @@ describe.skipIf(missingPrograms.length > 0)('the chart on a control plane', { ti
       release.kubelet.crashes = (_, image) => image === 'bad'
       await upgrade(release, 'bad')
       await release.stallsAt('verdict-2', ['verdict-2'])
+      // Until the previous updater has noticed the upgrade, it is ready, and Helm takes that for the end of the rollback.
+      await vi.waitFor(async () => {
+        const path = '--output=jsonpath={.status.readyReplicas}'
+        expect(await release.kubectl(['get', 'deployment', 'verdict-updater', path])).toBe('')
+      }, patiently)
       await release.helm('rollback', '--wait')
       expect(await release.states()).toEqual(all(3, 'old'))
       expect(release.kubelet.deleted).toEqual(['verdict-2', 'verdict-2'])
