@@ -15,6 +15,7 @@ import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { type PostgresServer, postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
 import { cleanEnvironment, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { saveGroup } from '../../../packages/cli/src/commands/backup.ts'
 import { documentedFields } from '../../../packages/cli/test/reference.ts'
 import { type Ended, ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { documentedCommands } from '../end-to-end/documented-commands.ts'
@@ -215,6 +216,9 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     await startReplica()
     await startServices()
     await transfer()
+    // A new replica refuses a backup until it has written its applied state for the first time.
+    const replica = { dataFolder: join(data, 'n1'), groupFile: join(data, 'manifest.json') }
+    await vi.waitFor(() => saveGroup(replica, join(folder, 'first')), patience)
   }, 180_000)
   afterAll(() => stack.disposeAsync())
   beforeEach(() => beforeDump(':'))

@@ -251,7 +251,7 @@ export const coreMutants: readonly Mutant[] = [
     package: 'raft',
     code: 'check !== undefined && check.round <= round &&',
     replacement: 'check !== undefined &&',
-    caughtBy: [test('raft/transcripts', 'read-index.txt'), histories],
+    caughtBy: [test('raft/transcripts', 'read-index.txt'), { ...histories, from: 42 }],
   },
   {
     fault: 'a heartbeat for each leadership check, on a link that carries a state image',
