@@ -57,11 +57,14 @@ async function newCharge(): Promise<{ orderId: string; account: string; cents: n
   return { orderId: `order-${orders}`, account, cents: 70 }
 }
 
+/** A transaction must outlast the restart of payments, also on a busy machine. */
+const options = { budgetMs: 60_000 }
+
 const ways = {
   'by a call': (charge: Awaited<ReturnType<typeof newCharge>>) =>
-    verdict.transaction((tx) => tx.on<Payments>('payments').charge(charge)),
+    verdict.transaction((tx) => tx.on<Payments>('payments').charge(charge), options),
   'in one shot': (charge: Awaited<ReturnType<typeof newCharge>>) =>
-    verdict.submit([verdict.call<Payments>('payments').charge(charge)]),
+    verdict.submit([verdict.call<Payments>('payments').charge(charge)], options),
 }
 
 describe.each(Object.keys(ways) as (keyof typeof ways)[])('a one-phase transaction %s', (way) => {
