@@ -8,6 +8,7 @@ import { topologies } from '../../../packages/runtime/src/simulated/network.ts'
 import type { ProcessRun } from '../../../packages/runtime/src/simulated/timeline.ts'
 import { Connection, type Holder } from './connection.ts'
 import { Links } from './links.ts'
+import { Outages } from './outages.ts'
 import { Server, type Surroundings } from './server.ts'
 import { Session } from './session.ts'
 
@@ -37,6 +38,7 @@ interface Replicas {
 /** The NATS servers of `verdict server`. Replicas publish with the real `LeaderBeacon`, and all other processes use the real `FollowingBus`. */
 export class Cluster {
   readonly links: Links
+  readonly outages: Outages = new Outages()
   /** The name of the process of each move so far. */
   readonly moves: string[] = []
   readonly #around: Surroundings
@@ -175,5 +177,13 @@ export class Cluster {
       if (session.isOver) this.#sessions.delete(session)
     }
     for (const server of this.#servers.values()) if (server.isRunning) server.superviseRoutes(this.#servers.values())
+    this.#observeOutages()
+  }
+
+  #observeOutages(): void {
+    const sessions = [...this.#sessions].filter((session) => session.isAtServer())
+    const connected = new Set(sessions.map(({ endpoint }) => endpoint.name))
+    for (const name of this.#connections.keys())
+      this.outages.observe(name, connected.has(name), this.#around.simulation.nowMs)
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { runHttpHistory } from '../chains/chain-history.ts'
+import { runChainHistory, runHttpHistory } from '../chains/chain-history.ts'
 import { runHistory } from '../history.ts'
 import { runSnapshotHistory } from '../snapshots/snapshot-history.ts'
 
@@ -11,4 +11,9 @@ test.each([
   let committed = 0
   for (const seed of [1, 2, 3]) committed += (await run(seed, { given: [['servers', 3]] })).committed
   expect(committed).toBeGreaterThan(0)
+})
+
+test('a history may give up a running client whose connection is reset while it reaches no server', async () => {
+  const history = runChainHistory(704416591, { given: [['servers', 3]] })
+  await expect(history).resolves.toHaveProperty('committed')
 })

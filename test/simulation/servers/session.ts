@@ -29,14 +29,14 @@ export class Session {
 
   /** Whether neither side has it any more. */
   get isOver(): boolean {
-    return this.#onChange === undefined && !this.#isAtServer()
+    return this.#onChange === undefined && !this.isAtServer()
   }
 
   /** Sends what has waited for a repair. Returns whether the server receives what the client sends now. */
   transmit(): boolean {
     const { links } = this.#around
     const [client, server] = [this.endpoint.name, this.server.host]
-    const isOpen = this.#isAtServer() && links.passes(client, server)
+    const isOpen = this.isAtServer() && links.passes(client, server)
     if (isOpen) for (const action of this.#toServer.splice(0)) action()
     if (links.passes(server, client)) for (const action of this.#toClient.splice(0)) action()
     return isOpen
@@ -86,7 +86,7 @@ export class Session {
     onChange('disconnected')
   }
 
-  #isAtServer(): boolean {
+  isAtServer(): boolean {
     return this.server.isRunning && this.server.sessions.has(this)
   }
 
