@@ -74,6 +74,20 @@ export const sessionMutants: readonly Mutant[] = [
     caughtBy: shared('PostgreSQL', 'an independent transaction inside another one: aborts in strict mode'),
   },
   {
+    fault: 'a lasting setting of a function counts as contained in its transaction',
+    package: 'postgres',
+    code: '!endWithTransaction(settingChangesIn(settingSource))',
+    replacement: 'false',
+    caughtBy: [test('postgres/session-state', 'is refused if its function makes a lasting setting')],
+  },
+  {
+    fault: 'a RESET counts as contained in its transaction',
+    package: 'postgres',
+    code: '!endWithTransaction(settingChangesIn(text, values))',
+    replacement: 'false',
+    caughtBy: [test('postgres/session-state', 'is refused if it resets a setting')],
+  },
+  {
     fault: 'a statement that has waited too long is sent without a report',
     package: 'sql',
     code: 'onStall: () => this.report(differences.stall)',

@@ -277,6 +277,44 @@ describe('a local setting', () => {
   })
 })
 
+describe.each(['strict', 'default'] as const)(
+  'in %s mode, a transaction beside a client that has called a function',
+  (mode) => {
+    /** Returns the outcome, and the tenant that the first client sees after the statements of the second one. */
+    async function runBeside(call: string, ...statements: string[]) {
+      const { pool, run, commit } = await open(mode)
+      await run(call)
+      const second = await pool.connect()
+      for (const text of statements) await second.query(text)
+      second.release()
+      const tenant = await run("select coalesce(current_setting('app.tenant', true), '')")
+      return { outcome: await commit(), tenant }
+    }
+
+    test.each(["select enter('ann')", "set local app.tenant = 'ann'", "select set_config('app.tenant', 'ann', true)"])(
+      'may make a local setting: %s',
+      async (setting) => {
+        expect(await runBeside('select hold(7)', 'begin', setting, 'commit')).toEqual({
+          outcome: 'committed',
+          tenant: '',
+        })
+        expect(warned).toEqual([])
+      },
+    )
+
+    test.each([
+      ['its function makes a lasting setting', ['select hold(7)', 'begin', "select stay('ann')"]],
+      ['it makes a lasting setting', ['select hold(7)', 'begin', "set app.tenant = 'ann'"]],
+      ['it resets a setting', ['select hold(7)', 'begin', 'reset app.tenant']],
+      ['that function has made a setting', ["select stay('bob')", 'begin', "select enter('ann')"]],
+      ['it replaces a setting of both', ["select stay('bob')", "select stay('bob')", 'begin', "select enter('ann')"]],
+    ] as const)('is refused if %s', async (_, [call, ...statements]) => {
+      const { outcome } = await runBeside(call, ...statements, 'commit')
+      expect(outcome).toMatch(/another client had changed settings/)
+    })
+  },
+)
+
 test("the default mode warns about a query of the pool beside a client whose function has changed the session's tenant", async () => {
   const { pool, run, commit } = await open('default')
   await run('begin', "select stay('ann')", 'commit')

@@ -54,6 +54,11 @@ export function settingChangesIn(text: string, values: readonly unknown[] = []):
   return { local, lasting, isComplete, isLocal: changes.every(([, scope = '']) => localScope.test(scope)) }
 }
 
+/** Whether all changes are local and have known names, so that they can be undone at the end of an inner transaction. */
+export function endWithTransaction({ local, lasting, isComplete }: SettingChanges): boolean {
+  return isComplete && local.length > 0 && lasting.length === 0
+}
+
 /** Splits the arguments of a call. Empty unless there are three. */
 function argumentsAt(text: string, start: number): readonly string[] {
   const found: string[] = []
