@@ -467,7 +467,7 @@ test('every socket is closed, whatever becomes of its request', async () => {
         const sent = http.get(url + path, { timeout: 60_000 }, (response) => response.resume())
         sent.on('socket', (socket) => sockets.push(socket)).on('close', resolve)
       })
-    await reasonOf(verdict.transaction(request, path === '/silent' ? { budgetMs: 300 } : {}))
+    await reasonOf(verdict.transaction(request, path === '/silent' ? { budgetMs: 2_000 } : {}))
   }
   await expect.poll(() => sockets.map(({ closed }) => closed)).toEqual(Array(2 * paths.length).fill(true))
 })

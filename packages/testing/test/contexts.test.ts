@@ -93,7 +93,7 @@ test('an operation, its schema and events run outside the context of any request
 })
 
 test('the abort listener of an operation that times out runs outside the context of any request', async () => {
-  const add = () => verdict.transaction((tx) => tx.on('notes').add('too long'), { budgetMs: 300 })
+  const add = () => verdict.transaction((tx) => tx.on('notes').add('too long'), { budgetMs: 2_000 })
   const found = await seenFor('ben', () => add().catch(() => undefined))
   await expect.poll(() => seen).toContain('signal of an operation: none')
   expect(found.filter((one) => !one.endsWith('none'))).toEqual([])

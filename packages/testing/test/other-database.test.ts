@@ -10,6 +10,7 @@ import {
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { deaf } from './one-way-bus.ts'
+import { skippingClock } from './skipping-clock.ts'
 
 function definePayments(resource: MemoryResource) {
   const pay = {
@@ -24,9 +25,11 @@ test('R9: a payment is in doubt, and not aborted, while its service is back on a
   const { world } = verdict
   const right = memoryDatabase({ balance: 100 })
   let serving: Serving = await definePayments(memoryResource(right)).serve({ world })
-  const client = await connect({ world: { ...world, bus: deaf(world.bus, () => {}) }, owner: 'checkout' })
+  const [clock, budgetMs] = [skippingClock(), 60_000]
+  const bus = deaf(world.bus, () => clock.skip(budgetMs))
+  const client = await connect({ world: { ...world, clock, bus }, owner: 'checkout' })
   const error: unknown = await client
-    .transaction((tx) => tx.on<ReturnType<typeof definePayments>>('payments').pay(10), { budgetMs: 300 })
+    .transaction((tx) => tx.on<ReturnType<typeof definePayments>>('payments').pay(10), { budgetMs })
     .catch((thrown: unknown) => thrown)
   if (!(error instanceof InDoubt)) throw new Error(`expected a doubt, got ${String(error)}`)
   expect(right.value('balance')).toBe(90)

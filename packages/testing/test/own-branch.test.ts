@@ -1,5 +1,12 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import { isInDoubt, isTransactionAborted, outside, type Transaction, type TransactionAborted } from '@verdict/client'
+import {
+  connect,
+  isInDoubt,
+  isTransactionAborted,
+  outside,
+  type Transaction,
+  type TransactionAborted,
+} from '@verdict/client'
 import { currentSession, defineParticipant, refuse } from '@verdict/participant'
 import { ambientSession, ambientSessionNow } from '@verdict/participant/internal'
 import { runInDatabaseTransaction, transactionScope } from '@verdict/protocol/internal'
@@ -7,6 +14,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { startInProcess } from '../src/in-process.ts'
 import { memoryResource, type SimulatedSession } from '../src/index.ts'
 import { AmbientStore } from './ambient-store.ts'
+import { skippingClock } from './skipping-clock.ts'
 
 const orders = new AmbientStore()
 const shop = defineParticipant({
@@ -182,12 +190,15 @@ describe('the own branch is rolled back', () => {
   test('if the budget is spent, and later queries of the callback are refused', async () => {
     const { promise: result, resolve } = Promise.withResolvers<unknown>()
     const late = Promise.withResolvers<void>()
+    const [clock, budgetMs] = [skippingClock(), 60_000]
+    await using client = await connect({ world: { ...verdict.world, clock }, owner: 'test' })
     const work = async () => {
       await orders.add('orders')
+      clock.skip(budgetMs)
       await late.promise
       resolve(await failureOf(orders.add('orders')))
     }
-    const { reason } = await abortedBy(verdict.client.transaction(work, { budgetMs: 100 }))
+    const { reason } = await abortedBy(client.transaction(work, { budgetMs }))
     expect(reason.message).toMatch(/was spent before the transaction callback had returned/)
     late.resolve()
     expect(await result).toMatchObject({ code: 'transaction-aborted' })

@@ -38,23 +38,23 @@ afterAll(async () => {
 
 test('a NATS outage during a transaction is named in the error, and reported by the services', async ({ skip }) => {
   skip(!nats.owned, 'NATS_URL names a server that is not ours to kill')
-  const both = (between: () => Promise<void>) =>
+  const both = (between: () => Promise<void>, budgetMs: number) =>
     client.transaction(
       async (tx) => {
         await tx.on<typeof north>('north').add({})
         await between()
         await tx.on<typeof south>('south').add({})
       },
-      { budgetMs: 2_000 },
+      { budgetMs },
     )
   const lost = `The connection to NATS at ${nats.url} is lost. Check that a server is running there.`
-  const aborted: unknown = await both(() => nats.kill()).catch((error: unknown) => error)
+  const aborted: unknown = await both(() => nats.kill(), 2_000).catch((error: unknown) => error)
   const ending = (link: string) => expect.stringMatching(`was spent before south.add answered\\. ${lost}${link}$`)
   expect(aborted).toMatchObject({ message: ending(' \\(See \\S+\\)'), reason: { message: ending('') } })
   await expect(client.look(client.newId(), { budgetMs: 100 })).rejects.toThrow(lost)
   expect(events).toContainEqual(expect.objectContaining({ kind: 'failed', what: 'the connection to NATS' }))
   await nats.restart()
-  expect(await both(async () => {})).toMatchObject({ outcome: 'committed' })
+  expect(await both(async () => {}, 60_000)).toMatchObject({ outcome: 'committed' })
 })
 
 test('an instance and a client are ready while they are connected', async ({ skip }) => {

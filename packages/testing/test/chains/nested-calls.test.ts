@@ -4,6 +4,7 @@ import { maxBranches, type ParticipantContract } from '@verdict/protocol'
 import { currentCallbacks } from '@verdict/protocol/internal'
 import { describe, expect, test, vi } from 'vitest'
 import { AmbientStore } from '../ambient-store.ts'
+import { skippingClock } from '../skipping-clock.ts'
 import { type Context, call, open, reasonOf, type Service, start, step, watchFatalErrors, write } from './services.ts'
 
 const three = { orders: open, stock: open, ledger: open }
@@ -146,9 +147,13 @@ describe('a chain of calls', () => {
   })
 
   test('that spends the budget names the calls that were waiting, and their callers', async () => {
-    const { client, rows } = await start(three)
-    const hang = ({ signal }: Context) => new Promise((resolve) => signal.addEventListener('abort', resolve))
-    const transaction = client.transaction((tx) => call(tx, 'orders', writeThen('stock', hang)), { budgetMs: 1_500 })
+    const [clock, budgetMs] = [skippingClock(), 60_000]
+    const { client, rows } = await start(three, {}, clock)
+    const hang = vi.fn(({ signal }: Context) => new Promise((resolve) => signal.addEventListener('abort', resolve)))
+    const transaction = client.transaction((tx) => call(tx, 'orders', writeThen('stock', hang)), { budgetMs })
+    await vi.waitFor(() => expect(hang).toHaveBeenCalled())
+    // Each call has a timer with the same deadline. If the last call's timer fires first, the reason names only that call: see health.test.ts.
+    clock.skip(budgetMs)
     expect(await reasonOf(transaction)).toMatchObject({
       code: 'budget-spent',
       message: expect.stringContaining('before orders.run, stock.run (called by orders) answered'),

@@ -8,6 +8,7 @@ import {
   type ParticipantSettings,
 } from '@verdict/participant'
 import { type CallReport, callsOperation, type ParticipantContract, type Reason } from '@verdict/protocol'
+import type { Clock } from '@verdict/runtime'
 import { onTestFinished } from 'vitest'
 import { memoryDatabase, memoryResource, type SimulatedSession, startInProcess } from '../../src/index.ts'
 import type { AmbientStore } from '../ambient-store.ts'
@@ -48,9 +49,10 @@ export const open: ServiceOptions = { callers: ['shop', 'orders', 'stock', 'ledg
 export async function start<Name extends string>(
   options: Readonly<Record<Name, ServiceOptions>>,
   clientOptions: Partial<ConnectOptions> = {},
+  clock?: Clock,
 ) {
   const verdict = await startInProcess()
-  const { world } = verdict
+  const world = clock === undefined ? verdict.world : { ...verdict.world, clock }
   const running = new Set<AsyncDisposable>([verdict])
   onTestFinished(async () => {
     for (const one of [...running].toReversed()) await one[Symbol.asyncDispose]()
