@@ -10,7 +10,7 @@ export function skippingClock(): Clock & { skip(ms: number): void } {
   const waiting = new Set<() => void>()
   return {
     nowMs,
-    wallMs: systemClock.wallMs,
+    wallMs: () => systemClock.wallMs(),
     after(delayMs, callback) {
       const dueMs = nowMs() + delayMs
       const cancel = (): void => {
