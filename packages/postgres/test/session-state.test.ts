@@ -32,6 +32,7 @@ beforeAll(async () => {
     create function joined(name text) returns void language plpgsql as $$ begin execute 'set local app.is_' || name || ' = on'; end $$;
     create function stay_by_set(name text) returns void language plpgsql as $$ begin execute format('set app.tenant = %L', name); end $$;
     create function choose(name text, value text) returns void language sql as $$ select set_config(name, value, false) $$;
+    create function tenant() returns text stable language sql as $$ select coalesce(current_setting('app.tenant', true), '') $$;
     create function take(key int) returns void language sql as $$ select pg_advisory_lock(key) $$;
     create function hold(key int) returns void language sql as $$ select pg_advisory_xact_lock(key) $$;
     create function give(key int) returns boolean language sql as $$ select pg_advisory_unlock(key) $$;
@@ -312,8 +313,70 @@ describe.each(['strict', 'default'] as const)(
       const { outcome } = await runBeside(call, ...statements, 'commit')
       expect(outcome).toMatch(/another client had changed settings/)
     })
+
+    test.each(['reset app.tenant', 'reset role', "/* tenant */ set app.tenant = 'ann'", "set time zone 'Asia/Tokyo'"])(
+      'is refused if its function also sends %s',
+      async (command) => {
+        await testDb.sql(
+          `create or replace function mixed() returns void language plpgsql as $$ begin set local app.step = '1'; ${command}; end $$`,
+        )
+        const { outcome } = await runBeside('select hold(7)', 'begin', 'select mixed()', 'commit')
+        expect(outcome).toMatch(/another client had changed settings/)
+      },
+    )
+
+    test.each(["select enter('ann')", "set local app.tenant = 'ann'"])(
+      'is refused if the first client repeats its query after %s',
+      async (setting) => {
+        const { pool, run, commit } = await open(mode)
+        await run('select tenant()')
+        const second = await pool.connect()
+        for (const text of ['begin', setting, 'select tenant()']) await second.query(text)
+        await run('select tenant()')
+        await second.query('commit')
+        expect(await commit()).toMatch(/another client had changed settings/)
+      },
+    )
   },
 )
+
+describe.each(['strict', 'default'] as const)('in %s mode, a query that two clients send', (mode) => {
+  const read = 'select tenant()'
+  const settings = [
+    "set local app.tenant = 'ann'",
+    "set app.tenant = 'ann'",
+    "select enter('ann')",
+    "select stay('ann')",
+  ]
+  const orders = settings.flatMap((set) => [
+    ['begin', set, read],
+    ['begin', read, set],
+    [read, 'begin', 'select 1', set],
+  ])
+
+  test.each(orders.map((steps) => [steps]))(
+    "never silently reads under the other client's tenant: %j",
+    async (steps) => {
+      const { pool, run, commit } = await open(mode)
+      await run(...steps)
+      await pool.query(read)
+      await run('commit')
+      expect(await commit()).toBe('committed')
+      expect(warned).toEqual([expect.stringContaining('Two clients sent the same query')])
+    },
+  )
+
+  test.each([
+    ['neither has settings', ['select hold(7)', read]],
+    ['both run the same hook', ["select stay('ann')", "select choose('app.user', 'bob')", "set app.step = '1'", read]],
+  ])('runs without a warning if %s', async (_, steps) => {
+    const { pool, run, commit } = await open(mode)
+    await run(...steps)
+    const second = await pool.connect()
+    for (const text of steps) await second.query(text)
+    expect([await commit(), warned]).toEqual(['committed', []])
+  })
+})
 
 test("the default mode warns about a query of the pool beside a client whose function has changed the session's tenant", async () => {
   const { pool, run, commit } = await open('default')

@@ -17,6 +17,9 @@ const setLocal = /\bset\s+(local\s+)(session\s+authorization|time\s+zone|[\w."]+
 const setSession =
   /(?:^\s*set|\bset(?<=(?:[;'$]|\b(?:begin|then|else|loop))(?:\s|--.*\n)*set)(?=\s+(?:session\b|role\b|[\w."]+\s*(?:=|to\b))))\s+(?!local\s)(?:session\s+)?([\w."]+)/
 const setCommand = new RegExp(`${setLocal.source}|${setSession.source}`, 'gi')
+/** Any RESET, or SET without LOCAL, that may begin a statement. Unlike `setSession`, it needs no name, and also matches after a block comment. */
+const possiblyLasting =
+  /\b(?:re)?set\b(?!\s+local\b)(?<=(?:^|[;'($]"?|\*\/|\b(?:begin|then|else|loop))(?:\s|--.*\n)*(?:re)?set)/i
 const setConfigCall = /\bset_config"?\s*\(/gi
 const localScope = /^(?:t|true|on|yes|1)$/i
 const argumentEdge = /'[^']*'|[()[\],]/g
@@ -57,6 +60,11 @@ export function settingChangesIn(text: string, values: readonly unknown[] = []):
 /** Whether all changes are local and have known names, so that they can be undone at the end of an inner transaction. */
 export function endWithTransaction({ local, lasting, isComplete }: SettingChanges): boolean {
   return isComplete && local.length > 0 && lasting.length === 0
+}
+
+/** Whether a statement or a function certainly leaves no change behind after its inner transaction. */
+export function setsOnlyLocally(text: string, values?: readonly unknown[]): boolean {
+  return !possiblyLasting.test(text) && endWithTransaction(settingChangesIn(text, values))
 }
 
 /** Splits the arguments of a call. Empty unless there are three. */
