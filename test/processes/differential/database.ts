@@ -46,6 +46,7 @@ const tables = [
 const postgresRoutines = [
   `create function set_step(step text) returns text language sql as $$ select set_config('app.step', step, false) $$`,
   `create function set_local_step(step text) returns text language sql as $$ select set_config('app.step', step, true) $$`,
+  `create function current_step() returns text stable language sql as $$ select concat(current_setting('app.step', true)) $$`,
   'create function take_lock() returns int language plpgsql as $$ begin perform pg_advisory_lock(1); return 1; end $$',
   'create function release_lock() returns bool language sql as $$ select pg_advisory_unlock(1) $$',
   'create function lock_cell() returns int language sql as $$ select v from cell where id = 0 for update $$',

@@ -340,6 +340,7 @@ export class Interpreter {
       return this.#send(scope, variant === 'function' ? hidden : plain)
     },
     settings: (_, scope) => this.#readSettings(scope),
+    lookup: (_, scope) => this.#select(scope, 'select current_step() as v'),
     level: (step, scope) => this.#findLevel(step, scope),
     // Each strand has its own deposits, so the result on a pool does not depend on the order of the strands.
     balance: async (_, scope) => {

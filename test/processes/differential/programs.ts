@@ -34,6 +34,7 @@ export const kinds = [
   'stranger', // the same for another tenant
   'set', // changes a setting of a session that will be destroyed
   'settings', // reads what `set` and `setLocal` change
+  'lookup', // reads that setting through a function of PostgreSQL; only `known-faults.ts` uses it
   'level', // finds the isolation level of its transaction
   'balance', // reads what `deposit` has committed
   // Steps of a race.
