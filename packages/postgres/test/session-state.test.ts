@@ -33,6 +33,8 @@ beforeAll(async () => {
     create function stay_by_set(name text) returns void language plpgsql as $$ begin execute format('set app.tenant = %L', name); end $$;
     create function choose(name text, value text) returns void language sql as $$ select set_config(name, value, false) $$;
     create function tenant() returns text stable language sql as $$ select coalesce(current_setting('app.tenant', true), '') $$;
+    create function tuned() returns text stable language sql as $$ select set_config('work_mem', '8MB', true); select tenant() $$;
+    create function checked() returns text stable language sql as $$ select coalesce(nullif(tenant(), ''), 'Set the tenant first') $$;
     create function take(key int) returns void language sql as $$ select pg_advisory_lock(key) $$;
     create function hold(key int) returns void language sql as $$ select pg_advisory_xact_lock(key) $$;
     create function give(key int) returns boolean language sql as $$ select pg_advisory_unlock(key) $$;
@@ -325,18 +327,20 @@ describe.each(['strict', 'default'] as const)(
       },
     )
 
-    test.each(["select enter('ann')", "set local app.tenant = 'ann'"])(
-      'is refused if the first client repeats its query after %s',
-      async (setting) => {
-        const { pool, run, commit } = await open(mode)
-        await run('select tenant()')
-        const second = await pool.connect()
-        for (const text of ['begin', setting, 'select tenant()']) await second.query(text)
-        await run('select tenant()')
-        await second.query('commit')
-        expect(await commit()).toMatch(/another client had changed settings/)
-      },
-    )
+    const reads = ['select tenant()', 'select tuned()', "select tenant(), set_config('work_mem', '8MB', true)"]
+    test.each(
+      ["select enter('ann')", "set local app.tenant = 'ann'"].flatMap((setting) =>
+        reads.map((read) => [setting, read]),
+      ),
+    )('is refused if the first client repeats its query after %s: %s', async (setting, read) => {
+      const { pool, run, commit } = await open(mode)
+      await run('select tenant()')
+      const second = await pool.connect()
+      for (const text of ['begin', setting, read]) await second.query(text)
+      await run(read)
+      await second.query('commit')
+      expect(await commit()).toMatch(/another client had changed settings/)
+    })
   },
 )
 
@@ -365,6 +369,16 @@ describe.each(['strict', 'default'] as const)('in %s mode, a query that two clie
       expect(warned).toEqual([expect.stringContaining('Two clients sent the same query')])
     },
   )
+
+  test('warns although a text in its function begins with "set"', async () => {
+    const { pool, run, commit } = await open(mode)
+    await run("set app.tenant = 'ann'", 'select checked()')
+    await pool.query('select checked()')
+    expect([await commit(), warned]).toEqual([
+      'committed',
+      [expect.stringContaining('Two clients sent the same query')],
+    ])
+  })
 
   test.each([
     ['neither has settings', ['select hold(7)', read]],
