@@ -105,7 +105,7 @@ export class SnapshotFaults {
     if (!this.#happens('resolvedEarly')) return { delayMs: this.#drawDelayMs() }
     this.#withheld.set(id, simulation.nowMs + this.#random.between(0, 2 * maxBarrierMs))
     simulation.plan(0, () => {
-      if (operator.process.running) for (const { name } of banks) operator.resolve(id, name as ParticipantName)
+      for (const { name } of banks) if (operator.process.running) operator.resolve(id, name as ParticipantName)
     })
     return 'lose'
   }
