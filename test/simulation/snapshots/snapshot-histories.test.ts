@@ -5,8 +5,8 @@ import { runSnapshotHistory } from './snapshot-history.ts'
 
 const seeds = 40
 
-/** In these histories a callback is aborted, and one attempt gets two barriers. */
-const rareSeeds = [49, 199]
+/** In these histories a callback is aborted, one attempt gets two barriers, and the operator dies between two of its requests. */
+const rareSeeds = [49, 199, 511_939_922]
 
 describe('snapshots beside writers, under late messages and failing processes', () => {
   test(`show one instant in the histories 1 to ${seeds} and some rare ones, which reach every counted state`, async () => {
