@@ -316,6 +316,16 @@ describe.each(['strict', 'default'] as const)(
       expect(outcome).toMatch(/another client had changed settings/)
     })
 
+    test.each([
+      ['select hold(7)', /another client had changed settings/],
+      ['select 1', /^committed$/],
+    ])('a client that has sent %s sees a setting that another one has left behind', async (first, outcome) => {
+      expect(await runBeside(first, "set app.tenant = 'ann'")).toEqual({
+        outcome: expect.stringMatching(outcome),
+        tenant: 'ann',
+      })
+    })
+
     test.each(['reset app.tenant', 'reset role', "/* tenant */ set app.tenant = 'ann'", "set time zone 'Asia/Tokyo'"])(
       'is refused if its function also sends %s',
       async (command) => {

@@ -78,6 +78,17 @@ const constructs: Readonly<Record<string, Construct>> = {
     traits,
   ) => step.kind === 'defaults' && step.readOnly === true && !traits.seesReleases && strands.length > 1,
 
+  'on PostgreSQL, a setting of the session, while a parallel client that has called a function pauses': (
+    { step, strand },
+    { strands },
+    { isPostgres },
+  ) =>
+    isPostgres &&
+    (step.kind === 'variable' || step.kind === 'defaults') &&
+    everyStep(strands.toSpliced(strand, 1).flat()).some(
+      ({ kind, steps }) => kind === 'client' && steps.some(callsFunction) && contains(steps, ['pause']),
+    ),
+
   'a checkout whose hook changes a setting while another client is in use': ({ step }, { hasHooks }) =>
     usesPool(step) && hasHooks,
 
@@ -295,6 +306,11 @@ function isBelow(level: Level, other: Level): boolean {
 
 function callsRoutine({ kind, variant }: Step): boolean {
   return kind === 'book' || kind === 'procedure' || kind === 'declined' || variant === 'function'
+}
+
+/** Whether a step of a client calls a function on PostgreSQL. An invoice calls `lastval`. */
+function callsFunction(step: Step): boolean {
+  return step.kind === 'invoice' || callsRoutine(step)
 }
 
 function readsView(step: Step): boolean {
