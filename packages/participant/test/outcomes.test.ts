@@ -311,6 +311,68 @@ describe('an outcome that cannot be applied now', () => {
   })
 })
 
+describe('the afterCommit callbacks of a branch', () => {
+  /** Prepares a branch that has a callback. `commitElsewhere` changes the store as another instance would. */
+  async function withCallback({ isReplyLost = false } = {}) {
+    const env = await TestEnvironment.set()
+    const token = await env.opened('mail', { operation: 'notify' })
+    const called = calledList(env.instance(), token, 1)
+    const digest = digestOf(id, called)
+    if (isReplyLost) env.store.script('prepare', { kind: 'busy' })
+    env.prepare(called, { to: env.instance() })
+    await env.advance()
+    if (isReplyLost) env.store.prepared.set(id, { id, digest, token, writes: ['mail'], history: 'same' })
+    const commitElsewhere = (committed = token) => {
+      env.store.prepared.delete(id)
+      env.store.rows.set(id, { state: 'committed', mode: 'logged', digest, token: committed })
+    }
+    return { env, commitElsewhere, sendOutcome: (committed = token) => env.outcome('committed', called, committed) }
+  }
+
+  test('run if the outcome arrives after another instance has committed the branch', async () => {
+    const { env, commitElsewhere, sendOutcome } = await withCallback()
+    commitElsewhere()
+    sendOutcome()
+    await env.advance(1_000)
+    expect(env.gates.entered).toEqual(['mail'])
+  })
+
+  test('run if the outcome arrives while another instance is committing the branch', async () => {
+    const { env, commitElsewhere, sendOutcome } = await withCallback()
+    commitElsewhere()
+    env.store.script('look', { state: 'underway' })
+    sendOutcome()
+    await env.advance(1_000)
+    expect(env.gates.entered).toEqual(['mail'])
+  })
+
+  test.each([
+    ['this instance commits the branch', false, true],
+    ['the outcome arrives after another instance has committed the branch', true, true],
+    ['only another instance receives the outcome', true, false],
+  ])('run if the reply to prepare was lost, and %s', async (_, isCommittedElsewhere, getsOutcome) => {
+    const { env, commitElsewhere, sendOutcome } = await withCallback({ isReplyLost: true })
+    if (isCommittedElsewhere) commitElsewhere()
+    if (getsOutcome) sendOutcome()
+    await env.advance(20_000)
+    expect(env.gates.entered).toEqual(['mail'])
+  })
+
+  test.each([
+    { isReplyLost: false, getsOutcome: true },
+    { isReplyLost: false, getsOutcome: false },
+    { isReplyLost: true, getsOutcome: true },
+    { isReplyLost: true, getsOutcome: false },
+  ])('do not run if another opening of the branch has committed (%o)', async ({ isReplyLost, getsOutcome }) => {
+    const { env, commitElsewhere, sendOutcome } = await withCallback({ isReplyLost })
+    commitElsewhere(tokenOf(7))
+    if (getsOutcome) sendOutcome(tokenOf(7))
+    await env.advance(20_000)
+    expect(env.store.log).toContain('look')
+    expect(env.gates.entered).toEqual([])
+  })
+})
+
 test.each(['committed', 'aborted'] as const)('a one-shot that was %s here does not run again', async (outcome) => {
   const operations: readonly Operation[] = [writing('a')]
   const oneShot = oneShotList(operations)

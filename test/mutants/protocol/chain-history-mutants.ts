@@ -125,4 +125,15 @@ export const chainHistoryMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: chains(3),
   },
+  {
+    fault:
+      'R32, in call trees: the afterCommit callback is lost if the branch has already been committed when its outcome is applied',
+    package: 'participant',
+    code: "if (finished === 'absent') return 'changed'",
+    replacement: `if (finished === 'absent') {
+      this.#branches.notPrepared(id)
+      return 'changed'
+    }`,
+    caughtBy: chains(94, 1),
+  },
 ]

@@ -12,6 +12,27 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     caughtBy: [test('coordinator/delivery', 'receives the commit once the branches with changes have acknowledged')],
   },
   {
+    rule: 'R32',
+    fault: 'a branch that another instance has committed is forgotten before its callbacks and jobs have started',
+    package: 'participant',
+    code: `if (finished === 'absent') return 'changed'`,
+    replacement: `if (finished === 'absent') {
+      this.#branches.notPrepared(id)
+      return 'changed'
+    }`,
+    caughtBy: [
+      test('participant/outcomes', 'run if the outcome arrives after another instance has committed the branch'),
+    ],
+  },
+  {
+    rule: 'R32',
+    fault: 'the commit of another opening starts the callbacks and jobs of a branch',
+    package: 'participant',
+    code: `branch.stage === 'uncertain') && branch.token === token`,
+    replacement: `branch.stage === 'uncertain')`,
+    caughtBy: [test('participant/outcomes', 'do not run if another opening of the branch has committed')],
+  },
+  {
     rule: 'R8',
     fault: 'a commit of what is not there is acknowledged',
     package: 'participant',

@@ -64,6 +64,10 @@ export class ChainChecker {
   readonly #plans = new Map<string, { readonly tree: CallTree; readonly call: PlannedCall }>()
   /** The run that each call was made for. */
   readonly #makers = new Map<string, number>()
+  /** The runs whose `afterCommit` callback has not been called. */
+  readonly #awaitingCommit = new Set<Run>()
+  /** Those of them whose instance has seen that their branch is prepared. An instance that loses the database's reply may never find that out. */
+  readonly #prepared = new Set<Run>()
   /** The first failure that was found inside an operation, where an error would only become a refusal. */
   #failure: InvariantError | undefined
 
@@ -122,6 +126,23 @@ export class ChainChecker {
     else this.#fail(`run ${caller.number} called ${key}, and got the value of ${run?.key} for run ${run?.madeBy}`)
   }
 
+  /** Returns the `afterCommit` callback of a run that has written. It may be called only once, and only if that write has committed. */
+  newAfterCommit(run: Run): () => void {
+    this.#awaitingCommit.add(run)
+    return () => {
+      this.#prepared.delete(run)
+      if (!this.#awaitingCommit.delete(run)) this.#fail(`the afterCommit callback of run ${run.number} is called twice`)
+      if (!this.#isStored(run)) this.#fail(`the afterCommit callback of run ${run.number} is called without its commit`)
+    }
+  }
+
+  /** An instance has prepared a branch. The locks of the branch show which runs belong to it. */
+  prepared({ database }: Bank, id: TransactionId): void {
+    const locks = database.locks().filter(({ branch }) => branch?.id === id)
+    for (const run of this.#awaitingCommit)
+      if (locks.some(({ key }) => key.endsWith(runRow(run.number)))) this.#prepared.add(run)
+  }
+
   caught({ tree, madeBy }: Run): void {
     if (madeBy !== undefined) this.#recordOf(tree).hasCaught = true
   }
@@ -146,14 +167,23 @@ export class ChainChecker {
     })
   }
 
-  /** The operations that are still running in a process that is alive. */
+  /** The operations that are still running in a process that is alive, and the `afterCommit` callbacks that such a process has yet to call. */
   leftovers(): string[] {
-    return this.#runs
-      .filter(({ hasEnded, world: { name, incarnation } }) => {
-        const process = hasEnded ? undefined : this.#simulation.processes.get(name)
-        return process?.running === true && process.incarnation === incarnation
-      })
-      .map(({ number, key, world }) => `run ${number} of ${key} has not ended at ${world.name}`)
+    const running = this.#runs.filter((run) => !run.hasEnded && this.#isAlive(run))
+    const committed = [...this.#prepared].filter((run) => this.#isAlive(run) && this.#isStored(run))
+    return [
+      ...running.map(({ number, key, world }) => `run ${number} of ${key} has not ended at ${world.name}`),
+      ...committed.map(({ number, world }) => `${world.name} has not called the afterCommit callback of run ${number}`),
+    ]
+  }
+
+  #isAlive({ world: { name, incarnation } }: Run): boolean {
+    const process = this.#simulation.processes.get(name)
+    return process?.running === true && process.incarnation === incarnation
+  }
+
+  #isStored({ number }: Run): boolean {
+    return this.banks.some(({ database }) => database.value(runRow(number)) !== undefined)
   }
 
   /** The databases must have the effects of exactly those runs whose values have reached the owner of a committed tree. */

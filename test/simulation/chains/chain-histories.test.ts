@@ -27,6 +27,7 @@ describe('random call trees, under lost, doubled and late messages and dying pro
     ['a copy that is not pinned sends the next delegation first', 274, manyCopies],
     ['a copy that is not pinned returns its value first', 313, []],
     ['the owner aborts without knowing a branch whose only delegation was lost', 7_101_620, []],
+    ['another instance commits a branch that has deferred a call', 417_887_597, []],
   ])('keep every promise if %s', async (_, seed, given) => {
     const history = await runChainHistory(seed, { given })
     expect(history.reached.get('C1 first call delegated')).toBeGreaterThan(1)

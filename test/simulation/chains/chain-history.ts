@@ -43,6 +43,10 @@ export async function runChainHistory(
     roles,
   )
   checker.banks = system.banks
+  for (const bank of system.banks)
+    bank.onEvent((_, event) => {
+      if (event.kind === 'prepared') checker.prepared(bank, event.id)
+    })
   const coverage = options.hasHttp ? new HttpCoverage(system) : new ChainCoverage(system)
   const invariants = new Invariants(system)
   simulation.afterEachStep(() => {

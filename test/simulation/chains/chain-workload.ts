@@ -1,7 +1,7 @@
 import { InDoubt, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
 import { type CallContext, type DeferringContext, defineParticipant, refuse } from '@verdict/participant'
 import type { LocalParticipant, OperationContract } from '@verdict/protocol'
-import { currentContext } from '@verdict/protocol/internal'
+import { afterCommit, currentContext } from '@verdict/protocol/internal'
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import type { SimulatedSession } from '@verdict/testing'
 import { type Bank, type CustomService, counting, customer } from '../bank.ts'
@@ -79,6 +79,7 @@ export class ChainWorkload implements CustomWorkload {
       const run = this.#checker.begin(call, madeBy, world)
       this.#checker.checkOrigin(run, name, context)
       await this.#perform(call, run, context, world)
+      if (call.writes) afterCommit(this.#checker.newAfterCommit(run))
       return run.number
     }
     const operations = { step, count: counting('made') }

@@ -445,6 +445,11 @@ export function isContradictedBy({ stage, token }: Branch, row: Row): boolean {
   return row.state !== 'prepared' || row.token !== token
 }
 
+/** Whether the branch is the opening with this token, and is prepared or has lost the reply to its prepare. A commit with that token is then its own. */
+export function mayBePreparedAs(branch: Branch, token: Token | undefined): boolean {
+  return (branch.stage === 'prepared' || branch.stage === 'uncertain') && branch.token === token
+}
+
 /** Whether the branch holds nothing in the resource any more. It is remembered only to repeat its reply. */
 export function hasEnded({ stage }: Branch): boolean {
   return stage === 'rolled-back' || stage === 'read-only' || stage === 'released'

@@ -38,6 +38,7 @@ import {
   hasEnded,
   isContradictedBy,
   mayBeDropped,
+  mayBePreparedAs,
   newBranch,
   newOneShot,
   type OnePhaseRequest,
@@ -305,14 +306,17 @@ export class Branches {
     if (runner !== undefined) this.#apply(runner, { kind: 'dropped', reason: abortedMeanwhile })
   }
 
-  /** Called when the outcome of the id is durable in this store. */
-  ended(id: TransactionId, outcome: Outcome): void {
+  /**
+   * Called when the outcome of the id is durable in this store.
+   * @param token identifies the opening that the journal row belongs to
+   */
+  ended(id: TransactionId, outcome: Outcome, token?: Token): void {
     const runner = this.#table.live(id)
-    const isCommitted = outcome === 'committed' && runner?.branch.stage === 'prepared'
+    const isCommitted = outcome === 'committed' && runner !== undefined && mayBePreparedAs(runner.branch, token)
     this.drop(id)
     this.notPrepared(id)
     this.#table.ended(id)
-    if (runner !== undefined && isCommitted) this.#committed(runner)
+    if (isCommitted) this.#committed(runner)
     if (outcome === 'aborted') runner?.unit.end('aborted')
   }
 
@@ -624,8 +628,10 @@ export class Branches {
         return
       case 'read-row':
         void this.#voter.look(id).then((row) => {
+          const isCommitted = row.state === 'committed' && mayBePreparedAs(runner.branch, row.token)
           next({ kind: 'row-read', row })
           if (runner.branch.stage === 'released') this.#free(runner)
+          if (isCommitted) this.#committed(runner)
         })
         return
       case 'track-in-doubt':

@@ -102,10 +102,13 @@ export class PhaseTwo {
 
   async #applyWithRetries(id: TransactionId): Promise<void> {
     const { settings, emit, instrumentation } = this.#context
+    let isMemoryStale = false
     for (let attempt = 1; ; attempt += 1) {
       const pending = this.#pending.get(id)
       if (pending === undefined || this.#stopped) return
-      const result = await instrumentation.trying(id, pending, attempt, () => this.#attempt(id, pending))
+      const known = isMemoryStale ? undefined : this.#table.row(id)
+      const result = await instrumentation.trying(id, pending, attempt, () => this.#attempt(id, pending, known))
+      isMemoryStale ||= result === 'changed'
       instrumentation.tried(id, pending, result)
       const isOver = typeof result === 'object' && 'kind' in result
       if (isOver && this.#pending.get(id) === pending) break
@@ -140,10 +143,10 @@ export class PhaseTwo {
     return true
   }
 
-  async #attempt(id: TransactionId, pending: PendingOutcome): Promise<OutcomeAttempt> {
+  /** @param known the row that follows from the state in memory */
+  async #attempt(id: TransactionId, pending: PendingOutcome, known: Row | undefined): Promise<OutcomeAttempt> {
     const { answer } = pending
     try {
-      const known = this.#table.row(id)
       const row = known !== undefined && canDecideFromMemory(known, answer) ? known : await this.#branches.look(id)
       return await this.#perform(id, pending, row, actionFor(row, answer))
     } catch (failed) {
@@ -197,11 +200,9 @@ export class PhaseTwo {
       busy = error
     })
     if (finished === 'busy') return again(busy)
-    if (finished === 'absent') {
-      // Another instance has ended the branch, or the remembered row was wrong. The next attempt reads the row.
-      this.#branches.notPrepared(id)
-      return 'changed'
-    }
+    // Another instance has ended the branch, or the remembered row was wrong. The branch stays in memory until the next attempt has read the row, because
+    // only this instance can start its callbacks and new jobs.
+    if (finished === 'absent') return 'changed'
     if (ending === 'committed' || ending === 'aborted') {
       this.#context.emit({ kind: 'finished', id, outcome: ending })
       this.#acknowledge(id, pending, ending, row)
@@ -227,7 +228,7 @@ export class PhaseTwo {
 
   #acknowledge(id: TransactionId, { answer, origin, atMs }: PendingOutcome, applied: Outcome, row: Row): void {
     const results = applied === 'committed' && 'token' in row ? this.#resultsOf(id, row) : undefined
-    this.#branches.ended(id, applied)
+    this.#branches.ended(id, applied, 'token' in row ? row.token : undefined)
     this.#reports.ended(id)
     const { isUnhurried, sentMs, reportTo } = origin
     if (reportTo !== undefined && applied === 'committed') this.#context.publisher.applied(reportTo, id, answer.digest)
