@@ -319,6 +319,7 @@ describe.each(['strict', 'default'] as const)(
     test.each([
       ['select hold(7)', /another client had changed settings/],
       ['select 1', /^committed$/],
+      ['select now()', /^committed$/],
     ])('a client that has sent %s sees a setting that another one has left behind', async (first, outcome) => {
       expect(await runBeside(first, "set app.tenant = 'ann'")).toEqual({
         outcome: expect.stringMatching(outcome),
