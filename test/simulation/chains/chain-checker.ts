@@ -1,8 +1,9 @@
 import type { CallContext } from '@verdict/participant'
 import { type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
-import type { SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
+import type { DepartingMessage, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import { type Bank, countedCall } from '../bank.ts'
 import { InvariantError } from '../invariant-error.ts'
+import { readMessage } from '../read-message.ts'
 import {
   type CallTree,
   callsOf,
@@ -66,8 +67,10 @@ export class ChainChecker {
   readonly #makers = new Map<string, number>()
   /** The runs whose `afterCommit` callback has not been called. */
   readonly #awaitingCommit = new Set<Run>()
-  /** Those of them whose instance has seen that their branch is prepared. An instance that loses the database's reply may never find that out. */
-  readonly #prepared = new Set<Run>()
+  /** The transactions of those runs whose instance has seen that their branch is prepared. An instance that loses the database's reply may never see that. */
+  readonly #prepared = new Map<Run, TransactionId>()
+  /** The prepared runs whose instance has acknowledged the commit. An instance that inquires after the record has been deleted never learns the outcome. */
+  readonly #acknowledged = new Set<Run>()
   /** The first failure that was found inside an operation, where an error would only become a refusal. */
   #failure: InvariantError | undefined
 
@@ -130,7 +133,6 @@ export class ChainChecker {
   newAfterCommit(run: Run): () => void {
     this.#awaitingCommit.add(run)
     return () => {
-      this.#prepared.delete(run)
       if (!this.#awaitingCommit.delete(run)) this.#fail(`the afterCommit callback of run ${run.number} is called twice`)
       if (!this.#isStored(run)) this.#fail(`the afterCommit callback of run ${run.number} is called without its commit`)
     }
@@ -140,7 +142,14 @@ export class ChainChecker {
   prepared({ database }: Bank, id: TransactionId): void {
     const locks = database.locks().filter(({ branch }) => branch?.id === id)
     for (const run of this.#awaitingCommit)
-      if (locks.some(({ key }) => key.endsWith(runRow(run.number)))) this.#prepared.add(run)
+      if (locks.some(({ key }) => key.endsWith(runRow(run.number)))) this.#prepared.set(run, id)
+  }
+
+  departed(departing: DepartingMessage): void {
+    const message = readMessage(departing)
+    if (message?.type !== 'ack' || message.applied !== 'committed') return
+    for (const [run, id] of this.#prepared)
+      if (id === message.id && run.world.name === departing.from) this.#acknowledged.add(run)
   }
 
   caught({ tree, madeBy }: Run): void {
@@ -170,7 +179,9 @@ export class ChainChecker {
   /** The operations that are still running in a process that is alive, and the `afterCommit` callbacks that such a process has yet to call. */
   leftovers(): string[] {
     const running = this.#runs.filter((run) => !run.hasEnded && this.#isAlive(run))
-    const committed = [...this.#prepared].filter((run) => this.#isAlive(run) && this.#isStored(run))
+    const committed = [...this.#acknowledged].filter(
+      (run) => this.#awaitingCommit.has(run) && this.#isAlive(run) && this.#isStored(run),
+    )
     return [
       ...running.map(({ number, key, world }) => `run ${number} of ${key} has not ended at ${world.name}`),
       ...committed.map(({ number, world }) => `${world.name} has not called the afterCommit callback of run ${number}`),

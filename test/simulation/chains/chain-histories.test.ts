@@ -28,6 +28,7 @@ describe('random call trees, under lost, doubled and late messages and dying pro
     ['a copy that is not pinned returns its value first', 313, []],
     ['the owner aborts without knowing a branch whose only delegation was lost', 7_101_620, []],
     ['another instance commits a branch that has deferred a call', 417_887_597, []],
+    ['an instance inquires about its branch after the record has been deleted', 417_880_518, []],
   ])('keep every promise if %s', async (_, seed, given) => {
     const history = await runChainHistory(seed, { given })
     expect(history.reached.get('C1 first call delegated')).toBeGreaterThan(1)

@@ -43,6 +43,7 @@ export async function runChainHistory(
     roles,
   )
   checker.banks = system.banks
+  simulation.network.observe((message) => checker.departed(message))
   for (const bank of system.banks)
     bank.onEvent((_, event) => {
       if (event.kind === 'prepared') checker.prepared(bank, event.id)
