@@ -85,7 +85,8 @@ export const biases = {
     rareSeeds: [300_003, 300_004],
   },
   // An instance detects another role by the replies of other instances. If these are late, both roles may prepare, so
-  // nothing delays or loses them.
+  // nothing delays or loses them. A starting instance also checks the owners of the prepared branches, so no store goes
+  // back to a state with branches that the instance could not see.
   'instances that log in as different roles': {
     given: [
       ['logins', 2],
@@ -96,9 +97,13 @@ export const biases = {
       ['loss', 0],
       ['uncertainPrepare', 0],
       ['databaseAnswerLoss', 0],
+      ['failover', 0],
+      ['restore', 0],
+      ['copyRestored', 0],
+      ['switchedAway', 0],
     ],
     from: 1,
-    seeds: 6,
+    seeds: 10,
   },
   'clients that defer calls': {
     given: [
