@@ -27,3 +27,18 @@ test.each([
   for (let seed = 1; seed <= seeds; seed += 1) await run(seed, { given: [...given, ['shortPath', 0.8]], observe })
   expect([...sent]).toEqual(expect.arrayContaining(['seal', 'applied']))
 })
+
+test('a restored group records no false hazard in a history in which another participant has lost a settled commit', async () => {
+  const hazards = new Set<string>()
+  const observe = (system: System): void => {
+    system.onEvent((_, event) => {
+      if (event.kind === 'hazard') hazards.add(event.hazard.kind)
+    })
+  }
+  const given: Overrides = [
+    ['shortPath', 0.8],
+    ['backupsPerSecond', 2],
+  ]
+  await runHistory(773_393_114, { given, observe })
+  expect(hazards).toContain('other-branch-prepared')
+})

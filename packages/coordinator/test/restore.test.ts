@@ -10,6 +10,7 @@ import {
   type ParticipantName,
   parseGroupId,
   parseId,
+  type ReportedHazard,
   type Revision,
   type TransactionId,
 } from '@verdict/protocol'
@@ -158,6 +159,52 @@ describe('R13: a restored group', () => {
       hazards: [{ participant: p, kind: 'effects-lost' }],
     })
     expect(sentOutcomes(harness)).toEqual([])
+  })
+
+  describe('with a commit that was settled in the backup, and that a hazard has made unsettled', () => {
+    const { digest: of } = decision(id(1), 'committed')
+
+    async function report(harness: LeaderHarness, participant: ParticipantName, kind: ReportedHazard) {
+      const hazard = { type: 'hazard', id: id(1), digest: of, kind, note: 'seen' } as const
+      harness.sendAs(participant, { ...hazard, instance: instance(participant) })
+      await settled()
+    }
+
+    async function withHazard({ isSettled = true } = {}): Promise<LeaderHarness> {
+      const harness = LeaderHarness.leading({ keptEpochs }, ({ replica }) => {
+        replica.record(decision(id(1), 'committed'))
+        if (isSettled) replica.apply(encodeCommand({ kind: 'settled', ids: [id(1)] }))
+        replica.apply(encodeCommand({ ...restoring, rowsSinceMs: 0 }, 2))
+      })
+      await report(harness, p, 'other-branch-prepared')
+      harness.bus.sent.length = 0
+      return harness
+    }
+
+    const hazards = (harness: LeaderHarness) =>
+      recordOf(harness.replica.space, id(1))?.hazards.map(({ participant, kind }) => `${participant} ${kind}`)
+
+    test('records no hazard for the deleted row of another participant, and settles once the hazard is resolved', async () => {
+      const harness = await withHazard()
+      await report(harness, q, 'effects-lost')
+      expect(hazards(harness)).toEqual([`${p} other-branch-prepared`])
+      expect(harness.take('hazardNoted')).toHaveLength(1)
+      harness.order(id(1), { kind: 'resolve', participant: p, by: 'alice', because: 'repaired' })
+      await harness.clock.pass(defaultSettings.hazardResendMs)
+      expect(recordOf(harness.replica.space, id(1))).toMatchObject({ settled: true })
+    })
+
+    test('records lost effects at the participant that has the hazard', async () => {
+      const harness = await withHazard()
+      await report(harness, p, 'effects-lost')
+      expect(hazards(harness)).toEqual([`${p} other-branch-prepared`, `${p} effects-lost`])
+    })
+
+    test('differs from a commit that was unsettled in the backup, whose missing row is a hazard', async () => {
+      const harness = await withHazard({ isSettled: false })
+      await report(harness, q, 'effects-lost')
+      expect(hazards(harness)).toEqual([`${p} other-branch-prepared`, `${q} effects-lost`])
+    })
   })
 
   test('answers an inquiry from the backup, but gives no outcome that the backup may lack', async () => {

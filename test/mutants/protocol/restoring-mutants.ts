@@ -179,6 +179,26 @@ export const restoringMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R13',
+    fault: 'a restored group records a deleted row as a loss once another participant has reported a hazard',
+    package: 'coordinator',
+    code: "else if (kind === 'effects-lost' && hadAcknowledgedBeforeRestore(space, record, participant)) {",
+    replacement: 'else if (false as boolean) {',
+    caughtBy: [
+      restoreTest(
+        'records no hazard for the deleted row of another participant, and settles once the hazard is resolved',
+      ),
+    ],
+  },
+  {
+    rule: 'R13',
+    fault: 'a restored group ignores lost effects of a commit that was unsettled in the backup',
+    package: 'coordinator',
+    code: 'isUnaccounted(space, id) && !restored && !retold',
+    replacement: 'isUnaccounted(space, id) && !restored',
+    caughtBy: [restoreTest('differs from a commit that was unsettled in the backup, whose missing row is a hazard')],
+  },
+  {
+    rule: 'R13',
     fault: 'a restored group deletes an abort although a branch was committed by hand, and takes that row for a commit',
     package: 'coordinator',
     code: "record.outcome === 'aborted' && record.hazards.length > 0 && isUnaccounted(space, record.id)",

@@ -10,7 +10,7 @@ import { isCounted } from '../core/inquiry.ts'
 import { isNewHazard } from '../core/machine/decisions.ts'
 import { formatOf } from '../core/machine/format.ts'
 import { isEndAwaited, isRecordOf, recordOf, type StoredRecord } from '../core/machine/records.ts'
-import { mayLackRow } from '../core/machine/restore-commands.ts'
+import { hadAcknowledgedBeforeRestore, mayLackRow } from '../core/machine/restore-commands.ts'
 import { horizonOf, isUnaccounted } from '../core/machine/retention.ts'
 import type { Deliveries } from './deliveries.ts'
 import type { LeaderContext } from './leader-context.ts'
@@ -62,10 +62,15 @@ export class Acknowledgements {
 
   hazard(participant: ParticipantName, report: HazardReport): void {
     const { id, digest, kind, note } = report
-    const record = recordOf(this.#context.space, id)
+    const { space } = this.#context
+    const record = recordOf(space, id)
     const confirm = (): void => this.#confirmHazard(participant, report)
-    if (record !== undefined && isRecordOf(record, digest)) this.#record(record, participant, kind, note, confirm)
-    else confirm()
+    if (record === undefined || !isRecordOf(record, digest)) confirm()
+    else if (kind === 'effects-lost' && hadAcknowledgedBeforeRestore(space, record, participant)) {
+      // Without its row the participant cannot acknowledge again, so the transaction would never be settled.
+      this.#deliveries.acknowledged(participant, { id, digest, applied: 'committed' })
+      confirm()
+    } else this.#record(record, participant, kind, note, confirm)
   }
 
   #contradicted(record: StoredRecord, participant: ParticipantName, note: string): void {
@@ -110,7 +115,8 @@ export class Acknowledgements {
     const isNoted =
       record &&
       (record.hazards.some((recorded) => recorded.participant === participant && recorded.kind === kind) ||
-        (kind === 'effects-lost' && mayLackRow(space, record, participant)))
+        (kind === 'effects-lost' &&
+          (mayLackRow(space, record, participant) || hadAcknowledgedBeforeRestore(space, record, participant))))
     // A restored group may still recover the transaction's record and would record the hazard then, so it does not
     // confirm yet.
     if (isNoted ?? (parseId(id).epoch <= horizon && !isUnaccounted(space, id))) {

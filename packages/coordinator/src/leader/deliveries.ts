@@ -263,7 +263,7 @@ export class Deliveries {
     return !recipientsOf(record).some((participant) => this.#backlog.isCrowded(participant))
   }
 
-  acknowledged(participant: ParticipantName, { id, digest, applied, results }: Ack): void {
+  acknowledged(participant: ParticipantName, { id, digest, applied, results }: Omit<Ack, 'type' | 'instance'>): void {
     this.#advance(id, { kind: 'acknowledged', participant, digest, applied, results })
   }
 

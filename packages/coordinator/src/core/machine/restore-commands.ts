@@ -68,3 +68,18 @@ export function mayLackRow(space: ReadableSpace, record: StoredRecord, participa
   if (outcome !== 'committed' || !isUnaccounted(space, id)) return false
   return restored ? !isNewRow(record, participant) : settled && !retold
 }
+
+/**
+ * Whether a participant without a hazard had acknowledged this commit before the last restore, because the record was settled then. The participant may have
+ * deleted its row, although a hazard of another participant has since made the record unsettled again.
+ *
+ * Only the leader uses this. `mayLackRow` also decides how an entry is applied, so extending it would need a new format.
+ */
+export function hadAcknowledgedBeforeRestore(
+  space: ReadableSpace,
+  { id, outcome, restored, retold, hazards }: StoredRecord,
+  participant: ParticipantName,
+): boolean {
+  const wasSettled = outcome === 'committed' && isUnaccounted(space, id) && !restored && !retold
+  return wasSettled && !hazards.some((hazard) => hazard.participant === participant)
+}
