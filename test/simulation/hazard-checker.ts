@@ -51,6 +51,8 @@ export class HazardChecker {
   readonly #released = new Set<TransactionId>()
   /** Transactions that a group may have committed and deleted, according to its reply to an inquiry. */
   readonly #mayHaveCommitted = new Set<TransactionId>()
+  /** Commits whose rows the original group has let participants delete. A restored group cannot know that. */
+  readonly #deletedBeforeRestore = new Set<TransactionId>()
 
   constructor(system: System, effects: EffectChecker, retention: RetentionChecker) {
     this.#system = system
@@ -79,6 +81,9 @@ export class HazardChecker {
         if (answer === 'released') this.#released.add(id)
         if (mayHaveCommitted) this.#mayHaveCommitted.add(id)
       }
+    if (message?.type === 'sweepAnswer')
+      for (const { id, answer } of message.answers)
+        if (answer === 'forgotten' && !this.#system.disaster?.isOfBefore(id)) this.#deletedBeforeRestore.add(id)
     // The replica that recorded the hazard may have crashed before it could reply.
     if (message?.type === 'hazardNoted')
       for (const { participant } of this.#system.coordinators.get(departing.from)?.record(message.id)?.hazards ?? [])
@@ -237,6 +242,7 @@ export class HazardChecker {
   ): void {
     // An operator reports that a branch never acknowledged; its participant need not have lost anything.
     if (kind === 'never-acknowledged' || this.#system.losses.had(participant, id)) return
+    if (kind === 'effects-lost' && this.#deletedBeforeRestore.has(id) && this.#system.disaster?.isOfBefore(id)) return
     throw new InvariantError(
       `${by} knows of a hazard (${kind}) of ${id} at ${participant}, which has lost nothing of it`,
     )

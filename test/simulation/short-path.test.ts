@@ -28,10 +28,13 @@ test.each([
   expect([...sent]).toEqual(expect.arrayContaining(['seal', 'applied']))
 })
 
-test('a restored group records no false hazard in a history in which another participant has lost a settled commit', async () => {
+test.each([
+  ['one participant has lost a commit whose row another one has deleted', 773_393_114, 'other-branch-prepared'],
+  ['an outcome arrives again after the original group has let its row be deleted', 605_616_075, 'effects-lost'],
+])('a history with a restored group keeps every promise if %s', async (_, seed, hazard) => {
   const hazards = new Set<string>()
   const observe = (system: System): void => {
-    system.onEvent((_, event) => {
+    system.onEvent((_replica, event) => {
       if (event.kind === 'hazard') hazards.add(event.hazard.kind)
     })
   }
@@ -39,6 +42,6 @@ test('a restored group records no false hazard in a history in which another par
     ['shortPath', 0.8],
     ['backupsPerSecond', 2],
   ]
-  await runHistory(773_393_114, { given, observe })
-  expect(hazards).toContain('other-branch-prepared')
+  await runHistory(seed, { given, observe })
+  expect(hazards).toContain(hazard)
 })
