@@ -86,6 +86,8 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a process with a token of thre
         reached: fleet.servers.flatMap(({ name }) => (name === hanging.name ? [] : name)),
         unreachable: [`127.0.0.1:${hanging.port}`],
       })
-    for (const server of fleet.servers) if (server !== hanging) expect(server.said(/TLS handshake/)).toBeUndefined()
+    // Only client connections (`cid`) count, because the handshake of a route (`rid`) to the hanging server times out.
+    for (const server of fleet.servers)
+      if (server !== hanging) expect(server.said(/cid:\d+ - TLS handshake/)).toBeUndefined()
   })
 })
