@@ -23,6 +23,7 @@ import {
   type Token,
   type TransactionId,
 } from '@verdict/protocol'
+import { FairQueue } from '@verdict/runtime'
 import { type InProcess, memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
@@ -169,8 +170,28 @@ function send({ world, coordinator }: InProcess, { subject, count, message }: Fl
 
 const longMs = 120_000 // a flood takes seconds, and on a busy machine a minute
 
+/** A queue is served for 2 ms in each turn of the event loop, so a flood lasts about 100 turns or more. The two transactions need 20. */
+const minFloodMs = 200
+
+/** Gives each message of the importer a minimum handling time. Otherwise a fast machine finishes the flood before the transactions. */
+function slowDownImporter(): Disposable & { messageMs: number } {
+  const subscribe = Reflect.get(FairQueue.prototype, 'subscribe')
+  const spy = vi.spyOn(FairQueue.prototype, 'subscribe')
+  const cost = { messageMs: 0, [Symbol.dispose]: () => spy.mockRestore() }
+  spy.mockImplementation(function (this: FairQueue, filter, handler, options) {
+    const handleSlowly: typeof handler = (message) => {
+      const untilMs = performance.now() + (message.subject.includes(owner) ? cost.messageMs : 0)
+      handler(message)
+      while (performance.now() < untilMs);
+    }
+    return subscribe.call(this, filter, handleSlowly, options)
+  })
+  return cost
+}
+
 /** Transactions of another client, one after another, with two services each. None is retried. */
 async function commitsDuring(floodOf: (group: GroupId) => Flood): Promise<void> {
+  using cost = slowDownImporter()
   await using verdict = await startInProcess()
   const { world, coordinator } = verdict
   const options = { world, settings: { drainMs: 0 }, onEvent: () => undefined }
@@ -183,7 +204,9 @@ async function commitsDuring(floodOf: (group: GroupId) => Flood): Promise<void> 
       await tx.on<Shelf>(orders).put({ thing: 'ordered' })
     })
   await buy()
-  const flood = send(verdict, floodOf(coordinator.group))
+  const messages = floodOf(coordinator.group)
+  cost.messageMs = minFloodMs / messages.count
+  const flood = send(verdict, messages)
   for (let number = 0; number < 2; number += 1) expect((await buy()).receipt.path).toBe('logged')
   expect(flood.isOver).toBe(false)
   await vi.waitFor(() => expect(flood.isOver).toBe(true), longMs)
