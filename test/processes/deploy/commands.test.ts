@@ -31,8 +31,11 @@ const noted = [
   'node',
 ]
 const others = ['npm', 'openssl', 'pg_restore', 'psql', 'rm', 'sh', 'systemctl', 'tr', 'useradd', 'verdict']
+// The programs of a pipeline run at the same time, so each appends its line with one write.
 const note = `#!/bin/sh
-{ printf '%s' "\${0##*/}"; for word; do printf '\\t%s' "$word"; done; echo; } >> ${calls}
+line=\${0##*/}
+for word; do line="$line\t$word"; done
+printf '%s\\n' "$line" >> ${calls}
 echo ID
 `
 for (const program of [...noted, ...others, 'apt', 'mv'])
