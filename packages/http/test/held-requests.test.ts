@@ -306,14 +306,17 @@ describe('a request that the code does not wait for', () => {
       if (isWithholding && unit?.isSealed) withheld.push(() => deliver(payload))
       else deliver(payload)
     })
-    const transaction = verdict.transaction(async () => {
-      await inRoute(ledger.url, async () => undefined)
-      await inRoute(stock.url, async () => {
-        unit = currentUnit()
-        void post(path)
-      })
-    })
-    await vi.waitFor(() => expect(countOf(path)).toBe(1), patience)
+    const transaction = verdict.transaction(
+      async () => {
+        await inRoute(ledger.url, async () => undefined)
+        await inRoute(stock.url, async () => {
+          unit = currentUnit()
+          void post(path)
+        })
+      },
+      { budgetMs: 120_000 }, // longer than the wait below
+    )
+    await vi.waitFor(() => expect(countOf(path)).toBe(1))
     expect(unit?.outcome).toBeUndefined()
     isWithholding = false
     for (const deliver of withheld) deliver()

@@ -162,7 +162,7 @@ async function lastIndexIn(path: string): Promise<number> {
   await cp(path, copy, { recursive: true })
   try {
     const store = await openLmdbStore({ ...identity, path: copy })
-    const entries = store.read(1 as LogIndex, 999, Number.POSITIVE_INFINITY)
+    const entries = store.read(1 as LogIndex, store.lastIndex, Number.POSITIVE_INFINITY)
     expect(entries).toEqual(entries.map(({ index }) => entryAt(index, 1)))
     await store.close()
     return entries.length

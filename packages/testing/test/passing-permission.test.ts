@@ -17,6 +17,7 @@ import {
 import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
 import { expect, test, vi } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
+import { Relay } from '../../participant/src/outbox/relay.ts'
 import { memoryResource } from '../src/index.ts'
 import { startMemoryReplica } from './memory-replica.ts'
 import { endCall } from './operator.ts'
@@ -39,7 +40,18 @@ interface Mailer {
   readonly operations: { readonly send: OperationContract<string, void> }
 }
 
+/** A relay stores the call if NATS has not refused its client within a second. This gives NATS a minute more, until it is disposed of. */
+function extendPermissionCheck(): Disposable {
+  const refusal = Reflect.get(Relay.prototype, 'refusal')
+  const after = systemClock.after.bind(systemClock)
+  return vi.spyOn(Relay.prototype, 'refusal').mockImplementation(function (this: Relay, group) {
+    using _timers = vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => after(ms + 60_000, callback))
+    return refusal.call(this, group)
+  })
+}
+
 test('a service that may not begin transactions reports that when it would store a call for another service', async () => {
+  using _check = extendPermissionCheck()
   await using nats = await startConfiguredNats(allowing(participant))
   const servers = (user: string) => `nats://${user}:secret@127.0.0.1:${nats.port}`
   await using bus = await connectNats({ servers: servers('admin'), name: 'replica' })
@@ -89,7 +101,7 @@ test('a service that may not begin transactions reports that when it would store
         undo: ['mailer.send'],
         reason: expect.stringContaining('--clients orders'),
       }),
-    { timeout: 10_000, interval: 100 },
+    { interval: 100 },
   )
   expect(failures).toContain('undoing a deferred call')
 

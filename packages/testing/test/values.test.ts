@@ -142,7 +142,7 @@ describe.each(Object.entries(buses))('over %s, a value that arrives', (_, start)
       return await readingTwice(() => resource.read('value'))
     },
     'with a vote that is repeated from the journal': async (value) => {
-      const { receipt } = await client.submit([shelf().keep({ value })], { id: client.newId() })
+      const { receipt } = await client.submit([shelf().keep({ value })], { id: client.newId(), wait: 'applied' })
       return resultOf(receipt.id)
     },
     'as a setting': async (value) => {

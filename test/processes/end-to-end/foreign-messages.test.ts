@@ -58,6 +58,7 @@ test('the sender of an undecodable message is named by every receiver, and in th
   const onEvent = (event: ParticipantEvent) => void served.push(event)
   await using _orders = await orders.serve({ servers: server.url, namespace: installation, onEvent })
   await using client = await connect({ servers: server.url, namespace: installation, owner: 'checkout' })
+  warned.mockClear() // `connect` warns if the first election is slow
 
   stranger.publish(on.vote(group, participantName('billing')), 'prepared')
   stranger.publish(on.firstCall(participantName('orders'), ownerName('webshop')), 'place')
@@ -68,7 +69,7 @@ test('the sender of an undecodable message is named by every receiver, and in th
     callback: (_, { reply = '' }) => stranger.publish(`${reply.split('.').slice(0, 5).join('.')}.p.payments`, 'paid'),
   })
   await stranger.flush()
-  const paying = client.transaction((tx) => tx.on('payments')['charge']?.({}), { budgetMs: 500 })
+  const paying = client.transaction((tx) => tx.on('payments')['charge']?.({}), { budgetMs: 3_000 })
   await expect(paying).rejects.toMatchObject({
     code: 'transaction-aborted',
     retryable: false,

@@ -1,5 +1,7 @@
 import { connect } from '@verdict/client'
+import { defineParticipant, refuse } from '@verdict/participant'
 import { connectNats, natsVariables, systemClock, systemRandom } from '@verdict/runtime'
+import { memoryResource } from '@verdict/testing'
 import { expect, test, vi } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
@@ -13,25 +15,40 @@ test('a migration at startup gets a table that a branch of the previous process 
   vi.stubEnv(natsVariables.servers, nats.url)
   vi.stubEnv('DATABASE_URL', database.url)
   await query(database, "create table account as select 'anna' as id, 100 as cents")
-  const { payments, stuck } = await import('../../../packages/testing/test/real-services.ts')
+  const { payments } = await import('../../../packages/testing/test/real-services.ts')
   const world = { clock: systemClock, random: systemRandom, bus: await connectNats({ name: 'n1' }) }
   resources.defer(() => world.bus.close())
   const group = await startMemoryReplica(world)
   resources.defer(() => group.stop())
+
+  const migrating = Promise.withResolvers<void>()
+  const stuck = defineParticipant({
+    name: 'stuck',
+    resource: memoryResource(),
+    operations: {
+      async wait(): Promise<void> {
+        await migrating.promise
+        throw refuse('too-late')
+      },
+    },
+  })
 
   const settings = { drainMs: 10 }
   const before = await payments.serve({ settings })
   resources.use(await stuck.serve({ settings }))
   const client = resources.use(await connect({ owner: 'checkout' }))
   const charge = client.call<typeof payments>('payments').charge({ account: 'anna', cents: 1 })
-  const wait = client.call<typeof stuck>('stuck').wait({})
-  const sale = client.submit([charge, wait], { budgetMs: 2_000 }).catch((error: Error) => error.name)
+  const wait = client.call<typeof stuck>('stuck').wait()
+  const sale = client.submit([charge, wait], { budgetMs: 120_000 }).catch((error: Error) => error.name)
   const prepared = async () => (await query(database, 'select gid from pg_prepared_xacts')).length
-  await expect.poll(prepared, { timeout: 10_000 }).toBe(1)
+  await expect.poll(prepared).toBe(1)
   await before.stop()
   expect(await prepared()).toBe(1)
 
-  const migrate = () => query(database, "set lock_timeout = '20s'; alter table account add column name text")
+  const migrate = () => {
+    migrating.resolve()
+    return query(database, "set lock_timeout = '20s'; alter table account add column name text")
+  }
   resources.use(await payments.serve({ settings: { ...settings, sweepMs: 60_000 }, migrate }))
   expect(await sale).toBe('TransactionAborted')
   expect(await query(database, 'select * from account')).toEqual([{ id: 'anna', cents: 100, name: null }])
