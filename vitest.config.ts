@@ -126,7 +126,11 @@ const config: ViteUserConfig = {
   ssr: { resolve: { conditions: ['@verdict/source'] } },
   test: {
     globalSetup: './infra/test-runner/setup.ts',
-    setupFiles: ['./infra/test-runner/seeded-properties.ts', './infra/test-runner/wait-timeout.ts'],
+    setupFiles: [
+      './infra/test-runner/seeded-properties.ts',
+      './infra/test-runner/stalls.ts',
+      './infra/test-runner/wait-timeout.ts',
+    ],
     reporters: [
       'default',
       './infra/test-runner/early-failures.ts',
