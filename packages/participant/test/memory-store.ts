@@ -72,6 +72,8 @@ export class MemoryStore {
   readonly lockTimeoutsMs: number[] = []
   /** How long the store is to keep each opened branch at least. */
   readonly budgetsMs: (number | undefined)[] = []
+  /** The minimum age that each sweep for prepared branches has asked for. */
+  readonly minAgesMs: number[] = []
   /** The trace in which each method was called last. */
   readonly traceIds: Partial<Record<Method, string>> = {}
   capacity = 8
@@ -116,7 +118,10 @@ export class MemoryStore {
         return finished
       },
       look: async (id) => this.#enter('look', () => this.#row(id)),
-      inDoubt: async () => this.#enter('inDoubt', () => [...this.prepared.values()].map(heldRow)),
+      inDoubt: async (minAgeMs) => {
+        this.minAgesMs.push(minAgeMs)
+        return this.#enter('inDoubt', () => [...this.prepared.values()].map(heldRow))
+      },
       tombstone: async (id, digest) => this.#enter('tombstone', () => this.#tombstone(id, digest)),
       raiseFloor: async (group, floor) => this.#enter('raiseFloor', () => this.#raiseFloor(group, floor)),
       floors: async () => new Map(this.floors),

@@ -39,6 +39,11 @@ test('while a service migrates, branches left prepared are ended, and no call is
   await env.opened('late', { id: idOf(3) })
 })
 
+test('the sweep before a migration also lists branches that were prepared a moment ago', async () => {
+  const { env } = await starting(() => undefined)
+  expect(env.store.minAgesMs).toEqual([0])
+})
+
 test('serve throws the error of a migration, and the instance stops', async () => {
   const { env, outcomes } = await starting(() => Promise.reject(new Error('no such column')))
   expect(outcomes).toMatchObject([{ message: 'no such column' }])
