@@ -68,12 +68,6 @@ function fakeGroup(clock: Clock = systemClock) {
 }
 
 const key = makeKey('lock', 'stock')
-const times = 50
-const hurried: Clock = {
-  ...systemClock,
-  nowMs: () => systemClock.nowMs() * times,
-  after: (ms, work) => systemClock.after(ms / times, work),
-}
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
 function tokenOf(done: SessionResult | NotDone): Revision | undefined {
@@ -257,7 +251,8 @@ test('R19: a client that claims a key again does not queue behind its own lost r
 })
 
 test('a claim without a reply does not report that others hold the lock', async () => {
-  const { state, context, group } = fakeGroup(hurried)
+  using clock = clockOfTurns()
+  const { state, context, group } = fakeGroup(clock)
   const sessions = new SessionManager(context, group, 10_000, () => () => undefined)
   state.isDeaf = true
   await expect(claim(sessions, { ...wanted, waitMs: 0 }, () => undefined)).rejects.toMatchObject({ code: 'unanswered' })
@@ -265,12 +260,13 @@ test('a claim without a reply does not report that others hold the lock', async 
 })
 
 test('a client closes within seconds though the group is silent, and leases are long', async () => {
-  const { state, context, group } = fakeGroup(hurried)
+  using clock = clockOfTurns()
+  const { state, context, group } = fakeGroup(clock)
   const sessions = new SessionManager(context, group, 600_000, () => () => undefined)
   const holding = await claim(sessions, wanted, () => undefined)
   state.isDeaf = true
   await sessions.releaseClaim(holding)
-  const sinceMs = hurried.nowMs()
+  const sinceMs = clock.nowMs()
   await sessions.close(new Error('the test is over'))
-  expect(hurried.nowMs() - sinceMs).toBeLessThan(20_000)
+  expect(clock.nowMs() - sinceMs).toBeLessThan(20_000)
 })

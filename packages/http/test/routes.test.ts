@@ -62,10 +62,15 @@ function refusalOf(method: string, path: string, headers: http.OutgoingHttpHeade
   return reasonOf(verdict.transaction(() => send(url, { method, path, headers }).catch(() => undefined)))
 }
 
+// Release 0.4.0 refuses a reminder as a malformed request, so after a reminder a client reports that refusal as a lost request. This client delays its reminders.
+const { world } = inProcess
+const clock: typeof world.clock = { ...world.clock, after: (ms, callback) => world.clock.after(25 * ms, callback) }
+const patientClient = cleanup.use(await connect({ owner: 'shop', world: { ...world, clock } }))
+
 /** Sends bytes as the input of `(http)`, as no HTTP client would. */
 function refusalOfBytes(bytes: string) {
   const operation = { name: httpOperation, args: Buffer.from(bytes) as never }
-  return reasonOf(verdict.transaction(() => currentCalls()?.begin(participantName(name), 'a request')(operation)))
+  return reasonOf(patientClient.transaction(() => currentCalls()?.begin(participantName(name), 'a request')(operation)))
 }
 
 describe('the status of a response (H2)', () => {
