@@ -62,7 +62,8 @@ function refusalOf(method: string, path: string, headers: http.OutgoingHttpHeade
   return reasonOf(verdict.transaction(() => send(url, { method, path, headers }).catch(() => undefined)))
 }
 
-// Release 0.4.0 refuses a reminder as a malformed request, so after a reminder a client reports that refusal as a lost request. This client delays its reminders.
+// A client sends a reminder when a reply is late. After that, it reports a malformed request as `unknown-branch` (see `readDeliveryReply`).
+// This client has slow timers, so that it sends no reminder on a busy machine.
 const { world } = inProcess
 const clock: typeof world.clock = { ...world.clock, after: (ms, callback) => world.clock.after(25 * ms, callback) }
 const patientClient = cleanup.use(await connect({ owner: 'shop', world: { ...world, clock } }))

@@ -40,7 +40,7 @@ interface Mailer {
   readonly operations: { readonly send: OperationContract<string, void> }
 }
 
-/** A relay stores the call if NATS has not refused its client within a second. This gives NATS a minute more, until it is disposed of. */
+/** The relay waits one second for NATS to check its permission, and then stores the call anyway. This extends that wait by a minute. */
 function extendPermissionCheck(): Disposable {
   const refusal = Reflect.get(Relay.prototype, 'refusal')
   const after = systemClock.after.bind(systemClock)

@@ -58,7 +58,9 @@ test('the sender of an undecodable message is named by every receiver, and in th
   const onEvent = (event: ParticipantEvent) => void served.push(event)
   await using _orders = await orders.serve({ servers: server.url, namespace: installation, onEvent })
   await using client = await connect({ servers: server.url, namespace: installation, owner: 'checkout' })
-  warned.mockClear() // `connect` warns if the first election is slow
+  // `connect` warns if the first election is slow. No other warning is expected so far.
+  for (const [, options] of warned.mock.calls) expect(options).toEqual({ code: 'VERDICT_NO_LEADER' })
+  warned.mockClear()
 
   stranger.publish(on.vote(group, participantName('billing')), 'prepared')
   stranger.publish(on.firstCall(participantName('orders'), ownerName('webshop')), 'place')
