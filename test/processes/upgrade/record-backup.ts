@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { Contract } from '@verdict/client'
 import { query } from '../../../infra/servers/query.ts'
+import { until } from '../../hosts/until.ts'
 import { confirmed, mailTomorrow, type RecordedShop, Shop, transfer } from './backed-up-shop.ts'
 import type { Recording } from './recording.ts'
 
@@ -21,6 +22,9 @@ export async function recordBackup(recording: Recording, draft: string): Promise
   await verdict.setting('rate').set(recorded.rate)
   await shop.serveBriefly(recorded.retired)
   await shop.command('service', 'retire', recorded.retired, ...confirmed)
+
+  // A replica writes its applied state to disk with a delay, and a new one cannot be saved until then.
+  await until(() => shop.command('group', 'save', '--to', join(draft, 'first-save')).then(Boolean, () => false))
 
   // Nothing commits between the two backups, so they fit together.
   const [system, stock] = [join(draft, 'backup'), join(draft, 'stock-backup')]
