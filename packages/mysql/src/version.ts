@@ -1,2 +1,2 @@
 /** This package's version: its tracer carries it. */
-export const version = '0.6.0'
+export const version = '0.7.0'

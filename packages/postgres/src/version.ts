@@ -1,2 +1,2 @@
 /** This package's version: tracers and meters carry it. */
-export const version = '0.6.0'
+export const version = '0.7.0'

@@ -1,2 +1,2 @@
 /** This package's version, which tracers and meters carry. */
-export const version = '0.6.0'
+export const version = '0.7.0'
