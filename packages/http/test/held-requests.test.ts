@@ -1,4 +1,4 @@
-/** Writing requests to an undeclared origin (rule H11). A real server records what reaches it. */
+/** Writing requests to an undeclared origin (rule H12). A real server records what reaches it. */
 import http from 'node:http'
 import { setTimeout } from 'node:timers/promises'
 import { context, createContextKey } from '@opentelemetry/api'

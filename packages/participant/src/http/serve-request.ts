@@ -102,7 +102,7 @@ export function serveRequest(
     })
   })
   const onEarlyClose = (): void => {
-    // A route that destroys its own response has ended, whereas one whose branch is cancelled keeps running (rule H11).
+    // A route that destroys its own response has ended, whereas one whose branch is cancelled keeps running (rule H12).
     if (operation !== undefined && !signal.aborted && length <= maxHttpBytes) operation.response = undefined
     reject(new Error(`${what} closed the connection before its response was complete.`))
   }

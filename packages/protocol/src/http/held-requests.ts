@@ -1,4 +1,4 @@
-// A writing request to an undeclared origin is held, because nothing shows yet whether the transaction depends on it (rule H11). It is sent only after the
+// A writing request to an undeclared origin is held, because nothing shows yet whether the transaction depends on it (rule H12). It is sent only after the
 // callback, operation or route has ended without it. That tells a logger or an error reporter from a payment without a list of vendors.
 import { AsyncResource } from 'node:async_hooks'
 import { sharedValue } from '../context/copies.ts'

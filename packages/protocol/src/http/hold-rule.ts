@@ -1,4 +1,4 @@
-// Decides what becomes of a held request (rule H11). Time decides only how soon a request is refused. It never releases a request of running code.
+// Decides what becomes of a held request (rule H12). Time decides only how soon a request is refused. It never releases a request of running code.
 import type { Activity } from '../chain/outgoing-calls.ts'
 
 /** How often held requests are examined. Waits are counted in these checks, so a blocked event loop counts as one. */
