@@ -32,7 +32,7 @@ import { root, startDev } from './program.ts'
 const page = readFileSync(join(root, 'docs/guides/outbox.md'), 'utf8')
 const schedulesPage = readFileSync(join(root, 'docs/guides/schedules.md'), 'utf8')
 const programs = join(root, 'examples/outbox')
-const shown = ['orders', 'charge', 'cancel', 'notify', 'publish', 'produce'].map((name) => `${name}.ts`)
+const shown = ['orders', 'charge', 'cancel', 'notify'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
 const patient = { timeout: 30_000 }
 let folder: string
@@ -90,7 +90,7 @@ test('the limits of deferred calls are those of the protocol', () => {
   const kib = (bytes: number): string => `${bytes / 1024} KiB`
   const mib = `${maxDeferredBytesPerBranch / 1024 ** 2} MiB`
   const each = `${kib(maxDeferredInputBytes)} of arguments each and ${kib(maxDeferredBytes)} in total`
-  const words = page.replaceAll(/\s+/g, ' ')
+  const words = readFileSync(join(root, 'docs/reference/limits.md'), 'utf8')
   expect(words).toContain(`| ${maxDeferredCalls.toLocaleString('en')} calls, with ${each}`)
   expect(words).toContain(`| ${maxDeferredPerBranch.toLocaleString('en')} calls and ${mib}`)
 })

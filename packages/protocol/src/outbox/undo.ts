@@ -17,6 +17,7 @@ export interface PlannedOperation {
 /**
  * The reason why a compensation runs. Check `participant` first: NATS permissions protect that name, and all other fields are that service's report.
  * `operation`, `key`, `deferredBy` and `byOperator` can be absent if version 0.3.0 started, received or runs the compensation.
+ * The `message` is cut to 300 characters.
  * @since 0.4
  */
 export interface CallRefusal extends Reason {
@@ -28,10 +29,11 @@ export interface CallRefusal extends Reason {
   readonly key?: string
   /**
    * The author of the refused call and its compensation: the `owner` of the client, or the service whose operation deferred the call. If the call was forwarded
-   * from the caller's database, it is the service that owns that database.
+   * from the caller's database, it is the service that owns that database. If a service's `owner` differs from its
+   * participant's name, accept both names.
    */
   readonly deferredBy?: string
-  /** Whether an operator started the compensation with `verdict call undo`. */
+  /** Whether an operator started the compensation with `verdict call undo`. The `code` is then `operator-aborted`. */
   readonly byOperator?: boolean
 }
 
