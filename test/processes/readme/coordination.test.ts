@@ -11,7 +11,7 @@ import { type Program, root, startDev, startProgram } from './program.ts'
 
 const page = readFileSync(join(root, 'docs/guides/locks.md'), 'utf8')
 const folder = join(root, 'examples/locks')
-const programs = ['instances', 'jobs', 'leader', 'nightly', 'routing', 'slots', 'worker'].map((name) => `${name}.ts`)
+const programs = ['instances', 'leader', 'routing', 'slots', 'worker'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
 let dev: Program & { readonly setting: Readonly<Record<string, string>> }
 let exampleOutput: string
