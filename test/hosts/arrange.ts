@@ -1,5 +1,5 @@
 import type { Instance } from './instance.ts'
-import { type ServerName, usesPreviousRelease } from './layout.ts'
+import { followsLeader, type ServerName } from './layout.ts'
 import type { Server } from './server.ts'
 import type { Site } from './site.ts'
 import { until } from './until.ts'
@@ -44,7 +44,7 @@ async function place(site: Site, instance: Instance, leader: Server, first: Serv
     return
   }
   const follows = async (): Promise<boolean> =>
-    !usesPreviousRelease(site.layout) && (await until(() => instance.usesOnly(leader.host), followMs))
+    followsLeader(site.layout) && (await until(() => instance.usesOnly(leader.host), followMs))
   if (instance.isRunning && (await follows())) return
   const hidden = first === undefined ? [] : site.servers.filter(({ name }) => name !== first)
   await instance.restart(hidden.map(({ host }) => host))

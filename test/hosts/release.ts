@@ -5,9 +5,6 @@ import { checkOutSources } from '../processes/upgrade/released-sources.ts'
 import type { Environment } from './program.ts'
 import type { Command } from './run-sync.ts'
 
-/** The commit of release 0.5.0. */
-export const previousCommit = '41ad3b33'
-
 const root = join(import.meta.dirname, '..', '..')
 const programs = join('test', 'hosts', 'programs')
 
@@ -33,7 +30,7 @@ function releaseIn(folder: string, env: Environment): Release {
 export const currentRelease: Release = releaseIn(root, {})
 
 /** Takes the previous release, or an earlier one, from Git, and writes it into a new folder. It uses the libraries of this clone. */
-export function checkOutPreviousRelease(folder: string, commit: string = previousCommit): Release {
+export function checkOutPreviousRelease(folder: string, commit: string): Release {
   mkdirSync(folder)
   checkOutSources(commit, folder)
   // With this manifest and this link, the programs and the packages can import the folder as `verdict`.

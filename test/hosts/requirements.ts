@@ -4,8 +4,7 @@ import { postgresPrograms } from '../../infra/servers/postgres.ts'
 import { installedProgram } from '../../infra/servers/programs.ts'
 import { hasCommit } from '../processes/upgrade/released-sources.ts'
 import type { Day } from './day.ts'
-import { usesPreviousRelease } from './layout.ts'
-import { previousCommit } from './release.ts'
+import { previousCommitOf, usesPreviousRelease } from './layout.ts'
 import { runSync } from './run-sync.ts'
 
 /** Returns a message that explains why this machine cannot run the test hosts, or undefined if it can. It may download programs. */
@@ -26,6 +25,7 @@ export function whyNoHosts(): string | undefined {
 
 /** Returns a message that explains why a machine with test hosts cannot run this day, or undefined if it can. */
 export function whyNotDay({ layout = {}, tools = [] }: Pick<Day, 'layout' | 'tools'>): string | undefined {
+  const previousCommit = previousCommitOf(layout)
   if (usesPreviousRelease(layout) && !hasCommit(previousCommit))
     return `This clone lacks the commit ${previousCommit} of the previous release.`
   const hasDelay = layout.delayMs !== undefined

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type Database, startDatabase } from './database.ts'
 import type { CommandResult, Host } from './host.ts'
 import { Instance, type ServiceName } from './instance.ts'
-import { type Layout, type ServerName, serverNamesOf, usesPreviousRelease } from './layout.ts'
+import { type Layout, previousCommitOf, type ServerName, serverNamesOf, usesPreviousRelease } from './layout.ts'
 import { Network } from './network.ts'
 import type { Order } from './order.ts'
 import type { Environment } from './program.ts'
@@ -162,7 +162,8 @@ export class Site implements AsyncDisposable {
 
   async #start(): Promise<void> {
     const { layout, network } = this
-    if (usesPreviousRelease(layout)) this.#oldest = checkOutPreviousRelease(join(network.folder, 'previous'))
+    if (usesPreviousRelease(layout))
+      this.#oldest = checkOutPreviousRelease(join(network.folder, 'previous'), previousCommitOf(layout))
     await this.#addHosts()
     this.secret = await this.desk.output([...this.#oldest.verdict, 'secret'], this.#oldest.env)
     writeFileSync(this.revokedFile, '')

@@ -1,5 +1,6 @@
 // The main faults and procedures again, on other sites and under other loads.
 import type { Day, Days } from '../day.ts'
+import { followsLeader, type Layout } from '../layout.ts'
 import type { LoadOptions } from '../load.ts'
 import { restartEachServer, transferRepeatedly } from '../procedures.ts'
 
@@ -18,11 +19,12 @@ function mainDays(prefix: string, settings: Partial<Day>): Days {
   return Object.fromEntries(Object.entries(main).map(([name, day]) => [`${prefix}-${name}`, { ...day, ...settings }]))
 }
 
-/** The promise needs this release on both sides. With the previous one, commits must only resume by themselves after a server has failed. */
-function mixedDays(prefix: string, layout: NonNullable<Day['layout']>): Days {
+/** If the services do not follow the leader, commits must only resume by themselves after a server has failed. */
+function mixedDays(prefix: string, layout: Layout): Days {
   const positions = { leader: 'c', orders: 'c', stock: 'b' } as const
+  const limit = followsLeader(layout) ? {} : { mayPause: 30_000 }
   return {
-    [`${prefix}-leader-down`]: { ...main['leader-down'], layout, positions, mayPause: 30_000 },
+    [`${prefix}-leader-down`]: { ...main['leader-down'], layout, positions, ...limit },
     [`${prefix}-rolling-restart`]: { ...main['rolling-restart'], layout },
     [`${prefix}-transfers`]: { ...main.transfers, layout },
   }
@@ -71,7 +73,13 @@ export const layoutDays: Days = {
   ...mixedDays('old-services', { hasPreviousServices: true }),
   ...mixedDays('old-servers', { previousServers: ['a', 'b', 'c'] }),
   ...mixedDays('one-old-server', { previousServers: ['a'] }),
+  ...mixedDays('v05-services', { release: '0.5.0', hasPreviousServices: true }),
+  ...mixedDays('v05-servers', { release: '0.5.0', previousServers: ['a', 'b', 'c'] }),
+  ...mixedDays('one-v05-server', { release: '0.5.0', previousServers: ['a'] }),
   'rolling-upgrade': { ...upgrade, layout: { previousServers: ['a', 'b', 'c'] } },
-  // The image of the previous release has another nats-server, so two versions of it form one cluster during the upgrade.
-  'rolling-upgrade-with-nats': { ...upgrade, layout: { previousServers: ['a', 'b', 'c'], previousNats: '2.10.27' } },
+  // The image of 0.5.0 has another nats-server, so two versions of it form one cluster during the upgrade.
+  'rolling-upgrade-with-nats': {
+    ...upgrade,
+    layout: { release: '0.5.0', previousServers: ['a', 'b', 'c'], previousNats: '2.10.27' },
+  },
 }

@@ -5,11 +5,11 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { chartFolder } from '../deploy/chart.ts'
+import { commits } from '../upgrade/released-sources.ts'
 import { ControlPlane, missingPrograms, patiently } from './control-plane.ts'
 import { Release } from './release.ts'
 
 const chart = process.env['CHART'] ?? chartFolder
-const commits = { '0.4.0': 'd049d837', '0.5.0': '41ad3b33' }
 const servers = ['--set', 'secret=verdict']
 const replicas = ['--set', 'nats.url=nats://nats']
 
@@ -180,6 +180,7 @@ describe.skipIf(missingPrograms.length > 0)('the chart on a control plane', { ti
     test.each([
       ['0.4.0', replicas],
       ['0.5.0', servers],
+      ['0.6.0', servers],
     ] as const)(
       'upgrades a release of %s safely while a pod is down, and can roll back to it',
       async (version, values) => {

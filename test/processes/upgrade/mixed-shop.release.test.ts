@@ -1,11 +1,10 @@
-/** The README's order in every combination of this version and the last release, while the servers are upgraded one by one. */
+/** The README's order in every combination of this version and an earlier release, while the servers are upgraded one by one. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { describe, expect, test } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
-import { previousCommit } from '../../hosts/release.ts'
 import { MixedShop, type Version, versions } from './mixed-shop.ts'
-import { hasCommit } from './released-sources.ts'
+import { commits, hasCommit, versionsWithServers } from './released-sources.ts'
 
 /** A message that one version waits for, and the other never sends, delays every order by at least this time. */
 const fallbackMs = 100
@@ -52,7 +51,7 @@ async function expectPromptOrders(shop: MixedShop): Promise<void> {
   expect(logged.filter((line) => !probeWarning.test(line))).toEqual([])
 }
 
-/** Waits until the new services use the short path for an order that follows a pause. Beside an old leader, they need its first announcement. */
+/** Waits until the new services use the short path for an order that follows a pause. Beside a leader of 0.5, they need its first announcement. */
 async function untilShortPath(shop: MixedShop, pauseMs = 500): Promise<void> {
   let hops: number | undefined
   for (let round = 0; round < maxRounds && hops !== shortPathHops; round += 1) {
@@ -62,10 +61,12 @@ async function untilShortPath(shop: MixedShop, pauseMs = 500): Promise<void> {
   expect(hops).toBe(shortPathHops)
 }
 
-describe.skipIf(whyNoNatsServer() !== undefined || !hasCommit(previousCommit))('beside the last release', () => {
+const cannotRun = whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])
+
+describe.skipIf(cannotRun).each(versionsWithServers)('beside release %s', (oldVersion) => {
   test('every mix of services and servers commits, without a warning or a delay', { timeout: 600_000 }, async () => {
     await using end = new AsyncDisposableStack()
-    const shop = await MixedShop.create(end)
+    const shop = await MixedShop.create(commits[oldVersion], end)
     await shop.fleet.start(shop.serverOf('old'))
     await Promise.all(versions.flatMap((version) => [shop.startOrders(version), shop.startStock(version)]))
     await expectPromptOrders(shop)

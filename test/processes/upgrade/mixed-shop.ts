@@ -1,4 +1,4 @@
-// The README's services and three servers as real processes on loopback, each of this version or of the last release.
+// The README's services and three servers as real processes on loopback, each of this version or of an earlier release.
 import { join } from 'node:path'
 import type { Receipt } from '@verdict/client'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
@@ -24,9 +24,9 @@ export class MixedShop {
   #lastId = 0
 
   /** Makes the databases and the tokens. No server or service runs until it is started. */
-  static async create(end: AsyncDisposableStack): Promise<MixedShop> {
+  static async create(oldCommit: string, end: AsyncDisposableStack): Promise<MixedShop> {
     const fleet = end.use(await Fleet.create('a', 'b', 'c'))
-    const shop = new MixedShop(fleet, end.use(await startPostgres()), end)
+    const shop = new MixedShop(fleet, end.use(await startPostgres()), oldCommit, end)
     for (const name of ['orders', 'stock-old', 'stock-new'] as const) {
       await query(shop.#postgres, `create database "${name}"`)
       await query({ url: shop.urlOf(name) }, 'create table book (id int primary key)')
@@ -35,11 +35,11 @@ export class MixedShop {
     return shop
   }
 
-  private constructor(fleet: Fleet, postgres: PostgresServer, end: AsyncDisposableStack) {
+  private constructor(fleet: Fleet, postgres: PostgresServer, oldCommit: string, end: AsyncDisposableStack) {
     this.fleet = fleet
     this.#postgres = postgres
     this.#end = end
-    this.#releases = { old: checkOutPreviousRelease(join(fleet.folder, 'old')), new: currentRelease }
+    this.#releases = { old: checkOutPreviousRelease(join(fleet.folder, 'old'), oldCommit), new: currentRelease }
   }
 
   urlOf(name: ServiceName): string {

@@ -1,12 +1,14 @@
-/** A replica and a service of this version beside the real code of the last release, which is read from the history of the repository. */
+/** A replica and a service of this version beside the real code of earlier releases, which is read from Git. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { type Half, startHalf } from './mixed-group.ts'
 import type { Commands } from './previous-release.ts'
-import { hasCommit, startRelease } from './released-sources.ts'
+import { commits, hasCommit, startRelease, versionsWithServers } from './released-sources.ts'
 import type { Name, Visit } from './visited-service.ts'
 
-const [version, commit] = ['0.5.0', '41ad3b33']
+const groups = versionsWithServers.flatMap((version) =>
+  (['old', 'new'] as const).map((leader) => [version, leader] as const),
+)
 
 const chains: readonly { readonly owner: Name; readonly path: readonly Name[] }[] = [
   { owner: 'new', path: ['old', 'new'] },
@@ -15,9 +17,10 @@ const chains: readonly { readonly owner: Name; readonly path: readonly Name[] }[
   { owner: 'old', path: ['new', 'old'] },
 ]
 
-describe.skipIf(!hasCommit(commit)).each(['old', 'new'] as const)(
-  `beside release ${version}, with the %s leader`,
-  (leader) => {
+describe.skipIf(!hasCommit(commits['0.5.0'])).each(groups)(
+  'beside release %s, with the %s leader',
+  (version, leader) => {
+    const commit = commits[version]
     const end = new AsyncDisposableStack()
     let services: Record<Name, Half>
 

@@ -11,9 +11,8 @@ import { type Environment, Program } from '../../hosts/program.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
 import { Fleet, type StartOptions } from '../server/servers.ts'
 import { BusyShop } from './busy-shop.ts'
-import { hasCommit } from './released-sources.ts'
+import { commits, hasCommit, versionsWithServers } from './released-sources.ts'
 
-const commits = { '0.4.0': 'd049d837', '0.5.0': '41ad3b33' }
 const options = { timeout: 900_000 }
 
 /** Runs a command of a release, and returns its output. */
@@ -41,13 +40,13 @@ async function upgradeAndRollBack(shop: BusyShop, old: Release, replaceGroup: (r
   await shop.replaceServices(currentRelease)
 }
 
-test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0']))(
-  'servers and services of 0.5.0 are upgraded and rolled back with their volumes, tokens and backups',
+test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).each(versionsWithServers)(
+  'servers and services of %s are upgraded and rolled back with their volumes, tokens and backups',
   options,
-  async () => {
+  async (oldVersion) => {
     await using end = new AsyncDisposableStack()
     const fleet = end.use(await Fleet.create('a', 'b', 'c'))
-    const old = checkOutPreviousRelease(join(fleet.folder, 'old'), commits['0.5.0'])
+    const old = checkOutPreviousRelease(join(fleet.folder, 'old'), commits[oldVersion])
     const backupsOf = (release: Release) => join(fleet.folder, release === old ? 'old-backups' : 'new-backups')
     const serverOf = (release: Release): StartOptions => ({
       program: release.verdict.slice(1),
@@ -75,7 +74,7 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0']))(
         await fleet.ready()
         await shop.expectOrders()
       }
-      await expectReplicas(operator, { version: release === old ? '0.5.0' : version })
+      await expectReplicas(operator, { version: release === old ? oldVersion : version })
       // A server that could not use its store would have joined again under a new id.
       expect(await identities()).toEqual(founded)
     })
@@ -89,7 +88,8 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0']))(
       for (const server of fleet.servers) server.wipe()
       const saved = readdirSync(backupsOf(writer)).filter((name) => /-a-\d+T\d+Z$/.test(name))
       // 0.5.0 can leave an incomplete backup when it stops, so its last one is not used.
-      const from = join(backupsOf(writer), saved.toSorted().at(writer === old ? -2 : -1) ?? 'no backup')
+      const newest = writer === old && oldVersion === '0.5.0' ? -2 : -1
+      const from = join(backupsOf(writer), saved.toSorted().at(newest) ?? 'no backup')
       const target = ['--folder', fleet.server('a').data, '--yes']
       await verdict(reader, {}, 'group', 'restore', 'a', '--from', from, ...target)
       await fleet.start({ ...serverOf(reader), args: [] })
