@@ -43,7 +43,9 @@ function makeProject(include: readonly string[]): void {
   writeFileSync('previous-code.txt', sources.map((file) => readFileSync(file, 'utf8')).join('\n'))
   for (const file of sources) writeFileSync(file, `export * from 'verdict/${file.split('/')[1]}'\n`)
   writeFileSync('packages/cli/src/main.ts', "import 'verdict/bin'\n")
-  writeFileSync('package.json', JSON.stringify({ private: true, type: 'module', dependencies }))
+  // pg-promise asks for exactly one version of this peer, and npm would refuse the catalog's version.
+  const overrides = { 'pg-query-stream': '$pg-query-stream' }
+  writeFileSync('package.json', JSON.stringify({ private: true, type: 'module', dependencies, overrides }))
   mkdirSync(join(root, '.tools'), { recursive: true })
   symlinkSync(join(root, '.tools'), '.tools')
   cpSync(import.meta.dirname, 'harness', { recursive: true })
