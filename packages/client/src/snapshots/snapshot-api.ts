@@ -15,7 +15,13 @@ import type { Registry, Transaction } from '../transaction-api.ts'
  * @since 0.4
  */
 export interface Snapshot<R extends Registry<R> = object> extends Pick<Transaction<R>, 'on' | 'local'> {
-  /** For each participant, what the backup tools of its database need to find this moment: docs/guides/snapshots.md. */
+  /**
+   * For each participant, what the backup tools of its database need to find this moment. It is empty for MySQL,
+   * MariaDB and LMDB. PostgreSQL has these fields:
+   * - `snapshot` is for `pg_dump --snapshot` or `SET TRANSACTION SNAPSHOT`, and is valid until the callback returns.
+   * - `server` is the server's start time in seconds since 1970, by which a tool can verify that it reads that server.
+   * - `lsn` is the position in the write-ahead log, for a point-in-time recovery, if the server reports it.
+   */
   readonly marks: Readonly<Record<string, Readonly<Record<string, string>>>>
 }
 
