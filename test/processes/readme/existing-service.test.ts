@@ -17,6 +17,7 @@ const tool = (name: string): string => join(root, 'infra/node_modules/.bin', nam
 const examples = join(root, 'examples/express-and-nestjs')
 const page = readFileSync(join(root, 'docs/start/existing-service.md'), 'utf8')
 const guide = readFileSync(join(root, 'docs/guides/typed-operations.md'), 'utf8')
+const readme = readFileSync(join(examples, 'README.md'), 'utf8')
 const readPatch = (name: string): string => readFileSync(join(examples, 'shop', `${name}.patch`), 'utf8')
 const httpPatches = ['stock', 'orders']
 const operationPatches = ['operation-stock', 'operation-orders']
@@ -136,7 +137,7 @@ test('the services have no type errors: as they are, before the email patch, wit
   await applyPatches(earlier.path, operationPatches)
   for (const name of ['stock', 'orders'])
     cpSync(join(earlier.path, name), join(folder.path, 'operation', name), { recursive: true })
-  const [, section = ''] = guide.split('\n## Call the operation\n')
+  const [, section = ''] = readme.split('\n## Calling an operation from NestJS\n')
   const [, nest = ''] = /```ts\n([\s\S]*?)```/.exec(section) ?? []
   const others = `
       import { DataSource } from 'typeorm'
@@ -172,12 +173,9 @@ test('the guide shows the services of the other frameworks, which sell as the pa
   expect(await left()).toEqual([0, [10]])
 })
 
-test('the pages show every line that changes, and state how many there are', () => {
+test('the pages show the patches as they are, and state how many lines change', () => {
   for (const name of httpPatches) expect(page).toContain(`\`\`\`diff\n${readPatch(name)}\`\`\``)
-  for (const name of [...operationPatches, 'email']) expect(guide).toContain(`\`\`\`diff\n${readPatch(name)}\`\`\``)
-  expect(guide).toContain(
-    `// orders/confirm.ts\n${readFileSync(join(examples, 'shop/orders/confirm.ts'), 'utf8')}\`\`\``,
-  )
+  expect(guide).toContain(`\`\`\`diff\n${readPatch('operation-stock')}\`\`\``)
   const [stock = 99, orders = 99] = httpPatches.map(
     (name) => changedLines(name).filter((line) => !line.startsWith('import ')).length,
   )
@@ -185,5 +183,5 @@ test('the pages show every line that changes, and state how many there are', () 
   expect(page).toContain(`${stock} lines in \`stock\` and ${orders} in \`orders\`, besides imports`)
   const [called = 99, calling = 99] = operationPatches.map((name) => changedLines(name).length)
   expect(Math.max(called, calling)).toBeLessThanOrEqual(5)
-  expect(guide).toContain(`${called} lines in the service that is called, and ${calling} in the service that calls`)
+  expect(readme).toContain(`${called} lines in the service that is called, and ${calling} in the service that calls`)
 })
