@@ -84,7 +84,8 @@ test('the commands for replicas make a group, add users, update, save, replace a
   const [, replaced] = /^(n2-\w{7}) +(?:follower|leader)/m.exec(await sh('docker compose exec n3 verdict status')) ?? []
   expect(replaced).toBeDefined()
 
-  await sh(shown(page, 'compose: move'))
+  const ownNats = readFileSync(join(import.meta.dirname, '../../../docs/operate/own-nats.md'), 'utf8')
+  await sh(shown(ownNats, 'compose: move'))
   expect(mayFound(readSecrets(engine.variables()['VERDICT_SECRET']), Date.now())).toBe(false)
   expect(await connectFromHost(engine)).toBe(group)
   expect((await fleet.server('n1').status()).voters?.toSorted()).toEqual(['n1', replaced, 'n3'])
