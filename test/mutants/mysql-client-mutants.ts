@@ -22,6 +22,18 @@ function skipped(what: string, code: string, replacement: string, name: string):
 
 /** The rules for TLS, repeated statements, the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
 export const mysqlClientMutants: readonly Mutant[] = [
+  mutant(
+    'strict ignores an inner READ COMMITTED on MySQL',
+    'if (lowers) ',
+    'if (false) ',
+    'the option strict alone gives READ COMMITTED to the first transaction',
+  ),
+  mutant(
+    'a lowered MySQL branch reads without locks',
+    'this.#isLowered && transaction?.keepsView',
+    'false',
+    'the option strict alone locks what a later REPEATABLE READ transaction reads',
+  ),
   skipped(
     'the code that the service has put above its pool',
     'substitutes.has(method) ||',

@@ -17,6 +17,48 @@ function customCallRule(fault: string, code: string, replacement: string, name: 
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
   rule(
+    'strict ignores an inner READ COMMITTED',
+    ' || lowers || ',
+    ' || ',
+    'gives READ COMMITTED to the first inner transaction',
+  ),
+  rule(
+    'a lowered branch reads without locks',
+    'return this.#withoutView.has(transaction)',
+    'return false',
+    'locks the rows that are read after a later begin',
+  ),
+  rule(
+    'a statement commits after its query_timeout',
+    'this.#shared.refuse(new BranchMisuseError(message), true)',
+    '',
+    'gets the error of pg after query_timeout',
+  ),
+  rule(
+    "RESET ALL removes another client's tenant",
+    ' || this.#checks.skipsReset(client)',
+    '',
+    'does not reset the settings of another client',
+  ),
+  rule(
+    'a client continues after a skipped RESET ALL',
+    'this.#notReset.add(client)',
+    'void 0',
+    'is refused if it continues with a setting that it could not reset',
+  ),
+  rule(
+    "RESET ALL removes the operation's tenant",
+    'this.#kept?.add(name)',
+    'void 0',
+    'removes its settings with reset all',
+  ),
+  rule(
+    "a function's local setting lasts without a warning",
+    'checkFunctionSettings(this.#connection, facts)',
+    'undefined',
+    'lasts, and causes a warning',
+  ),
+  rule(
     'an inner transaction runs at a higher isolation level than it asks for',
     'else this.#shared.check(otherIsolation(requested, level))',
     '',

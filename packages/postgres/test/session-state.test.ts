@@ -17,7 +17,7 @@ import { Wire } from './wire.ts'
 let testDb: TestDatabase
 let warned: string[]
 const make = (options: object) => postgres({ connectionString: testDb.server.url, db: (pool) => pool, ...options })
-let resources: Record<'strict' | 'default' | 'savepoints', ReturnType<typeof make>>
+let resources: Record<'strict' | 'default' | 'savepoints' | 'parts', ReturnType<typeof make>>
 
 beforeAll(async () => {
   testDb = await TestDatabase.make()
@@ -41,10 +41,20 @@ beforeAll(async () => {
     create function locked() returns void language plpgsql as $$ begin perform take(1); perform give(1); end $$;
     create function in_utc() returns void language plpgsql as $$ begin set local time zone 'Asia/Tokyo'; end $$;
     create function quietly() returns void security definer language plpgsql as $$ begin set local session_replication_role = replica; end $$;
+    create function with_clause() returns void language sql set app.tenant = '' as $$ select enter('ann') $$;
+    create function tidy() returns void language sql as $$ select enter('ann'); select enter('') $$;
     create table invoice (id int);
     create function audit() returns trigger language plpgsql as $$ begin insert into audit values (current_setting('app.tenant')); return null; end $$;
     create constraint trigger audit after insert on invoice initially deferred for each row execute function audit()`)
-  resources = { strict: make({ strict: true }), default: make({}), savepoints: make({ statementSavepoints: true }) }
+  resources = {
+    strict: make({ strict: true }),
+    default: make({}),
+    savepoints: make({ statementSavepoints: true }),
+    parts: make({
+      strict: true,
+      connectionString: `${testDb.server.url}?options=${encodeURIComponent('-c default_transaction_isolation=repeatable\\ read')}`,
+    }),
+  }
   markAsOfService(resources.strict)
   for (const resource of Object.values(resources)) await resource.start({ participant: payments })
   const note = (difference: unknown) => void warned.push((difference as { problem: string }).problem)
@@ -393,7 +403,7 @@ describe.each(['strict', 'default'] as const)('in %s mode, a query that two clie
 
   test.each([
     ['neither has settings', ['select hold(7)', read]],
-    ['both run the same hook', ["select stay('ann')", "select choose('app.user', 'bob')", "set app.step = '1'", read]],
+    ['both run the same hook', ["select stay('ann')", "select choose('app.owner', 'bob')", "set app.step = '1'", read]],
   ])('runs without a warning if %s', async (_, steps) => {
     const { pool, run, commit } = await open(mode)
     await run(...steps)
@@ -599,9 +609,9 @@ describe('the interface of a client', () => {
     const { client } = await open()
     const statement = new (class {
       text = 'select 1'
-      query_timeout = 1
+      rows = 1
     })()
-    await expect(client.query(statement)).rejects.toThrow(/has the option query_timeout/)
+    await expect(client.query(statement)).rejects.toThrow(/has the option rows/)
   })
 
   test('a client gets the notices of its statements', async () => {
@@ -611,5 +621,138 @@ describe('the interface of a client', () => {
     await Promise.all([run("do $$ begin raise notice 'own'; end $$"), run('select 1')])
     await pool.query("do $$ begin raise notice 'other'; end $$")
     expect(notices).toEqual(['own'])
+  })
+})
+
+describe('the option strict, on a pool at REPEATABLE READ', () => {
+  const lower = ['begin isolation level read committed', 'select from account']
+  const lockFromOutside = () => testDb.sql("select from account where id = 'a1' for update nowait")
+
+  test('gives READ COMMITTED to the first inner transaction', async () => {
+    const { run } = await open('parts')
+    expect(await run(...lower, 'show transaction_isolation')).toBe('read committed')
+    expect([warned, await lockFromOutside()]).toEqual([[], [{}]])
+  })
+
+  test.each(['begin', 'begin isolation level repeatable read'])(
+    'locks the rows that are read after a later %s',
+    async (begin) => {
+      const { run, commit } = await open('parts')
+      await run(...lower, 'commit', begin, 'select sum(cents) from account', [
+        'select cents from account where id = $1;',
+        ['a1'],
+      ])
+      await expect(lockFromOutside()).rejects.toMatchObject({ code: '55P03' })
+      await run(debit, 'commit')
+      expect([await commit(), warned]).toEqual(['committed', [expect.stringContaining('asks for the isolation')]])
+    },
+  )
+
+  test('never lowers SERIALIZABLE', async () => {
+    const { run } = await open('parts')
+    expect(await run('set transaction isolation level serializable', ...lower, 'show transaction_isolation')).toBe(
+      'serializable',
+    )
+  })
+})
+
+describe('a local setting outside of inner transactions', () => {
+  test.each([
+    ["select enter('ann')", 'The SQL function enter set app.tenant'],
+    ["select pass('ann')", 'The SQL function enter set app.tenant'],
+    ['select commented()', 'The SQL function commented set app.tenant'],
+    ["select enter_any('tenant')", 'The SQL function enter_any set a setting with a computed name'],
+    ["with flag as (select set_config('app.tenant', 'ann', true)) select from flag, account", 'set app.tenant'],
+  ])('lasts, and causes a warning: %s', async (text, warning) => {
+    const { run, commit } = await open()
+    expect(await run(text, 'select tenant()')).toMatch(/ann|on/)
+    expect([await commit(), warned]).toEqual(['committed', [expect.stringContaining(warning)]])
+  })
+
+  test.each([
+    [['begin', "select enter('ann')", 'commit']],
+    [['select with_clause()']],
+    [['select tidy()']],
+    [["select stay('ann')"]],
+    [["select set_config('app.tenant', 'ann', true)"]],
+  ])('causes no warning if it has ended or is meant to last: %j', async (steps) => {
+    await (await open()).run(...steps)
+    expect(warned).toEqual([])
+  })
+})
+
+describe('a client that sets up its session', () => {
+  test.each(["'a;b'", '$x$a;b$x$', "E'a\\x3bb' /* ; */"])(
+    'may send several settings in one text: %s',
+    async (value) => {
+      const { client, run, commit } = await open()
+      const results = await client.query(
+        `reset all; set time zone 'Asia/Tokyo'; -- it's; fine\n set app.tenant = ${value}; -- end`,
+      )
+      expect(results).toMatchObject([{ command: 'RESET' }, { command: 'SET' }, { command: 'SET' }])
+      expect([await run('select tenant()'), await run('show timezone'), await commit()]).toEqual([
+        'a;b',
+        'Asia/Tokyo',
+        'committed',
+      ])
+    },
+  )
+
+  test('may begin a transaction with local settings in one text', async () => {
+    const { run, client } = await open()
+    await client.query("begin; set local app.tenant = 'ann'")
+    expect([await run('select tenant()'), await run('commit', 'select tenant()')]).toEqual(['ann', ''])
+  })
+
+  test.each(['commit', debit, "set local app.tenant = 'ann'"])('cannot add %s to such a text', async (text) => {
+    await expect((await open()).run(`set app.owner = 'bob'; ${text}`)).rejects.toThrow('multiple commands')
+  })
+
+  test.each(['reset all', 'discard all'])(
+    'removes its settings with %s, and keeps those of the branch',
+    async (command) => {
+      const { branch, run, commit } = await open('strict', 1_234)
+      await branch.session.sql.query("/* operation */ set app.owner = 'bob'")
+      await run(
+        "select stay('ann')",
+        'set role clerk',
+        'set session characteristics as transaction read only',
+        command,
+        debit,
+      )
+      const state =
+        "select array[tenant(), current_setting('app.owner'), current_setting('lock_timeout'), current_user::text]"
+      expect(await run(state)).toEqual(['', 'bob', '1234ms', command === 'reset all' ? 'clerk' : 'postgres'])
+      expect(await commit()).toBe('committed')
+    },
+  )
+
+  test('does not reset the settings of another client', async () => {
+    const { pool, run, commit } = await open()
+    await run("set app.tenant = 'ann'")
+    const guest = await pool.connect()
+    await guest.query('reset all')
+    guest.release()
+    expect([await run('select tenant()'), await commit()]).toEqual(['ann', 'committed'])
+  })
+
+  test('is refused if it continues with a setting that it could not reset', async () => {
+    const { pool, run, commit } = await open()
+    await run("set app.tenant = 'ann'")
+    const guest = await pool.connect()
+    for (const text of ["set app.tenant = 'ann'", 'reset all', debit]) await guest.query(text)
+    expect(await commit()).toContain('another client had changed settings')
+  })
+
+  test('gets the error of pg after query_timeout, and the statement never commits', async () => {
+    const other = await open()
+    await other.run(debit)
+    const { client, run, commit } = await open()
+    await expect(client.query({ text: debit, query_timeout: 20 } as pg.QueryConfig)).rejects.toThrow(
+      'Query read timeout',
+    )
+    await other.branch.rollback()
+    await run('select 1')
+    expect(await commit()).toContain('exceeded its query_timeout')
   })
 })

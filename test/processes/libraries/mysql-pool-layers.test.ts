@@ -8,6 +8,7 @@ import { Connection, createPool, type Pool, type PoolConnection, type PoolOption
 import type { Pool as PromisePool, RowDataPacket } from 'mysql2/promise'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { proxies } from './proxies.ts'
 
 // Code that a service has put above its pool of mysql2 gives the same result in a transaction as outside, and an abort undoes its writes.
 
@@ -219,6 +220,34 @@ describe.each([
       const early = when === 'before' ? layer(pool, promises) : undefined
       await start(promises)
       await expectSameAsOutside(early ?? layer(pool, promises))
+    })
+  })
+
+  describe.each(['callbacks', 'promises'])('a pool with %s', (style) => {
+    const send = style === 'promises' ? byPromise : byCallback
+
+    test.each(Object.entries(proxies))('works behind a Proxy that %s', async (_, around) => {
+      let calls = 0
+      const pool = around(style === 'promises' ? create().promise() : create(), () => calls++)
+      await start(pool)
+      await expectSameAsOutside((text) => send(pool, text))
+      expect(calls).toBe(6)
+    })
+
+    test('commits the log that a wrapper writes without waiting', async () => {
+      const pool = style === 'promises' ? create().promise() : create()
+      replace(pool, 'query', (query) => (text: string, callback?: Method) => {
+        const below = { query: query.bind(pool) }
+        const log = (): void => void send(below, insert).catch(() => undefined)
+        if (callback === undefined) return call(below, 'query', text).finally(log)
+        return below.query(text, (...results: readonly unknown[]) => {
+          callback(...results)
+          log()
+        })
+      })
+      await start(pool)
+      await inTransaction(() => send(pool, read).then(() => send(pool, insert)))
+      expect(await countRows()).toBe(3)
     })
   })
 

@@ -1,13 +1,17 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { outside } from '@verdict/client'
+import { connect, outside } from '@verdict/client'
+import { defineParticipant } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
+import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { z } from 'zod'
 import { copyOf } from '../../../packages/postgres/test/copies.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
-import { type Places, startPlaces } from './five-places.ts'
+import { type Places, places, startPlaces } from './five-places.ts'
+import { proxies } from './proxies.ts'
 
 // Code that a service has put above its pool of pg runs in a transaction as it does outside.
 
@@ -341,5 +345,100 @@ describe('a pool of pg with custom code', () => {
     const real = poolOf()
     const imitation = { options: real.options, connect: real.connect.bind(real), query: real.query.bind(real) }
     await expectSameAsOutside(await start(imitation as pg.Pool), byQuery(imitation))
+  })
+})
+
+describe('a wrapper that changes no result', () => {
+  const onCheckout = (...texts: readonly string[]): pg.Pool =>
+    poolOf(
+      preparing(async (client) => {
+        for (const text of texts) await client.query(text)
+        return client
+      }),
+    )
+  const onQuery = (
+    wrapper: (query: (statement: unknown) => Promise<unknown>, text: string) => unknown,
+    pool = poolOf(),
+  ): pg.Pool => {
+    wrap(pool, 'query', (query) => (text: string) => wrapper(query as Send as never, text))
+    return pool
+  }
+  const logging: Parameters<typeof onQuery>[0] = (query, text) =>
+    query(text).finally(() => void query("insert into note values ('log')").catch(() => undefined))
+  const timeout = "set statement_timeout = '20s'"
+
+  test.for<[string, () => pg.Pool, number]>([
+    ['sends two settings in one text', () => onCheckout(`${timeout}; set time zone 'UTC'`), 0],
+    ['resets and then sets', () => onCheckout('reset all', timeout), 0],
+    ['discards and then sets', () => onCheckout('discard all', timeout), 0],
+    ['resets in a listener', () => onCheckout(timeout).on('release', (_, client) => void client.query('reset all')), 0],
+    ['adds query_timeout', () => onQuery((query, text) => query({ text, query_timeout: 60_000, label: 'x' })), 0],
+    ['logs to a table without waiting', () => onQuery(logging), 4],
+    ['logs through a custom checkout', () => onQuery(logging, onCheckout('reset all', timeout)), 4],
+  ])('commits if it %s', async ([, create, logs]) => {
+    const pool = create()
+    const run = await start(pool)
+    for (const place of places) {
+      const { outcome } = await run(place, async () => {
+        await Promise.all([pool.query(read), pool.query(read)])
+        await pool.query(insert)
+        if (place === 'operation') pool.query(read).catch(() => undefined)
+        else await pool.query(read)
+      })
+      expect([place, outcome]).toEqual([place, 'committed'])
+    }
+    expect(await notes()).toHaveLength(places.length * (1 + logs))
+  })
+
+  test('leaves the isolation level open by a health check', async () => {
+    const seen: unknown[] = []
+    const pool = poolOf(
+      preparing((client) =>
+        client
+          .query(read)
+          .then(({ rows }) => seen.push(rows))
+          .then(() => client),
+      ),
+    )
+    const run = await start(pool)
+    const { outcome } = await run('operation', async () => {
+      const client = await pool.connect()
+      for (const text of ['begin isolation level serializable', insert, 'commit']) await client.query(text)
+      client.release()
+    })
+    expect([outcome, seen]).toEqual(['committed', [[{ one: 1 }]]])
+  })
+
+  test('does not fail a read-only operation by logging to a table', async () => {
+    const pool = onQuery(logging)
+    const look = { readOnly: true, input: z.void(), run: () => byQuery(pool)(read).then(() => byQuery(pool)(read)) }
+    const shop = defineParticipant({ name: 'shop', resource: postgres(pool, { strict: true }), operations: { look } })
+    await using verdict = await startInProcess({ participants: { shop } })
+    await using client = await connect<{ shop: typeof shop }>({ world: verdict.world, owner: 'test' })
+    expect(await client.transaction((tx) => tx.on('shop').look())).toMatchObject({ value: [{ one: 1 }] })
+  })
+})
+
+describe('a Proxy around a pool of pg', () => {
+  test.for(Object.entries(proxies))('runs once for each query if it %s', async ([, around]) => {
+    let calls = 0
+    const pool = around(poolOf(), () => calls++)
+    await expectSameAsOutside(await start(pool), byQuery(pool))
+    expect(calls).toBe(6)
+  })
+
+  test.for([true, false])('chooses the tenant of pool.query in connect (the Proxy is passed: %s)', async (isPassed) => {
+    const real = poolOf()
+    const connect = (callback: Callback): void =>
+      real.connect((_, client, done) =>
+        client?.query('set search_path = acme', (error) => callback(error, client, done)),
+      )
+    const pool = new Proxy(real, { get: (target, name) => (name === 'connect' ? connect : Reflect.get(target, name)) })
+    const run = await start(isPassed ? pool : real)
+    const seen: unknown[] = []
+    const look = async (): Promise<unknown> => seen.push((await pool.query('show search_path')).rows[0].search_path)
+    await look()
+    await run('operation', look)
+    expect(seen).toEqual(['acme', 'acme'])
   })
 })

@@ -1,3 +1,5 @@
+import { behindProxy } from '@verdict/sql'
+
 export type Method = (...args: readonly unknown[]) => unknown
 
 /** Methods of Verdict that have only the driver's own method below them. */
@@ -12,7 +14,7 @@ export function firstOwnerOf(object: object, name: string): object {
 /** Whether a call of this method runs no code of the service: neither a subclass nor a wrapper has replaced it. */
 export function isUnchanged(object: object, name: string): boolean {
   const method: Method = Reflect.get(object, name)
-  return substitutes.has(method) || method === Reflect.get(firstOwnerOf(object, name), name)
+  return substitutes.has(method) || method === Reflect.get(firstOwnerOf(behindProxy(object), name), name)
 }
 
 /** Notes that Verdict has just replaced a method that was unchanged, so that it still counts as unchanged. */

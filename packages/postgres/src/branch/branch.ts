@@ -122,7 +122,13 @@ export class PostgresBranch implements OpenBranch<{ readonly sql: Sql }>, CallBr
     const { participant, id, lockTimeoutMs } = context
     const tag = id && new SessionTag(() => tagSession(connection, participant, id), lockTimeoutMs)
     const lockMonitor = new LockMonitor(context.locks, lockTimeoutMs, context.activity)
-    this.#sql = new BranchSession(connection, context.sharing, lockMonitor, tag, id)
+    this.#sql = new BranchSession(
+      connection,
+      { ...context.sharing, isReadOnly: context.readOnly },
+      lockMonitor,
+      tag,
+      id,
+    )
     this.#end = new BranchEnd({
       close: () => this.#sql.end(),
       destroy: () => connection.destroy(),

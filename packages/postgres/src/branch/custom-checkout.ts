@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { QueryResult } from '../connection/connection.ts'
 
 interface CustomCheckout {
   hasReachedBranch: boolean
@@ -8,10 +9,18 @@ interface CustomCheckout {
 /** A call, in a transaction, of a `connect` that the service has put above its pool. */
 export const customCheckout: AsyncLocalStorage<CustomCheckout> = new AsyncLocalStorage()
 
-const cleanups = /^\s*(discard\s+all|reset\s+all|rollback)\s*;?\s*$/i
+/** Whether a custom `connect` is rolling back what the previous user of the connection may have left open. */
+export function isCleanupOfCheckout(text: string): boolean {
+  return customCheckout.getStore()?.isOver === false && /^\s*rollback\s*;?\s*$/i.test(text)
+}
 
-/** The command, if a custom `connect` is removing what the previous user of the connection may have left behind. */
-export function cleanupOfCheckout(text: string): 'DISCARD' | 'RESET' | 'ROLLBACK' | undefined {
-  if (customCheckout.getStore()?.isOver !== false) return undefined
-  return cleanups.exec(text)?.[1]?.split(/\s/)[0]?.toUpperCase() as ReturnType<typeof cleanupOfCheckout>
+/**
+ * The result of SELECT 1, if a custom `connect` is checking its connection with it. Any query would fix the isolation
+ * level of the branch, which the caller of `connect` may be about to choose.
+ */
+export function resultOfHealthCheck(text: string): QueryResult<object> | undefined {
+  const found = customCheckout.getStore()?.isOver === false && /^\s*select\s+1(?:\s+as\s+(\w+))?\s*;?\s*$/i.exec(text)
+  if (!found) return undefined
+  const name = found[1]?.toLowerCase() ?? '?column?'
+  return Object.assign({ command: 'SELECT', rowCount: 1, rows: [{ [name]: 1 }] }, { fields: [{ name }] })
 }

@@ -12,6 +12,8 @@ export interface FunctionFacts {
   readonly takesTransactionLock: boolean
   /** The source of those that change settings. Null if none does. */
   readonly settingSource: string | null
+  /** The same by the names of the functions. */
+  readonly setters: Readonly<Record<string, string>> | null
   /** The present values of the settings that this source names. */
   readonly settings: Readonly<Record<string, string | null>> | null
 }
@@ -35,7 +37,7 @@ const selectFacts = String.raw`
       )) offset 0
     ) as next
   ), setters as (
-    select source from called
+    select proname, source from called
     where oid >= 16384 and source ~* '\mset_config\M|([;''(]"?|\$\w*\$|^|\m(begin|then|else|loop))(\s|--[^\n]*\n|/\*([^*]|\*+[^*/])*\*+/)*(re)?set\M'
   )
   select exists (select from called where writes) as "mayWrite",
@@ -43,6 +45,7 @@ const selectFacts = String.raw`
     exists (select from called where proname ~ '^pg_advisory_unlock') as "releasesSessionLock",
     exists (select from called where proname ~ '^pg_(try_)?advisory_xact_lock') as "takesTransactionLock",
     (select string_agg(source, E';\n') from setters) as "settingSource",
+    (select jsonb_object_agg(proname, source) from (select proname, string_agg(source, E';\n') as source from setters group by 1) as named) as setters,
     (select jsonb_object_agg(name, current_setting(name, true)) from setters, unnest($2::text[] || array(
       select lower(replace(found[1], '"', '')) from regexp_matches(source, '(?:set_config"?\s*\(\s*''|\mset\s+local\s+)([\w."]+)', 'gi') as found
     )) as name) as settings`

@@ -9,6 +9,7 @@ import {
   BranchMisuseError,
   copyValues,
   endsTransaction,
+  isInCustomMethod,
   isStoreError,
   type LockMonitor,
   Savepoints,
@@ -25,8 +26,10 @@ import { sqlStates } from '../connection/error-reason.ts'
 import type { ExtendedQuery, ExtendedResult } from '../connection/extended-query.ts'
 import { causeOf, isServerError, severalStatements, sqlState } from '../connection/server-error.ts'
 import { type ClientSession, clientOf } from './branch-client.ts'
-import { cleanupOfCheckout } from './custom-checkout.ts'
+import { isCleanupOfCheckout, resultOfHealthCheck } from './custom-checkout.ts'
+import { type ResetCommand, resetCommand } from './session-reset.ts'
 import { SessionState } from './session-state.ts'
+import { splitSettings } from './several-statements.ts'
 import { SharingChecks } from './sharing-checks.ts'
 import {
   beginsTransaction,
@@ -34,11 +37,13 @@ import {
   functionsIn,
   hasSeveralStatements,
   labelOf,
+  lockingQueryFor,
   readsNothing,
   readsTypes,
   savepointCommand,
   setsTransaction,
   transactionCommand,
+  writesOrLocks,
 } from './statement.ts'
 import { done, Subtransactions } from './subtransactions.ts'
 
@@ -77,6 +82,9 @@ const writingCommands: ReadonlySet<string | null> = new Set(['INSERT', 'UPDATE',
 // DO block.
 const effectiveCommands: ReadonlySet<string | null> = new Set(['NOTIFY', 'LOCK', 'DO'])
 
+/** The SQLSTATE classes of an unsupported lock, a read-only transaction and a missing privilege. */
+const cannotLock = /^(?:0A|25|42)/
+
 const startTimeoutMs = 2_000 // Prisma's engine is loaded in a tenth of that, once in a process
 
 const internalNames = /^verdict_/ // of Verdict's statements on the same connection
@@ -91,6 +99,8 @@ type VerifyResult = <T>(answer: Promise<T>) => Promise<T>
 export interface SessionOptions extends SharingOptions {
   /** The option `statementSavepoints` of the resource. */
   readonly hasStatementSavepoints: boolean
+  /** Whether the branch is declared read-only. */
+  readonly isReadOnly?: boolean
 }
 
 /** The session of one branch. It forwards statements, and records what `prepare` has to know about them. */
@@ -107,6 +117,7 @@ export class BranchSession implements Sql, ClientSession {
   readonly #checks: SharingChecks
   readonly #state: SessionState
   readonly #containsFailures: boolean
+  readonly #isReadOnly: boolean
   #isLent = false
   /** The operation that a library object was created for, until its first statement. */
   #borrower: Borrower | undefined
@@ -133,6 +144,7 @@ export class BranchSession implements Sql, ClientSession {
     this.#checks = new SharingChecks(this.#shared)
     this.#state = new SessionState(connection, this.#shared)
     this.#containsFailures = sharing.hasStatementSavepoints
+    this.#isReadOnly = sharing.isReadOnly === true
     this.#lockMonitor = lockMonitor
     this.#tag = tag
     this.#id = id
@@ -294,12 +306,18 @@ export class BranchSession implements Sql, ClientSession {
     const text = config.text ?? this.#connection.textOf(nameOf(config)) ?? ''
     const client = library?.client
     const copied = copyValues(values ?? config.values)
+    const isPlainText = !copied?.length && !config.name && !('submit' in config)
+    const parts = isPlainText ? splitSettings(text, this.#savepoints.isInTransaction(client)) : undefined
     const run = (sender: object | undefined): Promise<SqlResult<Row>> => {
-      const send = (turnOf: object | undefined): Promise<unknown> => this.#query(config, copied, text, client, turnOf)
-      const answer = this.#shared.run(sender, send, beginsTransaction(text))
+      const runOne = (one: Statement, sql: string): Promise<unknown> =>
+        this.#shared.run(sender, (turnOf) => this.#query(one, copied, sql, client, turnOf), beginsTransaction(sql))
+      const answer = parts
+        ? Promise.all(parts.map((part) => runOne({ ...config, text: part }, part)))
+        : runOne(config, text)
       return (library ? this.#noted(answer) : answer) as Promise<SqlResult<Row>>
     }
-    if (this.#shared.isListener(client)) {
+    // The operation cannot await a listener, or the reset that a wrapper sends when it takes a client back.
+    if (this.#shared.isListener(client) || (client && resetCommand(text))) {
       const answer = run(client)
       answer.catch(() => undefined) // the branch knows what has failed in it
       return answer
@@ -437,14 +455,46 @@ export class BranchSession implements Sql, ClientSession {
     // The branch has been rolled back. An error here would replace the one that the code is handling.
     if (this.#ended && client && transactionCommand(text) === 'ROLLBACK' && !hasSeveralStatements(text))
       return done('ROLLBACK')
+    const reset = client && !this.#savepoints.isInTransaction(client) ? resetCommand(text) : undefined
+    const resetting = client && reset && this.#reset(reset, turnOf ?? client)
+    if (resetting) return await resetting
     this.#refuseIfEnded(text)
+    const health = this.#hasReadView || statement.rowMode ? undefined : resultOfHealthCheck(text)
+    if (health) return health
     const unknown = unknownOption(statement)
     if (unknown !== undefined) {
       throw new BranchMisuseError(
-        `A statement has the option ${unknown}, which is not supported in a transaction: expected text, values, name, rowMode or types.`,
+        `A statement has the option ${unknown}, which is not supported in a transaction: expected text, values, name, rowMode, types or query_timeout.`,
       )
     }
-    return await this.#run(sentOf(statement, values), text, client, turnOf)
+    const answer = this.#run(sentOf(statement, values), text, client, turnOf)
+    const timeoutMs = Number(Reflect.get(statement, 'query_timeout'))
+    return await (timeoutMs > 0 ? this.#limit(answer, timeoutMs, text) : answer)
+  }
+
+  /** Applies `query_timeout`. The caller believes that the statement has failed, so the branch must not commit it. */
+  #limit<T>(answer: Promise<T>, timeoutMs: number, text: string): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const timer = timers.setTimeout(() => {
+        const message = `«${labelOf(text)}» exceeded its query_timeout of ${timeoutMs} ms and may still take effect, so the transaction cannot commit. Retry the whole transaction.`
+        this.#shared.refuse(new BranchMisuseError(message), true)
+        reject(new Error('Query read timeout')) // applications compare this message of `pg`
+      }, timeoutMs)
+      void answer.then(resolve, reject).finally(() => timers.clearTimeout(timer))
+    })
+  }
+
+  /** Handles RESET ALL or DISCARD ALL of a client. Undefined if the server must get the command, which refuses the branch. */
+  #reset(command: ResetCommand, client: object): Promise<QueryResult<object>> | undefined {
+    const { reset } = this.#state
+    const isPointless = this.#ended || this.#failure !== undefined || !reset.isNeeded
+    if (isPointless || this.#checks.skipsReset(client)) return Promise.resolve(done(command))
+    const { role, proxied } = this.#connection
+    const statement = reset.statementFor(command, role)
+    if (statement === undefined) return undefined
+    this.#hasReadView = true
+    const sending = this.#connection.script([statement, ...(proxied ? [proxied.settings] : [])])
+    return Promise.all([sending, this.#state.refresh()]).then(() => done(command))
   }
 
   /**
@@ -462,9 +512,8 @@ export class BranchSession implements Sql, ClientSession {
     const control = transactionCommand(text)
     const transaction = client && this.#savepoints.find(client)
     const setsModes = (this.#verify !== undefined || transaction !== undefined) && setsTransaction(text)
-    // A new client has no transaction to roll back, and an unchanged session has nothing to reset. On the server these commands would end the branch.
-    const cleanup = transaction === undefined ? cleanupOfCheckout(text) : undefined
-    if (cleanup === 'ROLLBACK' || (cleanup !== undefined && !this.#state.isChanged)) return done(cleanup)
+    // A new client has no transaction to roll back. On the server the command would end the branch.
+    if (transaction === undefined && isCleanupOfCheckout(text)) return done('ROLLBACK')
     // The branch handles these commands itself, and would lose the rest of the text.
     if (client && (control !== undefined || setsModes) && hasSeveralStatements(text)) {
       throw new BranchMisuseError(severalStatements)
@@ -505,9 +554,23 @@ export class BranchSession implements Sql, ClientSession {
       this.#inner.applyModes(client, text)
     }
     this.#savepoints.use(client)
-    return await this.#state.watch({ text, values, client, transaction }, () =>
+    const locking = transaction && this.#inner.lacksReadView(transaction) && this.#lockRows(statement, text)
+    const answer = this.#state.watch({ text, values, client, transaction }, () =>
       this.#sendContained(statement, text, client ?? turnOf),
     )
+    return locking ? (await Promise.all([answer, locking]))[0] : await answer
+  }
+
+  /** Keeps other transactions from changing the rows of a read. The server cannot lock every read, such as a sum. */
+  async #lockRows(statement: Statement | ExtendedQuery, read: string): Promise<void> {
+    const text = lockingQueryFor(read)
+    if (text === undefined) return
+    const locking = 'oids' in statement ? { ...statement, text } : { text, values: statement.values ?? [] }
+    try {
+      await this.#connection.contain(() => unseen(() => this.#send(locking, read, true)))
+    } catch (error) {
+      if (!cannotLock.test(sqlState(error) ?? '')) throw error
+    }
   }
 
   /** Gives a single statement its own savepoint, if it may fail alone or must not write. On a pool it would be a transaction by itself. */
@@ -517,7 +580,13 @@ export class BranchSession implements Sql, ClientSession {
     client: object | undefined,
   ): Promise<QueryResult<object>> {
     const isReadOnly = this.#state.isReadOnlyFor(client)
-    if (!(this.#containsFailures || isReadOnly) || readsNothing(text) || this.#savepoints.isInTransaction(client))
+    // A wrapper that logs to a table must not fail a branch that cannot write.
+    const isFutile = (this.#isReadOnly || this.#state.isSnapshot) && isInCustomMethod() && writesOrLocks(text)
+    if (
+      !(this.#containsFailures || isReadOnly || isFutile) ||
+      readsNothing(text) ||
+      this.#savepoints.isInTransaction(client)
+    )
       return this.#send(statement, text)
     const modes = isReadOnly ? this.#inner.readOnlyCommands() : []
     return this.#connection.contain(() => this.#send(statement, text, true), modes)
@@ -574,14 +643,22 @@ export class BranchSession implements Sql, ClientSession {
 export const cursorsUnsupported =
   'Cursors and streams are not supported in a Verdict transaction, except pg-cursor and pg-query-stream on a client of pg. Read all rows at once, or in batches with LIMIT.'
 
-const options: ReadonlySet<string> = new Set(['text', 'values', 'name', 'rowMode', 'types', 'queryMode'])
+const options: ReadonlySet<string> = new Set([
+  'text',
+  'values',
+  'name',
+  'rowMode',
+  'types',
+  'queryMode',
+  'query_timeout',
+])
 
 /** The other options that `pg` reads. */
-const unsupportedOptions = ['binary', 'callback', 'portal', 'query_timeout', 'rows']
+const unsupportedOptions = ['binary', 'callback', 'portal', 'rows']
 
-/** An option of a statement that would have no effect. Objects of template libraries have other fields, which `pg` ignores as well. */
+/** An option of a statement that would have no effect. Objects of template libraries and wrappers have other fields, which `pg` ignores as well. */
 function unknownOption(statement: Statement): string | undefined {
-  if (Object.getPrototypeOf(statement) !== Object.prototype)
+  if (Object.getPrototypeOf(statement) !== Object.prototype || isInCustomMethod())
     return unsupportedOptions.find((name) => Reflect.get(statement, name))
   return Object.keys(statement).find((name) => !options.has(name) && Reflect.get(statement, name) !== undefined)
 }

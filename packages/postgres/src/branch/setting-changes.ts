@@ -15,7 +15,7 @@ export interface SettingChanges {
 const setLocal = /\bset\s+(local\s+)(session\s+authorization|time\s+zone|[\w."]+(?![\w."'%$\u0080-\uffff]))?/
 /** A SET that begins the text, a statement of a function, or a text that a function executes. Any other one belongs to a command such as UPDATE. */
 const setSession =
-  /(?:^\s*set|\bset(?<=(?:[;'$]|\b(?:begin|then|else|loop))(?:\s|--.*\n)*set)(?=\s+(?:session\b|role\b|[\w."]+\s*(?:=|to\b))))\s+(?!local\s)(?:session\s+)?([\w."]+)/
+  /(?:^(?:\s|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*set|\bset(?<=(?:[;'$]|\b(?:begin|then|else|loop))(?:\s|--.*\n)*set)(?=\s+(?:session\b|role\b|[\w."]+\s*(?:=|to\b))))\s+(?!local\s)(?:session\s+)?(time\s+zone|[\w."]+)/
 const setCommand = new RegExp(`${setLocal.source}|${setSession.source}`, 'gi')
 /** Any RESET, or SET without LOCAL, that may begin a statement. Unlike `setSession`, it needs no name, and also matches after a block comment. */
 const possiblyLasting =

@@ -199,6 +199,21 @@ export function setsSession(text: string, values?: readonly unknown[]): boolean 
   return /set_config/i.test(text) && !settingChangesIn(text, values).isLocal
 }
 
+/** Whether the only purpose of a statement is to change settings. The modes of a transaction are not settings. */
+export function onlyChangesSettings(text: string): boolean {
+  const first = firstWord(text)
+  if (first === 'set' || first === 'reset') return !setsTransaction(text)
+  const called = first === 'select' && !/\bfrom\b/i.test(text) ? functionsIn(text) : []
+  return called.length > 0 && called.every((name) => name === setConfig)
+}
+
+/** A query that locks the rows which a plain read returns. Undefined if the read must not be evaluated twice. */
+export function lockingQueryFor(text: string): string | undefined {
+  const isQuery = firstWord(text) === 'select' || firstWord(text) === 'with'
+  if (!isQuery || writesOrLocks(text) || functionsIn(text).length > 0) return undefined
+  return `select from (${text.replace(/;\s*$/, '')}\n) as locked for share`
+}
+
 /** Whether a statement takes or releases an advisory lock that belongs to its session. */
 export function usesSessionLock(text: string): boolean {
   return /\bpg_(?:try_)?advisory_(?:un)?lock/i.test(text)

@@ -6,7 +6,7 @@
 // transaction would change, the request is turned back before it gets a connection. The call that receives the error is made again, in its own context.
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { NoSessionError } from '@verdict/participant'
-import { surroundingWork } from '@verdict/participant/internal'
+import { requestingOperation, surroundingWork } from '@verdict/participant/internal'
 import { timers } from '@verdict/runtime'
 import { checkDifference, type PoolDifference, warnOfDifference } from '../branch/pool-differences.ts'
 
@@ -22,6 +22,10 @@ interface Call {
   /** Whether a request under this mark may be the job of another call. */
   isMarkUsed: boolean
   hasEnded: boolean
+  /** Whether it has asked the pool more than once, for example to write a log. */
+  hasAskedAgain: boolean
+  /** The pending statements that were sent under this mark, or under the marks of the custom methods that it calls. */
+  readonly statements: Set<Promise<unknown>>
 }
 
 /** What a driver knows about a method that runs a statement. */
@@ -89,6 +93,8 @@ export class CustomCalls {
       })
       return undefined
     }
+    call.hasAskedAgain = true
+    if (call.hasEnded) waitInBackground(call)
     const waiting = [...this.#waiting]
     // If this is the job of one of them, the queue may later start yet another job under the mark of that one.
     for (const other of waiting) other.isMarkUsed = true
@@ -113,6 +119,8 @@ export class CustomCalls {
         hasArrived: false,
         isMarkUsed: false,
         hasEnded: false,
+        hasAskedAgain: false,
+        statements: marks.getStore()?.statements ?? new Set(),
       }
       const callback = args.findLast((one): one is Method => typeof one === 'function')
       /** Ends the call, and returns how to get its real result if this one must not reach the caller. */
@@ -196,6 +204,7 @@ export class CustomCalls {
   #end(call: Call): void {
     call.isMarkUsed = true
     call.hasEnded = true
+    if (call.hasAskedAgain || call.statements.size > 0) waitInBackground(call)
     this.#stopWaiting(call)
   }
 }
@@ -204,6 +213,34 @@ export class CustomCalls {
 export function isBeforeDriver(): boolean {
   const call = marks.getStore()
   return call !== undefined && !call.hasArrived && !call.isMarkUsed
+}
+
+/** Whether the running code is a custom method, or was started by one. */
+export function isInCustomMethod(): boolean {
+  return marks.getStore() !== undefined
+}
+
+/** Records a statement of a branch, if a custom method has sent it. */
+export function noteStatement(reply: Promise<unknown>): void {
+  const statements = marks.getStore()?.statements
+  if (statements === undefined) return
+  const ended: Promise<unknown> = reply.catch(() => undefined).then(() => statements.delete(ended))
+  statements.add(ended)
+}
+
+/** Makes the operation wait for the statements that a custom method has left running, because it cannot await them. */
+function waitInBackground({ statements }: Call): void {
+  const run = requestingOperation()
+  if (run === undefined || run.hasEnded) return
+  const finish = async (): Promise<void> => {
+    do {
+      await Promise.all(statements)
+      await afterQueue() // a checkout or a reply may lead to another statement
+    } while (statements.size > 0)
+    run.pendingRequests.delete(request)
+  }
+  const request = { what: 'a query of a pool wrapper', hasFailed: false, background: finish() }
+  run.pendingRequests.add(request)
 }
 
 /** Waits until the queue has passed on the results of the jobs that have ended, and has started the next ones. */

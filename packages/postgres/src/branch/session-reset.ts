@@ -1,0 +1,54 @@
+import { quoted } from '../server/roles.ts'
+import type { SettingChanges } from './setting-changes.ts'
+
+/** The command tags of RESET ALL and DISCARD ALL. */
+export type ResetCommand = 'RESET' | 'DISCARD'
+
+/** Returns the command of a statement that resets the whole session, as a pool wrapper does between two users. */
+export function resetCommand(text: string): ResetCommand | undefined {
+  return /^\s*(reset|discard)\s+all\s*;?\s*$/i.exec(text)?.[1]?.toUpperCase() as ResetCommand | undefined
+}
+
+/** The settings that `beginBranch` makes, and that the branch needs until its end. */
+const branchSettings = ['verdict.branch', 'lock_timeout', 'idle_in_transaction_session_timeout']
+
+/** The settings behind SET SESSION CHARACTERISTICS. */
+const characteristics = ['default_transaction_read_only', 'default_transaction_isolation']
+
+/**
+ * Translates a client's RESET ALL or DISCARD ALL, which would otherwise also remove the settings of the branch. It
+ * removes what clients have set for the session, and keeps what was set for the whole branch, such as a tenant that the
+ * operation has chosen through `sql`.
+ */
+export class SessionReset {
+  /** Whether a client has changed the session. Otherwise there is nothing to reset. */
+  isNeeded = false
+  /** Undefined once a setting that must be kept has an unknown name. */
+  #kept: Set<string> | undefined = new Set(['default_transaction_read_only'])
+
+  /** Records what a statement or a function changes. Without a client, the operation has sent the statement. */
+  note(changes: SettingChanges, client: object | undefined, isInTransaction: boolean): void {
+    const { local, isComplete, isLocal } = changes
+    const lasting = changes.lasting.flatMap((name) => (name === 'characteristics' ? characteristics : name))
+    if (client !== undefined) {
+      this.isNeeded ||= !isLocal || local.length === 0
+      for (const name of lasting) this.#kept?.delete(name)
+    }
+    if (isInTransaction) return
+    for (const name of client === undefined ? [...local, ...lasting] : local) this.#kept?.add(name)
+    if (!isComplete && (client === undefined || isLocal)) this.#kept = undefined
+  }
+
+  /** The statement to send in place of the command. Undefined if no statement can keep the settings of the branch. */
+  statementFor(command: ResetCommand, role: string): string | undefined {
+    if (this.#kept === undefined) return undefined
+    const names = [...branchSettings, ...this.#kept].join()
+    return `do $verdict$
+      declare kept jsonb := (select jsonb_object_agg(name, current_setting(name, true)) from unnest('{${names}}'::text[]) as name);
+      begin
+        reset all;
+        ${command === 'DISCARD' ? `set role ${quoted(role)};` : ''}
+        perform set_config(key, value, true) from jsonb_each_text(kept) where value <> current_setting(key, true);
+      end $verdict$`
+  }
+}

@@ -1,0 +1,34 @@
+// The server gets one statement in each message, so that no COMMIT can hide behind a semicolon. Pool wrappers often set
+// up a session with one text, which is therefore split here. A mistake in splitting can only cause a syntax error.
+import { isCleanupOfCheckout } from './custom-checkout.ts'
+import { resetCommand } from './session-reset.ts'
+import { settingChangesIn } from './setting-changes.ts'
+import { onlyChangesSettings } from './statement.ts'
+
+/** A semicolon, or a literal, a quoted name or a comment that may contain one. */
+const token = /\be'(?:[^'\\]|\\.|'')*'|'[^']*'|"[^"]*"|(\$\w*\$).*?\1|--[^\n\r]*|\/\*.*?\*\/|;/gis
+
+/** Settings are much shorter. Longer texts, such as an INSERT of many rows, are not scanned. */
+const maxLength = 65_536
+
+function split(text: string): readonly string[] {
+  const ends = [...text.matchAll(token)].filter(([found]) => found === ';').map(({ index }) => index + 1)
+  return [0, ...ends]
+    .map((start, at) => text.slice(start, ends[at]))
+    .filter((part) => part.replaceAll(token, (found) => (/^[-/;]/.test(found) ? '' : found)).trim() !== '')
+}
+
+/**
+ * Splits a text of several statements that only set up the session. Returns undefined for any other text. On a pool,
+ * such a text is a transaction by itself, so a write or a local setting in it would mean something else in a branch.
+ */
+export function splitSettings(text: string, isInTransaction: boolean): readonly string[] | undefined {
+  if (text.length > maxLength || !/;\s*[^\s;]/.test(text)) return undefined
+  const parts = split(text)
+  const begins = /^\s*begin\s*;/i.test(text)
+  const isSetting = (part: string): boolean =>
+    onlyChangesSettings(part) && (begins || isInTransaction || settingChangesIn(part).local.length === 0)
+  const isSetup = (part: string): boolean =>
+    isSetting(part) || resetCommand(part) !== undefined || isCleanupOfCheckout(part)
+  return parts.length > 1 && parts.slice(begins ? 1 : 0).every(isSetup) ? parts : undefined
+}
