@@ -365,7 +365,9 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     expect(restored).not.toContain(late)
     expect(await idsIn('orders', 'mailed')).toEqual([])
     await makeJobsDue()
-    await follow('system restore group')
+    expect(await follow('system restore group')).toEqual([
+      expect.stringMatching(/store moved.*Start all participants.*group reconcile/s),
+    ])
     await startReplica()
     await follow('system restore stores')
     await startServices()

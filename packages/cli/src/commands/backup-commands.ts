@@ -155,8 +155,13 @@ store     ${dataFolder}
 ${until}The restored group does not contain later decisions.
 
 ${steps}
-Once the group is running, start all participants, then list the transactions that have no outcome:
-  ${program()} group reconcile
+Once the group is running:
+1. If you have also restored a database as a different store, such as a PostgreSQL dump in a new database, record the move.
+   First check that this applies to your copy: docs/operate/backup-and-restore.md#4-record-that-the-databases-are-new
+   ${program()} store moved PARTICIPANT --by NAME --because TEXT --yes
+2. Start all participants.
+3. List the transactions that have no outcome:
+   ${program()} group reconcile
 `
 }
 
