@@ -67,7 +67,7 @@ const otherMeanings: readonly { readonly word: RegExp; readonly files: RegExp; r
 const fixedName = /(['`])(relay(s|ed)?|snapshot-?)\1|\b(open|write)Snapshot\b/g
 
 test.each(otherMeanings)('code and pages use the term "$instead"', ({ word, files }) => {
-  const found = ['packages/*/src/**/*.ts', 'packages/*/*.md', 'docs/**/*.md']
+  const found = ['packages/*/src/**/*.{ts,md}', 'packages/*/*.md', 'docs/**/*.md']
     .flatMap((pattern) => sources(pattern))
     .filter(({ path }) => files.test(path))
     .flatMap(({ path, text }) => word.exec(text.replaceAll(fixedName, ''))?.[0].concat(' in ', path) ?? [])

@@ -17,7 +17,7 @@ import { Worker } from './worker.ts'
 
 // The entry point of the outbox, where a deferred call is a *job*. `enqueue.ts` adds jobs to a branch, `worker.ts` claims them, `attempt.ts` runs them, and
 // `core/retry.ts` decides when a failed job is retried. `relay.ts` forwards jobs to other services, and `cron.ts` creates them from schedules. The rest of the
-// participant imports only this file. docs/internals/outbox.md has the details.
+// participant imports only this file. DESIGN.md in this folder has the details.
 
 export { readSchedules, type ScheduleOptions } from './cron-options.ts'
 export type { OutboxHost } from './host.ts'
