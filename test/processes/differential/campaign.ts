@@ -7,7 +7,7 @@ import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 import { parse, show } from './notation.ts'
 import type { Program, Setup, Traits } from './programs.ts'
-import { type Mode, modes, openSubject, type Subject } from './subject.ts'
+import { type Mode, modes, openSubject } from './subject.ts'
 
 /** A range of seeds for one library in one mode. */
 export interface Campaign {
@@ -59,7 +59,7 @@ export async function runCampaign(campaign: Campaign): Promise<Report> {
       await subject.close()
       subject = await openSubject(server, open, mode, program.setup)
     }
-    const { checkResult, isUsable } = await checkWithin(hangMs, subject, program)
+    const { checkResult, isUsable } = await checkWithinLimit(() => checkProgram(subject, program))
     // The old subject is abandoned: its code may still hold locks and clients, so closing it could hang too.
     if (!isUsable) subject = await openSubject(server, open, mode, program.setup)
     return checkResult
@@ -119,20 +119,18 @@ function generateHarmless(seed: string, traits: Traits, setup: Setup): Program {
 }
 
 /** Also reports a hang, and an error that the check or a callback throws. After these the state of the subject is unknown. */
-async function checkWithin(
-  limitMs: number,
-  subject: Subject,
-  program: Program,
+export async function checkWithinLimit(
+  check: () => Promise<CheckResult>,
 ): Promise<{ readonly checkResult: CheckResult; readonly isUsable: boolean }> {
   const broken = Promise.withResolvers<CheckResult>()
   const onError = (error: unknown): void =>
     broken.resolve({ finding: 'unexpected error', detail: String(error instanceof Error ? error.stack : error) })
-  const timer = setTimeout(() => broken.resolve({ finding: 'hang' }), limitMs)
+  const timer = setTimeout(() => broken.resolve({ finding: 'hang' }), hangMs)
   process.on('uncaughtException', onError)
   try {
     return await Promise.race([
       broken.promise.then((checkResult) => ({ checkResult, isUsable: false })),
-      checkProgram(subject, program).then(
+      check().then(
         (checkResult) => ({ checkResult, isUsable: true }),
         async (error: unknown) => {
           onError(error)

@@ -11,6 +11,7 @@ export const passes = ['equal', 'aborted', 'refused', 'warned'] as const
 
 export type Finding =
   | (typeof passes)[number]
+  | 'conflict'
   | 'wrong result'
   | 'overdraft'
   | 'overdraft on the pool too'
@@ -40,7 +41,7 @@ const shortBudgetMs = 1_000
  * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
  */
 export async function checkProgram(subject: Subject, program: Program): Promise<CheckResult> {
-  const budgetMs = subject.mode === 'strict' && mayWaitForItself(program, subject.traits) ? shortBudgetMs : undefined
+  const budgetMs = budgetOf(subject, program)
   for (let attempt = 1; ; attempt += 1) {
     const startMs = performance.now()
     const run = await (isRace(program) ? subject.raceInBranches(program) : subject.runInBranch(program, budgetMs))
@@ -50,6 +51,32 @@ export async function checkProgram(subject: Subject, program: Program): Promise<
     const isNeedless = checkResult.finding === 'needless refusal' || checkResult.finding === 'needless warning'
     if (!isNeedless || !wasSlow || attempt === maxAttempts) return checkResult
   }
+}
+
+/**
+ * Like `checkProgram`, but without excuses: warnings are ignored, and every refusal is reported as `refused`. A race
+ * that one transaction has lost is a `conflict`. The calls that layers have seen do not count as results.
+ */
+export async function checkResultOnly(subject: Subject, program: Program): Promise<CheckResult> {
+  if (isRace(program)) {
+    const run = await subject.raceInBranches(program)
+    const result = await checkRace(subject, program, { ...run, warnings: [] })
+    const loser = run.endings.find(({ outcome }) => outcome !== 'committed')
+    return result.finding === 'equal' && loser
+      ? { finding: 'conflict', detail: String(loser.error) }
+      : unexcused(result)
+  }
+  const run = await subject.runInBranch(program, budgetOf(subject, program))
+  const runOnPool: Subject['runOnPool'] = async (...call) => ({ ...(await subject.runOnPool(...call)), layerCalls: [] })
+  return unexcused(await checkRun({ ...subject, runOnPool }, program, { ...run, warnings: [], layerCalls: [] }))
+}
+
+function unexcused(result: CheckResult): CheckResult {
+  return result.finding === 'needless refusal' ? { ...result, finding: 'refused' } : result
+}
+
+function budgetOf({ mode, traits }: Subject, program: Program): number | undefined {
+  return mode === 'strict' && mayWaitForItself(program, traits) ? shortBudgetMs : undefined
 }
 
 async function checkRun(subject: Subject, program: Program, run: BranchRun): Promise<CheckResult> {

@@ -36,6 +36,7 @@ const tables = [
   'insert into cell values (0, 1), (1, 1), (2, 1)',
   'create table note (step int)',
   'create table audit (step int)',
+  'create table log (line int)',
   'create table deposit (strand int)',
   'create table invoice (id serial, step int)',
   'create table line (invoice int, step int)',

@@ -7,11 +7,15 @@ import { runCampaign } from './campaign.ts'
 import { isAvailable, type ServerName, serverNames, startServer } from './database.ts'
 import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
+import { compareWithReleases, starts } from './releases/comparison.ts'
+import { type Release, releases } from './releases/packed.ts'
+import { Runner } from './releases/runner.ts'
 import type { Mode } from './subject.ts'
 
 const libraryNames = [...new Set(serverNames.flatMap((name) => Object.keys(librariesOf(name))))]
 
 const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--mode strict|default] [--layers] [--program P] [--examples 2] [--verbose]
+                        [--against R] [--candidate R]
 
 Runs generated programs in a branch and on a plain pool, and compares the results. It prints counts for each pair of server and library,
 and exits with 1 if a program failed. Each server has its own process.
@@ -25,6 +29,9 @@ and exits with 1 if a program failed. Each server has its own process.
 --program   runs this program instead of seeds, in the notation in which failures are printed. It can be repeated
 --examples  how many failures of each kind are shrunk and printed for each pair
 --verbose   prints every program with its finding
+--against   ${releases.join(', ')} or all. Fails only for programs that were right on such a packed release. It can be repeated.
+            The seeds then choose the layers. --mode is service (startService), strict or default (the parts). Default: all three
+--candidate with --against, tests this packed release instead of the sources
 `
 
 const { values } = parseArgs({
@@ -33,7 +40,9 @@ const { values } = parseArgs({
     library: { type: 'string' },
     seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
-    mode: { type: 'string', default: 'strict' },
+    mode: { type: 'string' },
+    against: { type: 'string', multiple: true },
+    candidate: { type: 'string' },
     layers: { type: 'boolean', default: false },
     program: { type: 'string', multiple: true },
     examples: { type: 'string', default: '2' },
@@ -56,20 +65,53 @@ function chosenLibraries(server: ServerName): string[] {
   return values.layers ? names.filter((name) => layersFor(name).length > 0) : names
 }
 
+function releaseNamed(name: string): Release {
+  return releases.find((release) => release === name) ?? fail(`There is no packed release ${name}.`)
+}
+
+/** Runs a campaign, prints its report, and returns whether all programs passed. */
+async function report(
+  title: string,
+  run: (
+    onProgram: (line: string) => void,
+  ) => Promise<{ readonly counts: object; readonly failures: readonly string[] }>,
+): Promise<boolean> {
+  const startMs = performance.now()
+  const { counts, failures } = await run((line) => void (values.verbose && console.log(`${title}, ${line}`)))
+  const summary = Object.entries(counts).map(([finding, count]) => `${count} ${finding}`)
+  const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
+  console.log([`${title}: ${summary.join(', ')} (${seconds} s)`, ...failures].join('\n  '))
+  return failures.length === 0
+}
+
+/** Returns whether no program has regressed. */
+async function compareOnServer(name: ServerName): Promise<boolean> {
+  await using runners = new AsyncDisposableStack()
+  const versions = {
+    candidate: runners.use(new Runner(candidate, name)),
+    releases: against.map((release) => runners.use(new Runner(release, name))),
+  }
+  let hasPassed = true
+  for (const library of chosenLibraries(name)) {
+    for (const start of chosenStarts) {
+      const options = { ...versions, ...range, library, start }
+      const title = `${name}, ${library}, ${start}`
+      if (!(await report(title, (onProgram) => compareWithReleases({ ...options, onProgram })))) hasPassed = false
+    }
+  }
+  return hasPassed
+}
+
 /** Returns whether all programs passed. */
 async function testServer(name: ServerName): Promise<boolean> {
+  if (against.length > 0) return compareOnServer(name)
   const server = await startServer(name)
   console.warn = () => undefined // Sequelize logs each rollback that fails in a refused branch
   let hasPassed = true
   for (const library of chosenLibraries(name)) {
-    const startMs = performance.now()
-    const pair = `${name}, ${library}`
-    const onProgram = (line: string): void => void (values.verbose && console.log(`${pair}, ${line}`))
-    const { counts, failures } = await runCampaign({ server, library, mode, ...range, onProgram })
-    const summary = Object.entries(counts).map(([finding, count]) => `${count} ${finding}`)
-    const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
-    console.log([`${pair}, ${mode}: ${summary.join(', ')} (${seconds} s)`, ...failures].join('\n  '))
-    hasPassed &&= failures.length === 0
+    const title = `${name}, ${library}, ${mode}`
+    if (!(await report(title, (onProgram) => runCampaign({ server, library, mode, ...range, onProgram }))))
+      hasPassed = false
   }
   // Connections that a hang has left open report the end of the server.
   if (!hasPassed) process.on('uncaughtException', () => undefined)
@@ -86,8 +128,13 @@ if (values.help) {
   console.log(usage)
   process.exit(0)
 }
-const mode: Mode =
-  values.mode === 'strict' || values.mode === 'default' ? values.mode : fail('--mode must be strict or default.')
+const against = (values.against ?? []).flatMap((name) => (name === 'all' ? releases : [releaseNamed(name)]))
+const candidate = values.candidate === undefined ? 'sources' : releaseNamed(values.candidate)
+const chosenStarts = starts.filter((start) => start === (values.mode ?? start))
+if (chosenStarts.length === 0) fail('--mode must be strict, default or service.')
+if (against.length === 0 && (values.mode === 'service' || candidate !== 'sources'))
+  fail('--mode service and --candidate require --against.')
+const mode: Mode = values.mode === 'default' ? 'default' : 'strict'
 const range = {
   hasLayers: values.layers,
   programs: values.program ?? [],

@@ -119,7 +119,7 @@ export function setupOf(pair: string, seed: number, isPostgres: boolean): Setup 
 }
 
 /** This many consecutive seeds have the same layers. It divides `seedsPerSetup`. */
-const seedsPerLayers = 5
+export const seedsPerLayers = 5
 
 /** Chooses one or more layers, in a random order. It has its own random numbers, so a seed gives the same steps with and without layers. */
 export function layersOf(pair: string, seed: number, possible: readonly Layer[]): Layer[] {
@@ -264,7 +264,7 @@ function variantsOf(kind: Kind, { isPostgres, hasCursors }: Traits): Variant[] {
 }
 
 /** Returns a function that gives whole numbers below a limit, by the mixing function of MurmurHash3 over a counter. */
-function randomNumbers(seed: string): (limit: number) => number {
+export function randomNumbers(seed: string): (limit: number) => number {
   let state = createHash('sha256').update(seed).digest().readInt32BE()
   return (limit) => {
     state = (state + 0x9e3779b9) | 0

@@ -1,8 +1,7 @@
 import type { EventEmitter } from 'node:events'
 import { promisify } from 'node:util'
-import { type Layer, layerKinds } from './programs.ts'
-
-type Method = (this: unknown, ...call: unknown[]) => unknown
+import { addActiveLayer, type Method } from './active-layers.ts'
+import { activeLayerKinds, type Layer, layerKinds } from './programs.ts'
 
 /** The statements of programs that use data. Others, such as BEGIN, depend on the library. */
 const usesData = /\b(?:cell|note|invoice|audit|ledger|book|record)\b/
@@ -34,10 +33,13 @@ export class PoolLayers {
     return this.#layers.includes(layer)
   }
 
-  /** Changes a new pool of `pg`, or of `mysql2` with callbacks. Later layers lie above earlier ones. */
+  /** Changes a new pool of `pg`, or of `mysql2` with callbacks. Later layers lie above earlier ones of their kind. */
   addTo<Pool extends EventEmitter>(pool: Pool): Pool {
     const methods = ['query', this.#checkout]
     if (this.has('subclass')) this.#subclass(pool, methods)
+    // These need a `query` that still accepts a callback.
+    for (const layer of this.#layers.flatMap((name) => activeLayerKinds.filter((kind) => kind === name)))
+      addActiveLayer(pool, layer, this.#isPostgres)
     for (const layer of this.#layers) {
       if (layer === 'wrapper') for (const name of methods) this.#wrap(layer, pool, name)
       if (layer === 'promisified')

@@ -1,4 +1,5 @@
 import {
+  activeLayerKinds,
   cellKinds,
   kinds,
   type Level,
@@ -81,7 +82,7 @@ export function parse(text: string): Program {
     setup: {
       poolLevel: levelOf('pool') ?? 'read committed',
       statementSavepoints: flags.includes('statement savepoints'),
-      layers: flags.flatMap((flag) => layerKinds.filter((layer) => layer === flag)),
+      layers: flags.flatMap((flag) => [...layerKinds, ...activeLayerKinds].filter((layer) => layer === flag)),
     },
     location: locations.find((location) => flags.includes(location)) ?? 'local',
     branchLevel: levelOf('branch'),

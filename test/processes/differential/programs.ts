@@ -98,7 +98,18 @@ export const layerKinds = [
   'bound', // the program uses methods that were bound before the service started
 ] as const
 
-export type Layer = (typeof layerKinds)[number]
+/** Wrappers that send statements or change calls, but change no result on a pool. `active-layers.ts` implements them. */
+export const activeLayerKinds = [
+  'ping', // SELECT 1 at each checkout
+  'one-set', // SET at each checkout
+  'two-sets', // two SETs in one text at each checkout
+  'reset-all', // RESET ALL at each checkout
+  'query-timeout', // adds the driver's timeout to each query of the pool
+  'unawaited-log', // inserts a row after each query of the pool, without waiting
+] as const
+
+export type ActiveLayer = (typeof activeLayerKinds)[number]
+export type Layer = (typeof layerKinds)[number] | ActiveLayer
 
 /** What is fixed when a service starts. */
 export interface Setup {

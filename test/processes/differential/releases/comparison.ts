@@ -1,0 +1,70 @@
+import type { Campaign } from '../campaign.ts'
+import { setupOf } from '../generator.ts'
+import { parse, show } from '../notation.ts'
+import type { Traits } from '../programs.ts'
+import type { Start } from '../subject.ts'
+import { type Checker, type Judgement, judge, kindOf, shrinkRegression } from './regressions.ts'
+import type { Runner } from './runner.ts'
+import { programOf } from './seeds.ts'
+
+export const starts: readonly Start[] = ['service', 'strict', 'default']
+
+/** A range of seeds for one library and one way to start the service. */
+export interface Comparison extends Omit<Campaign, 'server' | 'mode' | 'hasLayers'> {
+  readonly candidate: Runner
+  readonly releases: readonly Runner[]
+  readonly start: Start
+}
+
+export interface ComparisonReport {
+  readonly counts: Partial<Record<Judgement | 'regressed', number>>
+  /** Descriptions of regressions, with their seeds and shrunk programs. */
+  readonly failures: readonly string[]
+}
+
+const control = parse('local, pool at read-committed, two-phase: add0')
+
+/** Generates programs, and reports those that were right on a release but are not right on the candidate. */
+export async function compareWithReleases(comparison: Comparison): Promise<ComparisonReport> {
+  const { library, start, from, seeds, programs = [], examples, onProgram } = comparison
+  const checkerOf = (runner: Runner): Checker => ({
+    version: runner.version,
+    check: (program) => runner.check({ library, start, program }),
+  })
+  const runners = comparison.releases.filter(({ version }) => start !== 'service' || version !== '0.4.0')
+  const [candidate, releases] = [checkerOf(comparison.candidate), runners.map(checkerOf)]
+  const traits = await runControl(comparison.candidate, comparison)
+  for (const runner of runners) await runControl(runner, comparison)
+
+  const entries = [
+    ...Array.from({ length: seeds }, (_, at) => ({
+      name: `seed ${from + at}`,
+      program: programOf(comparison.candidate.server, library, from + at, traits),
+    })),
+    ...programs.map((text, at) => ({ name: `program ${at + 1}`, program: parse(text) })),
+  ]
+  const counts: ComparisonReport['counts'] = {}
+  const failures: string[] = []
+  const kinds: string[] = []
+  for (const { name, program } of entries) {
+    const found = await judge(program, candidate, releases)
+    const judgement = typeof found === 'string' ? found : 'regressed'
+    counts[judgement] = (counts[judgement] ?? 0) + 1
+    onProgram?.(`${name}, ${judgement}: ${show(program)}`)
+    if (typeof found === 'string') continue
+    const kind = kindOf(found)
+    kinds.push(kind)
+    if (kinds.filter((other) => other === kind).length > examples) continue
+    const { finding, release, detail = '', program: smallest } = await shrinkRegression(found, candidate)
+    failures.push(`${finding}, but right on ${release.version}, ${name}: ${show(smallest)}\n    ${detail}`)
+  }
+  return { counts, failures }
+}
+
+/** Without this check, a release on which the test cannot run would make every program pass. */
+async function runControl(runner: Runner, { library, start, from }: Comparison): Promise<Traits> {
+  const setup = setupOf(`${runner.server} ${library}`, from, runner.server === 'postgres') // which often saves a restart
+  const { finding, detail, traits } = await runner.check({ library, start, program: { ...control, setup } })
+  if (finding === 'equal' && traits !== undefined) return traits
+  throw new Error(`A single update fails on ${runner.version} with ${library} (${start}): ${detail ?? finding}`)
+}
