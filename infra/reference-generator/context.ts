@@ -1,5 +1,4 @@
 import type { Declarations } from './declarations.ts'
-import type { DescribedFields } from './repeated-fields.ts'
 
 /** Where a part stands, and what it is made from. */
 export interface Context {
@@ -11,8 +10,6 @@ export interface Context {
   readonly sections: ReadonlyMap<string, string>
   /** The anchors that earlier parts of the page have given to error codes. */
   readonly anchors: Set<string>
-  /** The maps of the wire format that earlier parts of the page have described. */
-  readonly describedFields: DescribedFields[]
   /** What commands print, by their paths: `txn/show`. */
   readonly outputs: ReadonlyMap<string, string>
 }

@@ -16,7 +16,7 @@ import { runCommands, writeOutput } from './outputs.ts'
 import { drawPictures, writePicture } from './pictures.ts'
 import { writeSettings } from './settings.ts'
 import { writeAttributes, writeEvents, writeMetrics, writeSpans } from './telemetry.ts'
-import { writeMessages, writeTypes } from './wire.ts'
+import { writeWireMessages } from './wire.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -44,8 +44,6 @@ const writers: Readonly<Record<string, (subjects: readonly string[], context: Co
   events: writeEvents,
   attributes: writeAttributes,
   metrics: writeMetrics,
-  messages: writeMessages,
-  types: writeTypes,
   comparison: writeComparison,
   picture: writePicture,
 }
@@ -53,7 +51,7 @@ const writers: Readonly<Record<string, (subjects: readonly string[], context: Co
 /** A generated part, between `<!-- reference: options ServeOptions -->` and `<!-- end -->`. */
 const part = /^(<!-- reference: (\w+)(.*) -->)\n[\s\S]*?^(<!-- end -->)$/gm
 
-/** Every picture, and every page with generated parts, by its path, as the code has them now. */
+/** Every picture and data file, and every page with generated parts, by its path, as the code has them now. */
 export async function writePages(): Promise<ReadonlyMap<string, string>> {
   const paths = globSync('docs/**/*.md', { cwd: root }).map((path) => path.replaceAll('\\', '/'))
   const pages = paths.map((path) => [path, readFileSync(`${root}/${path}`, 'utf8')] as const)
@@ -62,11 +60,12 @@ export async function writePages(): Promise<ReadonlyMap<string, string>> {
   using declarations = new Declarations()
   return new Map([
     ...drawPictures(),
+    ['docs/wire-messages.json', writeWireMessages(declarations)],
     ...pages
       .filter(([, text]) => text.includes('<!-- reference: '))
       .map(([page, text]): [string, string] => [
         page,
-        writeParts({ page, text, declarations, sections, outputs, anchors: new Set(), describedFields: [] }),
+        writeParts({ page, text, declarations, sections, outputs, anchors: new Set() }),
       ]),
   ])
 }

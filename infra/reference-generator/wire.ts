@@ -21,10 +21,8 @@ import { reason } from '../../packages/protocol/src/model/reason.ts'
 import { clockMs, durationMs, requestNumber } from '../../packages/protocol/src/model/schema.ts'
 import { trace } from '../../packages/protocol/src/model/trace.ts'
 import { vote } from '../../packages/protocol/src/model/vote.ts'
-import type { Context } from './context.ts'
-import type { Field } from './declarations.ts'
-import { anchorOf, cell, code, mergeRows, table } from './markdown.ts'
-import { type FieldRow, withoutRepetitions } from './repeated-fields.ts'
+import type { Declarations, Field } from './declarations.ts'
+import { code } from './markdown.ts'
 
 type Schema = z.core.$ZodType
 
@@ -43,7 +41,7 @@ interface Form {
 
 const messages = 'packages/protocol/src/messages/message.ts'
 
-/** Schemas that several messages use, and stand in the page once, by the module that has them. */
+/** Schemas that several messages use, and that are described once, by the module that has them. */
 const shared: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   'model/id': { id, epoch },
   'model/names': { group, owner, participant, replica, instance, token, nonce },
@@ -87,86 +85,44 @@ const shortForms: ReadonlyMap<string, string> = new Map([
   ['1 to 65536 bytes, or up to 524288 bytes of HTTP', 'body'],
 ])
 
-/** The common fields that are not named after their types. */
-const typesOfCommonFields: ReadonlyMap<string, string> = new Map([
-  ['horizon', 'epoch'],
-  ['leftMs', 'budgetMs'],
-  ['session', 'natural'],
-])
-
-/** Messages by their names, each with a heading, its doc comment and its fields. */
-export function writeMessages(chosen: readonly string[], context: Context): string {
-  const { page, declarations } = context
-  const schemas = new Map(optionsOf(message).map((one) => [wordsIn(one, 'type')[0] ?? '', one]))
-  const fields = declarations.messagesOf(messages, 'Message')
-  const sections = chosen.map((name) => {
-    const schema = schemas.get(name)
-    const field = fields.get(name)
-    if (schema === undefined || field === undefined) throw new Error(`there is no message ${name}`)
-    const rows = read(schema).inner.map((row) => ({ ...row, field: row.field.slice(1) }))
-    const body = rows.length === 0 ? 'Its only field is `type`.' : fieldTable(code(name), rows, field, context)
-    return [`### ${code(name)}`, descriptionOf(field, page), body].filter(Boolean).join('\n\n')
+/** The text of wire-messages.json: every message, and the types that several messages use. */
+export function writeWireMessages(declarations: Declarations): string {
+  const declared = declarations.messagesOf(messages, 'Message')
+  const ofMessages = optionsOf(message).map((schema) => {
+    const [name = ''] = wordsIn(schema, 'type')
+    const field = declared.get(name)
+    if (field === undefined) throw new Error(`the message ${name} has no declaration`)
+    return [name, describe(schema, field)] as const
   })
-  return sections.join('\n\n')
-}
-
-/** The types that several messages have. */
-export function writeTypes(_: readonly string[], context: Context): string {
-  const { page, declarations } = context
-  const simple = [...shortForms].map(([form, name]) => [code(name), form, ''])
-  const sections = Object.entries(shared).flatMap(([module, schemas]) =>
-    Object.entries(schemas).flatMap(([name, schema]) => {
-      const field = declarations.schemaOf(`packages/protocol/src/${module}.ts`, name)
-      const { form, inner } = read(schema)
-      if (inner.length === 0) {
-        simple.push([code(name), form, meaningOf(field, form, page)])
-        return []
-      }
-      const lead = [descriptionOf(field, page), form === map ? '' : `A ${form}.`].filter(Boolean).join(' ')
-      const rows = inner.map((row) => ({ ...row, field: row.field.replace(/^(\[\])?\./, '') }))
-      return [`### Type ${code(name)}\n\n${lead}\n\n${fieldTable(`Type ${code(name)}`, rows, field, context)}`]
-    }),
+  const ofShortForms = [...shortForms].map(([type, name]) => [name, { type }] as const)
+  const ofShared = Object.entries(shared).flatMap(([module, schemas]) =>
+    Object.entries(schemas).map(
+      ([name, schema]) =>
+        [name, describe(schema, declarations.schemaOf(`packages/protocol/src/${module}.ts`, name))] as const,
+    ),
   )
-  return [`### Simple types\n\n${table(['type', 'values and limits', 'meaning'], simple)}`, ...sections].join('\n\n')
+  const data = {
+    about: 'Written by `npm run reference`. internals/wire.md explains the notation.',
+    messages: Object.fromEntries(ofMessages),
+    types: Object.fromEntries([...ofShortForms, ...ofShared]),
+  }
+  // Each field gets one line, so that a search or a diff shows it whole.
+  const text = JSON.stringify(data, undefined, 2).replaceAll(/\{\n +"path"[\s\S]*?\n +\}/g, (field) =>
+    field.replaceAll(/\n +/g, ' '),
+  )
+  return `${text}\n`
 }
 
-function descriptionOf({ doc, since }: Field, page: string): string {
-  return cell(since === undefined ? doc : `${doc} Added in ${since}.`, page)
-}
-
-function fieldTable(heading: string, rows: readonly Row[], root: Field, { page, describedFields }: Context): string {
-  const cells = rows.map(({ field, form, of }): FieldRow => {
-    const { found, since } = find(
-      root,
-      field.split('.').map((part) => part.replace(/\W+$/, '')),
-      of,
-    )
-    return [field, form, since ?? '', meaningOf(found, form, page)]
+/** The entry of a message or a type. */
+function describe(schema: Schema, root: Field): object {
+  const { form, inner } = read(schema)
+  const fields = inner.map((row) => {
+    const path = row.field.replace(/^(\[\])?\./, '')
+    const steps = path.split('.').map((part) => part.replace(/\W+$/, ''))
+    const { found, since } = find(root, steps, row.of)
+    return { path, type: row.form, since, meaning: meaningOf(found, row.form) }
   })
-  const own = withoutRepetitions(cells, `[${heading}](#${anchorOf(heading)})`, describedFields)
-  const common = own.filter(isCommon).map(([path]) => code(path))
-  const others = mergeRows(
-    own
-      .filter((row) => !isCommon(row))
-      .map(([path, form, since, meaning]) => [since === '' ? code(path) : `${code(path)} (${since})`, form, meaning]),
-  )
-  const used = (row: readonly string[]): readonly string[] =>
-    row.filter((_, at) => others.some((one) => one[at] !== ''))
-  return [
-    ...(common.length > 0 ? [`Common fields: ${common.join(', ')}.`] : []),
-    ...(others.length > 0 ? [table(used(['field', 'type', 'meaning']), others.map(used))] : []),
-  ].join('\n\n')
-}
-
-/** Whether the section "Common fields" of the page already says all that this row would say. */
-function isCommon([path, form, since, meaning]: FieldRow): boolean {
-  const name = path.replace(/\?$/, '')
-  const type = typesOfCommonFields.get(name) ?? name
-  return since === '' && meaning === '' && (form === code(type) || form === linkToType(type))
-}
-
-function linkToType(name: string): string {
-  return `[${name}](#type-${name.toLowerCase()})`
+  return { type: form, since: root.since, meaning: meaningOf(root, form), ...(fields.length > 0 && { fields }) }
 }
 
 /** The declaration of a field, by its path. Of a union one of a member that has it. `since` is absent if it is that of the surrounding map. */
@@ -192,11 +148,10 @@ function find(
 }
 
 /** What a field is, and what each of the words that it may have means. */
-function meaningOf({ doc, members }: Field, form: string, page: string): string {
-  const isNamedType = [...names.values()].some((name) => form === code(name))
-  const words = form.startsWith('`') && !isNamedType ? [...members] : []
+function meaningOf({ doc, members }: Field, form: string): string | undefined {
+  const words = form.startsWith('`') ? [...members] : []
   const meanings = words.map(([word, about]) => (about.startsWith(code(word)) ? about : `${code(word)}: ${about}`))
-  return cell([doc, ...meanings].join(' '), page)
+  return [doc, ...meanings].join(' ').replaceAll(/\s+/g, ' ').trim() || undefined
 }
 
 const map = 'map'
@@ -248,9 +203,9 @@ function refer(schema: Schema): Form {
   if (name === undefined) {
     const own = read(schema)
     const short = shortForms.get(own.form)
-    return short === undefined ? own : simply(code(short))
+    return short === undefined ? own : simply(`<${short}>`)
   }
-  return simply(read(schema).inner.length === 0 ? code(name) : linkToType(name))
+  return simply(`<${name}>`)
 }
 
 function readField([key, schema]: [string, Schema]): readonly Row[] {

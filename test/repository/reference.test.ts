@@ -9,7 +9,7 @@ import { writePages } from '../../infra/reference-generator/pages.ts'
 import { sources, valueBehind } from './sources.ts'
 import { tablesOf } from './tables.ts'
 
-const pages = new Map(sources('docs/**/*.{md,svg}').map(({ path, text }) => [path, text]))
+const pages = new Map(sources('docs/**/*.{md,svg,json}').map(({ path, text }) => [path, text]))
 
 test('pages have what `npm run reference` writes from the code', async () => {
   for (const [path, text] of await writePages()) {
