@@ -1,7 +1,6 @@
 import { globSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defaultSettings as participantDefaults } from 'verdict'
-import { defaultSettings as raftDefaults } from 'verdict/raft'
 import type { Context } from './context.ts'
 import type { Declarations, Declared, Field } from './declarations.ts'
 import { essentialOptions } from './essentials.ts'
@@ -13,7 +12,6 @@ const entries = fileURLToPath(new URL('../../packages/entries/src', import.meta.
 /** Settings whose defaults are data. */
 const defaults: Readonly<Record<string, object>> = {
   ParticipantSettings: participantDefaults,
-  RaftSettings: raftDefaults,
 }
 
 /** What every error has. */

@@ -94,8 +94,8 @@ function sectionsOf(path: string, text: string): [name: string, section: string]
   })
 }
 
-/** The functions that a heading of the reference consists of, as in "`initLmdbStore` and `openLmdbStore`". */
+/** The function that a heading of the reference consists of, as in "`startService`". */
 function namesIn(heading: string, path: string): readonly string[] {
-  const hasOnlyNames = path.startsWith('docs/reference/') && /^`\w+`(?: and `\w+`)?$/.test(heading)
-  return hasOnlyNames ? heading.replaceAll('`', '').split(' and ') : []
+  const isName = path.startsWith('docs/reference/') && /^`\w+`$/.test(heading)
+  return isName ? [heading.replaceAll('`', '')] : []
 }

@@ -51,7 +51,7 @@ const otherMeanings: readonly { readonly word: RegExp; readonly files: RegExp; r
   { word: /relay(?!OwnerOf)/i, files: /\/chains?\/|^packages\/http\/|call-chains\.md$/, instead: 'delegation' },
   {
     word: /snapshot(?!Chunk|Reply|Term|ResendMs|PatienceMs|Sent|Failed|Installed|\(|\?)/i,
-    files: /^packages\/raft\/(src\/|DESIGN)|\/raft\.md$/,
+    files: /^packages\/raft\/(src\/|DESIGN|README)/,
     instead: 'state image',
   },
   { word: /\b(local|branch's own)\ssnapshot|\b(has|keeps)Snapshot/i, files: /./, instead: 'read view' },
