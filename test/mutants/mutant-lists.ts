@@ -25,6 +25,7 @@ import { prismaMutants } from './prisma-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
+import { readReplicaMutants } from './read-replica-mutants.ts'
 import { rehearsalMutants } from './rehearsal-mutants.ts'
 import { releaseMutants } from './release-mutants.ts'
 import { reportMutants } from './report-mutants.ts'
@@ -56,7 +57,14 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...postgresTlsMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],
-  functions: [...ownBranchMutants, ...guardMutants, ...runtimeMutants, ...followMutants, ...prismaMutants],
+  functions: [
+    ...ownBranchMutants,
+    ...guardMutants,
+    ...runtimeMutants,
+    ...followMutants,
+    ...prismaMutants,
+    ...readReplicaMutants,
+  ],
   chains: chainMutants,
   http: httpMutants,
   snapshots: snapshotMutants,

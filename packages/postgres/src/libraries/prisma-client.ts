@@ -4,6 +4,8 @@ import { ResourceUnfitError } from '@verdict/participant'
 export interface PrismaClient {
   $transaction: (this: unknown, work: unknown, ...options: readonly unknown[]) => Promise<unknown>
   $executeRawUnsafe(text: string): unknown
+  /** Added by `@prisma/extension-read-replicas`. Returns a random replica. */
+  $replica?(): PrismaClient
   /** The client without extensions, from which all extended clients inherit. */
   readonly _originalClient?: PrismaClient
   readonly _engine?: { readonly name?: string }
@@ -36,9 +38,12 @@ export interface PrismaParts {
   readonly loader: Loader
 }
 
+/** The client without its extensions. */
+export const rootOf = (client: PrismaClient): PrismaClient => client._originalClient ?? client
+
 /** @throws ResourceUnfitError if the client's queries cannot join transactions */
 export function partsOf(client: PrismaClient): PrismaParts {
-  const root = client._originalClient ?? client
+  const root = rootOf(client)
   const factory = root._engineConfig?.adapter
   const loader = root._requestHandler?.dataloader
   if (root._engineConfig === undefined) throw unknownPrisma()

@@ -1,6 +1,7 @@
 import { ResourceUnfitError } from '@verdict/participant'
 import type { DatabaseLibrary, FindSource } from './library.ts'
 import { noteTransactions } from './own-transactions.ts'
+import { findReplicas } from './replicas.ts'
 
 /** A database object of the service whose work takes part in transactions. */
 export interface JoinedDatabase<Source, Branch> {
@@ -14,6 +15,14 @@ export interface JoinedDatabase<Source, Branch> {
 interface Drizzle<Pool> {
   readonly $client: Pool
   readonly $replicas?: readonly Drizzle<Pool>[]
+  readonly $primary?: object
+  select(): { readonly session: { readonly client: unknown } }
+}
+
+/** Older versions of Drizzle do not list their replicas, but each query builder has the client of one. */
+function replicaPoolsOf<Pool>(db: Drizzle<Pool>, isPool: (value: unknown) => value is Pool): readonly Pool[] {
+  if (db.$replicas) return db.$replicas.map(({ $client }) => $client)
+  return db.$primary ? findReplicas(() => db.select().session.client).filter(isPool) : []
 }
 
 /** What one kind of database takes. */
@@ -25,7 +34,7 @@ export interface DatabaseKind<Source, Branch, Pool> {
   readonly others: readonly (readonly [member: string, advice: string])[]
   /** Called once for each object. */
   branchOf(object: object): Branch
-  isPool(value: unknown): value is Pool
+  readonly isPool: (value: unknown) => value is Pool
   joinPool(pool: Pool, branch: Branch): void
   /** Whether options have an address. */
   isAddressed(options: object): boolean
@@ -53,7 +62,8 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
     if (this.#isDrizzle(object)) {
       noteTransactions(object, 'db.transaction')
       const database = this.#join(object.$client)
-      for (const { $client } of object.$replicas ?? []) if (database) this.#kind.joinPool($client, database.branch)
+      for (const pool of replicaPoolsOf(object, this.#kind.isPool))
+        if (database) this.#kind.joinPool(pool, database.branch)
       return database
     }
     const library = this.#libraryOf(object)
