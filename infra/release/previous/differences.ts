@@ -1,4 +1,4 @@
-/** The commit of the previous release. When you change it, empty the list below. */
+/** The commit of the previous release. When you change it, keep only the entries about mocks in the list below. */
 export const previousCommit = '9b0a8c19'
 
 /** Tests of the previous release that must fail now. */
@@ -15,4 +15,10 @@ export interface Difference {
  * Each reason names a wrong result or a needless refusal that this release corrects, a new warning, a shortened message, or a mock that cannot reach a packed
  * file. Any other failure breaks a user's program, so fix the code.
  */
-export const differences: readonly Difference[] = []
+export const differences: readonly Difference[] = [
+  {
+    file: 'packages/http/test/requests.test.ts',
+    titles: ["lets the requests of OpenTelemetry's exporters pass"],
+    reason: 'The packed file reads the registered context manager, so a mock of context.active does not reach it.',
+  },
+]
