@@ -16,7 +16,7 @@ const mayKnow: Readonly<Record<string, readonly string[]>> = {
   lmdb: ['participant', 'protocol', 'runtime'],
   http: ['protocol'],
   service: ['client', 'participant', 'protocol', 'runtime'],
-  nestjs: ['client', 'participant', 'service'],
+  nestjs: ['client', 'participant', 'protocol', 'service'],
   telemetry: [],
   testing: ['client', 'coordinator', 'lmdb', 'participant', 'postgres', 'protocol', 'raft', 'runtime'],
   broker: [],

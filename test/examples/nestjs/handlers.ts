@@ -1,4 +1,5 @@
 // Runs beside the programs of docs/guides/nestjs.md, and prints what callers of resolvers and message handlers get.
+import { once } from 'node:events'
 import { ApolloDriver } from '@nestjs/apollo'
 import { Controller, Module, UseFilters } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
@@ -9,6 +10,8 @@ import {
   Transport,
 } from '@nestjs/microservices'
 import { firstValueFrom } from 'rxjs'
+import type { Verdict } from 'verdict'
+import { getVerdictToken } from 'verdict/nestjs'
 import { AppModule } from './orders/app.module.js'
 import { HttpExceptionFilter } from './orders/http-exception.filter.js'
 import { OrdersService } from './orders/orders.service.js'
@@ -74,7 +77,16 @@ async function main() {
   const message = await firstValueFrom(client.send('place', 'hat')).catch(
     (error: unknown) => error,
   )
+  const warned = once(process, 'warning')
+  await app
+    .get<Verdict>(getVerdictToken())
+    .transaction(() =>
+      firstValueFrom(client.send('place', 'hat')).catch(() => null),
+    )
+  const [warning] = await warned
   await client.close()
-  console.log(JSON.stringify({ graphQl: await response.json(), message }))
+  console.log(
+    JSON.stringify({ graphQl: await response.json(), message, warning }),
+  )
 }
 void main()

@@ -101,7 +101,7 @@ function warn(what: string, request: AnnouncedRequest, isInSnapshot: boolean): v
 }
 
 /** Names the operation or transaction callback that is running. Undefined, too, for work that it has left behind, such as the export of spans. */
-function runningCode(): string | undefined {
+export function runningCode(): string | undefined {
   const { kind, phase, operation } = currentContext()
   if (phase !== 'running') return undefined
   if (kind === 'callback') return 'The transaction callback'
