@@ -3,6 +3,7 @@ import { constants } from 'node:os'
 import { flushHeldRequests, sharedValue } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
+import { isInDevelopment } from './development.ts'
 import { OpenRequests } from './open-requests.ts'
 import { stopInstances } from './served-instances.ts'
 import { flushTelemetry } from './telemetry/flush.ts'
@@ -23,7 +24,7 @@ const othersMs = 10_000
  */
 const repeatedMs = 1_000
 
-/** A signal within this time after the first is a copy of it. A terminal signals all its processes, and npm or a watcher also passes the signal on. */
+/** A SIGINT within this time after the first is a copy of it. A terminal signals all its processes, and npm or a watcher also passes the signal on. */
 const copiesMs = 400
 
 /** A step of the shutdown that takes longer than this logs what it waits for. */
@@ -51,8 +52,9 @@ class GracefulShutdown {
   readonly #signals = new Set<EndSignal>()
   #progress: 'none' | 'underway' | 'done' = 'none'
   #isRepeated = false
+  #isInterrupted = false
   #expectsCopies = true
-  /** The listeners of the signals when the last one arrived, apart from its copies. */
+  /** The listeners of the signals when the last SIGINT arrived, apart from its copies. */
   #listeners: readonly unknown[] = []
   #releaseExit: ((code?: number) => void) | undefined
 
@@ -71,13 +73,17 @@ class GracefulShutdown {
   #receive(signal: EndSignal): void {
     const isAlone = process.listenerCount(signal) === 1
     const listeners = endSignals.flatMap((each) => process.rawListeners(each))
-    if (this.#progress === 'none') {
+    if (signal === 'SIGINT' && !this.#isInterrupted) {
+      this.#isInterrupted = true
       this.#listeners = listeners
       this.#ignoreCopies()
-      void this.#shutDown(isAlone)
+    }
+    if (this.#progress === 'none') {
+      void this.#shutDown(signal, isAlone)
       return
     }
-    if (!this.#expectsCopies) {
+    // Platforms and wrapper scripts repeat SIGTERM, and send SIGKILL when the time is really up.
+    if (signal === 'SIGINT' && !this.#expectsCopies) {
       // A framework that has finished removes its listener, and sends the signal again.
       const isFromFramework = this.#listeners.some((listener) => !listeners.includes(listener as never))
       if (!isFromFramework) this.#exitAtOnce(signal)
@@ -103,12 +109,12 @@ class GracefulShutdown {
     this.#releaseExit?.(code)
   }
 
-  async #shutDown(isAlone: boolean): Promise<void> {
+  async #shutDown(signal: EndSignal, isAlone: boolean): Promise<void> {
     this.#progress = 'underway'
     this.#releaseExit = holdExit()
     try {
       for (const service of services) service.pause()
-      await waitFor(() => this.#requests.describe(), this.#requests.end())
+      await waitFor(() => this.#requests.describe(), this.#requests.end({ closesStreams: isInDevelopment(signal) }))
       const stopping = Promise.allSettled([...services].map((service) => service.stop()))
       await waitFor(() => 'running transactions and deferred calls', stopping.then(stopInstances))
       await waitFor(() => 'requests that transactions have left behind', flushHeldRequests())
@@ -133,9 +139,7 @@ function logIfSlow(describe: () => string): () => void {
   let isWaiting = true
   const log = (): void => {
     if (!isWaiting) return
-    process.stderr.write(
-      `Verdict is shutting down, and waits for ${describe()}. To exit at once, press Ctrl-C or send the signal again.\n`,
-    )
+    process.stderr.write(`Verdict is shutting down, and waits for ${describe()}. A second Ctrl-C exits at once.\n`)
   }
   // This immediate runs after that of `#ignoreCopies`, so the advice is true even if the event loop was blocked.
   timers.setTimeout(() => timers.setImmediate(log), silentMs).unref()

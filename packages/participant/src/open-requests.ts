@@ -55,8 +55,8 @@ export class OpenRequests {
     })
   }
 
-  /** Accepts no new requests, and closes event streams. Resolves once the other requests are answered, or after 10 s. */
-  async end(): Promise<void> {
+  /** Accepts no new requests. Resolves once the open ones are answered or closed, or after 10 s. */
+  async end({ closesStreams }: { readonly closesStreams: boolean }): Promise<void> {
     const answered = new Promise<void>((resolve) => {
       this.#whenAnswered = resolve
     })
@@ -64,10 +64,10 @@ export class OpenRequests {
     for (const response of this.#open.keys()) announceEnd(response)
     if (this.#open.size === 0) return
     const timer = timers.setTimeout(() => this.#whenAnswered?.(), answeringMs)
-    const check = timers.setInterval(() => this.#closeEventStreams(), streamCheckMs)
+    const check = closesStreams ? timers.setInterval(() => this.#closeEventStreams(), streamCheckMs) : undefined
     await answered
     timers.clearTimeout(timer)
-    timers.clearInterval(check)
+    if (check !== undefined) timers.clearInterval(check)
   }
 
   /** Names the open requests for a log, without their query strings, which may contain secrets. */
@@ -81,7 +81,7 @@ export class OpenRequests {
   }
 
   /**
-   * Closes the streams that an `EventSource` reads, because they never end and their clients reconnect. A stream that answers a POST is the result
+   * Closes the streams that an `EventSource` reads, because most never end and their clients reconnect. A stream that answers a POST is the result
    * of some work, and gets its time. This uses `destroy`, because after `end` the next write of the application would be an uncaught error.
    */
   #closeEventStreams(): void {

@@ -33,9 +33,15 @@ async function getHttp2(port: number): Promise<string> {
 const getHttp1 = async (port: number): Promise<string> => await (await fetch(`http://127.0.0.1:${port}/`)).text()
 
 /** A program of this folder, on this NATS server. `before` is what starts Node. */
-function run(program: string, servers: string, args: readonly string[], before: readonly string[] = []) {
+function run(
+  program: string,
+  servers: string,
+  args: readonly string[],
+  before: readonly string[] = [],
+  variables: NodeJS.ProcessEnv = {},
+) {
   const [execPath, ...execArgv] = [...before, process.execPath, ...startOptions]
-  const env = { ...process.env, [natsVariables.servers]: servers }
+  const env = { ...process.env, npm_lifecycle_script: '', ...variables, [natsVariables.servers]: servers }
   const child = fork(join(import.meta.dirname, program), args, {
     env,
     execPath,
@@ -84,8 +90,8 @@ describe('at the signal a process accepts no requests, answers the open ones, st
 })
 
 /** Starts a server whose responses stay open, and collects what it logs. */
-async function startStreaming(others: string, protocol = 'HTTP/1') {
-  const child = run('streaming.ts', nats.url, [others, protocol])
+async function startStreaming(others: string, protocol = 'HTTP/1', variables: NodeJS.ProcessEnv = {}) {
+  const child = run('streaming.ts', nats.url, [others, protocol], [], variables)
   let log = ''
   child.stderr?.on('data', (chunk) => {
     log += chunk
@@ -133,7 +139,7 @@ describe('a shutdown closes an event stream, and still answers other requests', 
 
 test.for([
   ['no other listener', 'SIGINT', 130],
-  ['a listener that blocks while a copy of the signal arrives', 'SIGTERM', 143],
+  ['a listener that blocks while a copy of the signal arrives', 'SIGINT', 130],
 ] as const)(
   'a slow shutdown logs what it waits for, and exits at a second signal, beside %s',
   async ([others, signal, code]) => {
@@ -152,15 +158,48 @@ test.for([
 test('a signal that a framework repeats after a second does not cut the shutdown short', async () => {
   const { child, url, logged } = await startStreaming('a framework')
   const response = await fetch(`${url}/slow`)
-  child.kill('SIGTERM')
+  child.kill('SIGINT')
   await logged('waits for 1 HTTP request')
-  child.send('repeat')
+  child.send('SIGINT')
   await logged('repeated')
   child.send('answer')
   expect(await response.text()).toMatch(/served$/)
   await ended(child)
   expect(child.exitCode).toBe(0)
 })
+
+test.for([
+  ['SIGTERM', 'SIGTERM', 'production'],
+  ['SIGTERM', 'SIGINT', undefined],
+  ['SIGINT', 'SIGTERM', 'production'],
+] as const)(
+  'requests and event streams are answered after %s and %s, with NODE_ENV=%s',
+  async ([first, second, NODE_ENV]) => {
+    const { child, url, logged } = await startStreaming('no other listener', 'HTTP/1', { NODE_ENV })
+    const responses = [await fetch(`${url}/slow`), await fetch(`${url}/write-head`)]
+    child.kill(first)
+    await logged('waits for 2 HTTP requests')
+    child.send(second)
+    await logged(`repeated ${second}`)
+    child.send('answer')
+    for (const response of responses) expect(await response.text()).toMatch(/served$/)
+    await ended(child)
+    expect(child.exitCode).toBe(0)
+  },
+)
+
+test.for([{ NODE_ENV: 'development' }, { npm_lifecycle_script: 'nest start --watch' }])(
+  'SIGTERM closes an event stream without waiting, with %o',
+  async (variables) => {
+    const { child, url } = await startStreaming('no other listener', 'HTTP/1', variables)
+    const [work, stream] = [await fetch(`${url}/slow`), await fetch(`${url}/write-head`)]
+    child.kill('SIGTERM')
+    await expect(stream.text()).rejects.toThrow()
+    child.send('answer')
+    expect(await work.text()).toMatch(/served$/)
+    await ended(child)
+  },
+)
 
 /** Starts a program as the first process of a namespace, as in a container. No signal ends such a process by default. */
 const asFirst = ['unshare', '--pid', '--fork', '--kill-child']

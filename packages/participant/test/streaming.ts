@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createHttp2Server } from 'node:http2'
 import type { AddressInfo } from 'node:net'
+import { shutDownOn } from '../src/graceful-shutdown.ts'
 import { defineParticipant } from '../src/index.ts'
 import { MemoryStore } from './memory-store.ts'
 
@@ -14,12 +15,12 @@ let hasBlocked = false
 function blockWhileCopyArrives(): void {
   if (hasBlocked) return
   hasBlocked = true
-  process.kill(process.pid, 'SIGTERM')
+  process.kill(process.pid, 'SIGINT')
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockMs)
 }
 
-if (others.includes('blocks')) process.on('SIGTERM', blockWhileCopyArrives)
-if (others === 'a framework') process.once('SIGTERM', () => undefined)
+if (others.includes('blocks')) process.on('SIGINT', blockWhileCopyArrives)
+if (others === 'a framework') process.once('SIGINT', () => undefined)
 
 const open: ServerResponse[] = []
 process.on('message', (message) => {
@@ -27,13 +28,15 @@ process.on('message', (message) => {
     for (const response of open) response.end('served')
     process.disconnect()
   } else {
-    process.once('SIGTERM', () => console.error('repeated'))
-    process.kill(process.pid, 'SIGTERM')
+    const signal = message as NodeJS.Signals
+    process.once(signal, () => console.error(`repeated ${signal}`))
+    process.kill(process.pid, signal)
   }
 })
 
 const payments = defineParticipant({ name: 'payments', resource: new MemoryStore().resource(), operations: {} })
-await payments.serve({ until: others === 'no other listener' ? 'SIGINT' : 'SIGTERM', settings: { drainMs: 10 } })
+await payments.serve({ until: 'SIGINT', settings: { drainMs: 10 } })
+shutDownOn('SIGTERM')
 
 function answer({ url = '' }: IncomingMessage, response: ServerResponse): void {
   const begin = (): void => {
