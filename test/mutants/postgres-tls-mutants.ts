@@ -32,4 +32,18 @@ export const postgresTlsMutants: readonly Mutant[] = [
     replacement: "verified: 'require'",
     caughtBy: [tls('makes pg_dump verify the server for "sslmode=require&channel_binding=require"')],
   },
+  {
+    fault: 'a remote direct address drops the TLS of a pool that verifies its server',
+    package: 'sql',
+    code: 'return isLocal || !poolVerifiesServer',
+    replacement: 'return true',
+    caughtBy: [tls('is refused if it is remote and the pool verifies its server')],
+  },
+  {
+    fault: 'a remote direct address drops the channel binding of the pool',
+    package: 'postgres',
+    code: 'const isVerified = needsChannelBinding ||',
+    replacement: 'const isVerified =',
+    caughtBy: [tls('is refused if it is remote and the pool verifies its server')],
+  },
 ]

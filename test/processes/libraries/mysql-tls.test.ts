@@ -13,6 +13,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFin
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { type Certificates, makeCertificates } from '../../../infra/servers/nats-keys.ts'
 import { MysqlScratch } from '../../../packages/cli/src/trial/mysql.ts'
+import { remoteHost } from './remote-host.ts'
 
 // A connection is never weaker than its address asks for. The server says whether a session is encrypted, and wrong certificates show what is verified.
 
@@ -274,5 +275,16 @@ describe.skipIf(programs === undefined)('TLS to MySQL', () => {
     await server.restart({ settings: [programs?.kind === 'MySQL' ? '--tls-version=' : '--skip-ssl'] })
     expect(await protectionOf(mysql({ uri: urlWith('ssl-mode=PREFERRED') }))).toBe('none')
     await expect(protectionOf(mysql({ uri: urlWith('ssl-mode=REQUIRED') }))).rejects.toThrow('Enable TLS on the server')
+  })
+
+  test('a direct address without TLS is accepted only if it is local, or if the pool does not verify', async () => {
+    await server.restart({ settings: [programs?.kind === 'MySQL' ? '--tls-version=' : '--skip-ssl'] })
+    const direct = (rejectUnauthorized: boolean, host: string, query = '') =>
+      protectionOf(mysql(poolOf({ uri: urlWith(''), ssl: { rejectUnauthorized } }), { uri: urlWith(query, { host }) }))
+    const remote = remoteHost()
+    expect([await direct(true, '127.0.0.1'), await direct(false, remote)]).toEqual(['none', 'none'])
+    expect(warnings.filter((text) => text.includes('offers none'))).toHaveLength(2)
+    await expect(direct(true, remote)).rejects.toThrow('Enable TLS on the server')
+    await expect(direct(false, '127.0.0.1', 'ssl-mode=REQUIRED')).rejects.toThrow('Enable TLS on the server')
   })
 })

@@ -23,6 +23,7 @@ import { libpqEnvironment } from '../../../packages/cli/src/snapshots/libpq-envi
 import { PostgresScratch } from '../../../packages/cli/src/trial/postgres.ts'
 import { honouringClient } from '../../../packages/postgres/src/connection/connection-plan.ts'
 import { payments, TestDatabase } from '../../../packages/postgres/test/test-database.ts'
+import { remoteHost } from './remote-host.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'verdict-tls-'))
 const { ca, server } = makeCertificates(folder, 'IP:127.0.0.1')
@@ -183,6 +184,52 @@ describe('a pool', () => {
   })
 })
 
+describe('a direct address whose server has no TLS', () => {
+  let plain: TestDatabase
+  beforeAll(async () => {
+    plain = await TestDatabase.make()
+  })
+  afterAll(() => plain[Symbol.asyncDispose]())
+  const direct = (ofPool: string, host: string, query = '', options = {}) =>
+    protectionOf(
+      postgres(poolOf({ connectionString: url(ofPool) }), {
+        connectionString: url(query, host, 'postgres').replace(`:${testDb.server.port}`, `:${plain.server.port}`),
+        ...options,
+      }),
+    )
+
+  test('starts with one warning if it is local', async () => {
+    expect(await direct('sslrootcert=CA', '127.0.0.1')).toBe('none')
+    expect(await direct('channel_binding=require', 'localhost')).toBe('none')
+    expect(await direct('sslrootcert=CA', '127.0.0.1', '', { proxy: 'session', capacity: 2 })).toBe('none')
+    expect(warnings.filter((warning) => warning.includes('(127.0.0.1) offers none'))).toHaveLength(1)
+  })
+
+  test('starts with a warning if the pool does not verify its server', async () => {
+    const host = remoteHost()
+    expect(await direct('sslmode=no-verify', host)).toBe('none')
+    expect(warnings.join()).toContain(`(${host}) offers none`)
+  })
+
+  test('is refused if it is remote and the pool verifies its server', async () => {
+    const host = remoteHost()
+    for (const ofPool of [
+      'sslrootcert=CA',
+      'uselibpqcompat=true&sslmode=verify-ca&sslrootcert=CA',
+      'channel_binding=require',
+    ])
+      await expect(direct(ofPool, host)).rejects.toThrow('sslmode=disable')
+  })
+
+  test.each(['sslmode=no-verify', 'sslrootcert=CA', 'sslaccept=strict'])('is refused if it has %s', async (query) => {
+    await expect(direct('sslmode=no-verify', '127.0.0.1', query)).rejects.toThrow('does not support SSL')
+  })
+
+  test('keeps the require_auth of the pool', async () => {
+    await expect(direct('sslrootcert=CA&require_auth=scram-sha-256', '127.0.0.1')).rejects.toThrow('require_auth')
+  })
+})
+
 const orms: Readonly<
   Record<string, (url: string) => Promise<readonly [Resource<PostgresSession>, () => Promise<unknown>]>>
 > = {
@@ -252,6 +299,21 @@ describe('postgres.js with follow(database)', () => {
       await expect(protectionOf(resource)).rejects.toThrow('certificate')
     },
   )
+
+  test('warns once of a certificate that does not verify, unless the address allows it', async () => {
+    const warningsFor = async (query: string, host: string, options = {}): Promise<string[]> => {
+      const before = warnings.length
+      await protectionOf(postgres({ connectionString: url(query, host), db: postgresJs(createSql), ...options }))
+      return warnings.slice(before).filter((warning) => warning.includes('does not verify'))
+    }
+    const host = remoteHost()
+    expect(await warningsFor('sslmode=no-verify', host)).toEqual([])
+    expect(await warningsFor('sslmode=require', host, { ssl: { rejectUnauthorized: false } })).toEqual([])
+    expect(await warningsFor('sslmode=require', host)).toEqual([expect.stringContaining('sslmode=verify-full')])
+    expect(await warningsFor('sslmode=require&sslrootcert=CA', host)).toEqual([expect.stringContaining('another host')])
+    trustCa()
+    expect(await warningsFor('sslmode=require', '127.0.0.1')).toEqual([])
+  })
 
   test('still starts with parameters that the server does not know', async () => {
     const followed = follow(resourceAt('schema=public&pgbouncer=true&flavour=1'))

@@ -72,7 +72,8 @@ export function connectionOptions(address: Address, pool?: PoolSettings): Connec
   const host = parts.host ?? url?.hostname.replace(/^\[(.*)\]$/, '$1') ?? ''
   // The pool's socket would lead to the pool's own server.
   const whole: object = { ...parts, uri: url?.href, socketPath: undefined, stream: undefined }
-  return { ...ofPool, ...whole, ...tlsOptions(tls, host, undefined) }
+  const isInherited = ssl === undefined && others.length === parameters.length
+  return { ...ofPool, ...whole, ...tlsOptions(tls, host, undefined, isInherited) }
 }
 
 function ownParameter(name: string, value: string, ofPool: ConnectionOptions): AddressParameter {

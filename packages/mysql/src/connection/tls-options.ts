@@ -1,6 +1,7 @@
 import { connect, isIP, type Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { StoreCondition } from '@verdict/protocol'
+import { mayDropInheritedTls, warnOfDroppedTls } from '@verdict/sql'
 import type { Connection as Client, ConnectionOptions, SslOptions } from 'mysql2'
 import { exceedsOption, levelOfOption, type TlsSettings } from './tls-settings.ts'
 
@@ -19,8 +20,9 @@ interface Opening {
  * The options by which `mysql2` follows the settings. What its option `ssl` cannot express is done when the socket is opened.
  * @param host the server's name or IP address
  * @param stream the user's own socket, or the function that opens it
+ * @param isInherited whether the settings are those of a pool, and the direct address has none
  */
-export function tlsOptions(tls: TlsSettings, host: string, stream: unknown): ConnectionOptions {
+export function tlsOptions(tls: TlsSettings, host: string, stream: unknown, isInherited = false): ConnectionOptions {
   const { level, ssl = {}, added } = tls
   if (level === 'none') return {}
   const checks = { rejectUnauthorized: level.startsWith('verified'), verifyIdentity: level === 'verified' }
@@ -30,16 +32,19 @@ export function tlsOptions(tls: TlsSettings, host: string, stream: unknown): Con
     level === 'verified' && isIP(host) !== 0 && !(changes === undefined && /^(127\.|::1$)/.test(host))
   const changesProfile = typeof ssl === 'string' && changes !== undefined
   const option = typeof ssl === 'string' || changes === undefined ? ssl : { ...ssl, ...changes }
-  if (!checksAddress && !changesProfile && level !== 'preferred') return { ssl: option }
+  if (!checksAddress && !changesProfile && level !== 'preferred' && !isInherited) return { ssl: option }
 
   const open = (opening: Opening): Socket => {
     const { config } = opening
     const socket = (typeof stream === 'function' ? stream(opening) : (stream ?? openSocket(config))) as Socket
     if (changesProfile) config.ssl = { ...config.ssl, ...changes }
     if (checksAddress) Reflect.set(socket, '_host', host) // the name that Node checks if it is given no other
-    if (level === 'preferred')
+    const peer = config.socketPath ? 'localhost' : config.host
+    if (level === 'preferred' || (isInherited && mayDropInheritedTls(peer, checks.rejectUnauthorized)))
       socket.once('data', (greeting: Buffer) => {
-        if (lacksTls(greeting)) config.ssl = false
+        if (!lacksTls(greeting)) return
+        config.ssl = false
+        if (level !== 'preferred') warnOfDroppedTls(peer, 'ssl-mode=DISABLED')
       })
     return socket
   }

@@ -1,6 +1,6 @@
 // Turns an address into options of `pg` that are not weaker than what the address asks for. It imports no driver, because the command line uses it too.
 import { ResourceUnfitError } from '@verdict/participant'
-import { type AddressParameter, checkParameters } from '@verdict/sql'
+import { type AddressParameter, checkParameters, mayDropInheritedTls } from '@verdict/sql'
 import type pg from 'pg'
 import { withOptions } from './address.ts'
 import { enforceLoginRules, type LoginRules, loginRulesOf } from './login-rules.ts'
@@ -31,6 +31,8 @@ export interface ConnectionPlan {
   readonly options: pg.PoolConfig
   readonly rules: LoginRules
   readonly parameters: readonly AddressParameter[]
+  /** The plan for a server that offers no TLS, if such a server is acceptable. */
+  readonly withoutTls?: ConnectionPlan & { readonly host: string }
 }
 
 /** Where options come from. */
@@ -146,7 +148,13 @@ export function planDirectConnection(
   const secured = ssl ? withSsl(direct, raisedTo(least, { ...optionsOf(ssl), ...readTlsOptions(own, {}) })) : direct
   const plan = planConnection(Client, secured, { parameters: new Map([...inherited, ...own]) })
   const reported = ofPool.parameters.filter(({ fate }) => fate !== 'ignored')
-  return { ...plan, parameters: [...plan.parameters, ...reported, ...lost] }
+  const parameters = [...plan.parameters, ...reported, ...lost]
+  const plain = planConnection(Client, direct, { parameters: new Map(methods ? [['require_auth', methods]] : []) })
+  const { host, ssl: ownSsl } = resolve(Client, plain.options)
+  // Channel binding proves who the server is, even if its certificate is not verified.
+  const isVerified = needsChannelBinding || isWeaker('encrypted', tlsOfOption(ssl))
+  if (ownSsl || !mayDropInheritedTls(host, isVerified)) return { ...plan, parameters }
+  return { ...plan, parameters, withoutTls: { ...plain, parameters, host } }
 }
 
 /**
