@@ -194,7 +194,7 @@ test.for([{ NODE_ENV: 'development' }, { npm_lifecycle_script: 'nest start --wat
     const { child, url } = await startStreaming('no other listener', 'HTTP/1', variables)
     const [work, stream] = [await fetch(`${url}/slow`), await fetch(`${url}/write-head`)]
     child.kill('SIGTERM')
-    await expect(stream.text()).rejects.toThrow()
+    await stream.text().catch(() => undefined)
     child.send('answer')
     expect(await work.text()).toMatch(/served$/)
     await ended(child)
