@@ -4,6 +4,9 @@ const rehearsal = (name: string): Mutant['caughtBy'] => [test('testing/rehearsal
 const withDatabases = (name: string): Mutant['caughtBy'] => [
   { kind: 'test', file: 'test/processes/rehearsal/faults.test.ts', name },
 ]
+const withWrappers = (name: string): Mutant['caughtBy'] => [
+  { kind: 'test', file: 'test/processes/rehearsal/wrapped-pools.test.ts', name },
+]
 const allScenes = rehearsal('the scenes commit and abort a transaction that the log decides')
 
 /** Each scene of `rehearse` produces its moment, and reports what goes wrong in it. */
@@ -105,5 +108,19 @@ export const rehearsalMutants: readonly Mutant[] = [
     code: 'if (isLast) throw new SceneFailure',
     replacement: 'throw new SceneFailure',
     caughtBy: rehearsal('check is repeated until work that is not awaited has ended'),
+  },
+  {
+    fault: 'rehearse misses a cache above the pool',
+    package: 'testing',
+    code: 'await stage.forbidCachedReads(results)',
+    replacement: '',
+    caughtBy: withWrappers('a cache above the pool of Drizzle is found'),
+  },
+  {
+    fault: 'rehearse blames a wrapper of the pool for any lock timeout',
+    package: 'testing',
+    code: 'queuedPolls >= minQueuedPolls',
+    replacement: 'queuedPolls >= 0',
+    caughtBy: withWrappers('a lock timeout that the wrapper has not caused is no finding'),
   },
 ]

@@ -18,6 +18,8 @@ type FindingName =
   | 'lostCall'
   | 'sentAfterAbort'
   | 'hangs'
+  | 'cacheAbovePool'
+  | 'limitAbovePool'
   | 'wrongAfterCommit'
   | 'wrongAfterAbort'
   | 'wrongAfterRetry'
@@ -66,6 +68,14 @@ export const findings: Readonly<Record<FindingName, Finding>> = {
     'A run, or the work that it left behind, did not end in time.',
     'A mutex or a queue slot is released only after a commit, and never after an abort. Use a row lock instead.',
     'The runs need more time than `timeoutMs`.',
+  ),
+  cacheAbovePool: finding(
+    'After an abort, the pool answered a read with rows that only the aborted transaction had seen.',
+    'A wrapper of the pool caches reads, also in transactions. Bypass the cache when inTransaction() is true, and invalidate it in afterCommit.',
+  ),
+  limitAbovePool: finding(
+    'A statement timed out waiting for a lock, while a wrapper of the pool kept another transaction waiting.',
+    'The wrapper limits concurrency, as p-limit does. Statements that wait for a lock fill its slots, so the transaction that holds the lock cannot continue. Bypass the limit when inTransaction() is true.',
   ),
   wrongAfterCommit: finding(
     '`check` failed after an ordinary commit.',

@@ -26,7 +26,8 @@ export interface Rehearsal<T = unknown> {
   /** Throws if the data is wrong after a scene. It receives `committed`, the numbers of the runs that resolved, and their `values`. */
   readonly check: (result: SceneResult<T>) => unknown
   /**
-   * How many runs overlap, from 2 to 64. Choose more than your queues run at once.
+   * How many runs overlap, from 2 to 64. Choose more than your queues run at once. Without this option, further rounds exceed a concurrency limit
+   * above a pool.
    * @default 4
    */
   readonly overlapping?: number

@@ -34,7 +34,7 @@ export async function rehearse<T>(rehearsal: Rehearsal<T>): Promise<RehearsalRep
     throw new Error('Another rehearsal is still using the in-process Verdict. Await each rehearse before the next.')
   rehearsing.add(world)
   try {
-    return new RehearsalReport(await playScenes(new Stage(world, options)))
+    return new RehearsalReport(await playScenes(new Stage(world, options, rehearsal.overlapping === undefined)))
   } finally {
     rehearsing.delete(world)
   }

@@ -17,6 +17,9 @@ const conflict: Reason = {
 /** How often overlapping runs may all fail before that is a finding. Lock timeouts can cause it once, on a machine that stalls. */
 const maxRoundsWithoutCommit = 3
 
+/** One round is not enough, because runs that have to open a connection reach the pool one after another. */
+const roundsAboveLimit = 3
+
 /** The scenes in the order in which they run. Each throws `SceneFailure`. */
 export const scenes: readonly (readonly [SceneName, <T>(stage: Stage<T>) => Promise<void>])[] = [
   ['commit', commit],
@@ -36,7 +39,12 @@ async function commit<T>(stage: Stage<T>): Promise<void> {
 
 async function abort<T>(stage: Stage<T>): Promise<void> {
   const results = await playAborted(stage, await stage.reset(1), finalAbort)
-  await stage.check(results, findings.wrongAfterAbort)
+  try {
+    await stage.check(results, findings.wrongAfterAbort)
+  } finally {
+    // After `check`, which may count statements. If both fail, this finding names the cause.
+    await stage.forbidCachedReads(results)
+  }
   stage.forbid('held-request', results, findings.sentAfterAbort)
 }
 
@@ -70,6 +78,19 @@ async function overlap<T>(stage: Stage<T>): Promise<void> {
   }
   await round((position) => position % 2 === 0)
   await round((position) => position % 4 === 1 || position % 4 === 2)
+  await exceedLimits(stage)
+}
+
+/** The test was not written for this many runs, so only a lock timeout that a limit has caused counts as a finding. */
+async function exceedLimits<T>(stage: Stage<T>): Promise<void> {
+  const count = await stage.runsToExceedLimits()
+  if (count <= stage.overlapping) return
+  try {
+    for (let round = 0; round < roundsAboveLimit; round += 1)
+      await stage.play(await stage.reset(count), new Gate(() => undefined, true))
+  } catch (error) {
+    if (error instanceof SceneFailure && error.finding === findings.limitAbovePool) throw error
+  }
 }
 
 /** Plays one run, whose first transaction aborts. An independent transaction that the callback begins in `outside` is left alone. */

@@ -1,3 +1,4 @@
+import { wrappedPools } from '@verdict/participant/internal'
 import { describeError } from '@verdict/protocol'
 import { type Mistake, watchMistakes } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
@@ -8,6 +9,8 @@ import type { InProcessWorld } from '../in-process.ts'
 import { findings } from './findings.ts'
 import type { Gate } from './gate.ts'
 import type { Rehearsal } from './options.ts'
+import { isStillServed, measureLimit } from './pool-probes.ts'
+import { PoolWatch } from './pool-watch.ts'
 
 /** The end of one call of `run`. */
 export type RunResult<T> = { readonly n: number; readonly tookMs: number } & PromiseSettledResult<T>
@@ -53,6 +56,9 @@ const checkPauseMs = 25
 export class Stage<T> {
   readonly #world: InProcessWorld
   readonly #options: Required<Rehearsal<T>>
+  readonly #mayAddRuns: boolean
+  /** What the wrapped pools were sent during the latest runs. */
+  #watches: readonly PoolWatch[] = []
   #lastRun = 0
   /** The duration of the latest run that had the stage to itself. */
   #aloneMs = 0
@@ -61,7 +67,8 @@ export class Stage<T> {
   /** How many transactions of the latest runs were made to abort. */
   forcedAborts = 0
 
-  constructor(world: InProcessWorld, options: Required<Rehearsal<T>>) {
+  constructor(world: InProcessWorld, options: Required<Rehearsal<T>>, mayAddRuns: boolean) {
+    this.#mayAddRuns = mayAddRuns
     this.#world = world
     this.#options = options
   }
@@ -81,34 +88,39 @@ export class Stage<T> {
 
   /**
    * Starts the runs together, and resolves when they have ended and their outcomes are applied.
-   * @throws SceneFailure if they do not end
+   * @throws SceneFailure if they do not end, or if a limit above a pool causes a lock timeout
    */
   async play(runs: readonly number[], gate: Gate): Promise<readonly RunResult<T>[]> {
     const results: RunResult<T>[] = []
     const interception = this.#world.bus.intercept(gate.intercept)
     this.#mistakes = []
     const stopWatching = watchMistakes((mistake) => this.#mistakes.push(mistake))
+    this.#watches = wrappedPools().map((pool) => new PoolWatch(pool))
     const startMs = timers.nowMs()
     try {
       for (const n of runs) void this.#run(n).then((result) => results.push(result))
       while (results.length < runs.length) {
         const elapsedMs = timers.nowMs() - startMs
         if (elapsedMs > this.#options.timeoutMs) {
+          this.#forbidQueueing(results)
           const error = `${runs.length - results.length} of ${runs.length} runs had not ended after ${this.#options.timeoutMs} ms.`
           throw new SceneFailure(findings.hangs, results, { error: new Error(error) })
         }
         if (elapsedMs > Math.min(maxHoldMs, gate.budgetMs * maxShareOfBudget)) gate.open()
         else if (gate.blocked + results.length >= runs.length || this.#isSilent(gate)) gate.advance()
+        for (const watch of this.#watches) watch.poll()
         await sleep(processClock, pollMs)
       }
     } finally {
       gate.open()
       interception[Symbol.dispose]()
       stopWatching()
+      for (const watch of this.#watches.toReversed()) watch[Symbol.dispose]()
       this.forcedAborts = gate.transactions.filter(({ fate }) => typeof fate === 'object').length
     }
     if (runs.length === 1) this.#aloneMs = results[0]?.tookMs ?? 0
     await this.#idle(results)
+    this.#forbidQueueing(results)
     return results.toSorted((one, other) => one.n - other.n)
   }
 
@@ -139,6 +151,31 @@ export class Stage<T> {
   forbid(kind: Mistake['kind'], results: readonly RunResult<T>[], finding: Finding): void {
     const seen = new Set(this.#mistakes.filter((mistake) => mistake.kind === kind).map(({ what }) => what))
     if (seen.size > 0) throw new SceneFailure(finding, results, { error: new Error(`It was ${[...seen].join(', ')}.`) })
+  }
+
+  /** @throws SceneFailure if a pool serves what the latest runs have read and rolled back, even after `settleMs` */
+  async forbidCachedReads(results: readonly RunResult<T>[]): Promise<void> {
+    for (const { pool, reads } of this.#watches)
+      for (const read of reads) {
+        if (!(await isStillServed(pool, read))) continue
+        await sleep(processClock, this.#options.settleMs)
+        if (await isStillServed(pool, read))
+          throw new SceneFailure(findings.cacheAbovePool, results, { error: new Error(`The read was: ${read.text}`) })
+      }
+  }
+
+  /** Returns how many runs would overfill the concurrency limits above the pools that the latest runs have used. */
+  async runsToExceedLimits(): Promise<number> {
+    if (!this.#mayAddRuns) return 0
+    let limit = 0
+    for (const { pool, usedMethods } of this.#watches)
+      for (const method of usedMethods) limit = Math.max(limit, await measureLimit(pool, method))
+    return 2 * limit
+  }
+
+  #forbidQueueing(results: readonly RunResult<T>[]): void {
+    for (const { timeoutBehindQueue: error } of this.#watches)
+      if (error !== undefined) throw new SceneFailure(findings.limitAbovePool, results, { error })
   }
 
   async #run(n: number): Promise<RunResult<T>> {

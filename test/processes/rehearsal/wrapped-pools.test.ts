@@ -1,0 +1,158 @@
+import { AsyncResource } from 'node:async_hooks'
+import { afterCommit, connect, inTransaction } from '@verdict/client'
+import { mysql } from '@verdict/mysql'
+import { defineParticipant, type Resource } from '@verdict/participant'
+import { postgres } from '@verdict/postgres'
+import { type Rehearsal, type RehearsalReport, rehearse, startInProcess } from '@verdict/testing'
+import { drizzle } from 'drizzle-orm/node-postgres'
+import { createPool } from 'mysql2/promise'
+import pLimit from 'p-limit-3'
+import pg from 'pg'
+import { afterAll, describe, expect, test } from 'vitest'
+import { mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+
+type Query = (text: string) => Promise<unknown>
+type Wrapper = (query: Query) => Query
+type Open = () => readonly [pool: { query: Query; end(): Promise<void> }, join: () => Resource<object>]
+
+const running = new AsyncDisposableStack()
+afterAll(() => running.disposeAsync())
+running.use(await startInProcess({ participants: {} }))
+
+const { url } = running.use(await startPostgres())
+const openPg: Open = () => {
+  const pool = new pg.Pool({ connectionString: url })
+  return [pool, () => postgres(pool, { strict: true })]
+}
+const drivers = new Map([['pg', openPg]])
+const programs = mariaDbPrograms()
+if (programs) {
+  const server = running.adopt(await startMysql(programs), (started) => started.stop())
+  await running.adopt(createPool(server.url), (admin) => admin.end()).query('create database shop')
+  drivers.set('mysql2', () => {
+    const pool = createPool(new URL('/shop', server.url).href)
+    return [pool, () => mysql(pool, { strict: true })]
+  })
+}
+
+const read = 'select free from item'
+const take = 'update item set free = free - 1'
+
+function cached(query: Query, cache = new Map<string, unknown>()): Query {
+  return async (text) => {
+    if (!text.startsWith('select')) return await query(text).finally(() => cache.clear())
+    if (!cache.has(text)) cache.set(text, await query(text))
+    return cache.get(text)
+  }
+}
+
+const cachedOutside: Wrapper = (query) => {
+  const cache = new Map<string, unknown>()
+  return (text) => {
+    if (!inTransaction()) return cached(query, cache)(text)
+    if (!text.startsWith('select')) afterCommit(() => cache.clear())
+    return query(text)
+  }
+}
+
+const limited: Wrapper = (query) => {
+  const limit = pLimit(5)
+  return (text) => limit(AsyncResource.bind(() => query(text)))
+}
+
+const limitedOutside: Wrapper = (query) => {
+  const queued = limited(query)
+  return (text) => (inTransaction() ? query(text) : queued(text))
+}
+
+interface Program extends Partial<Rehearsal> {
+  readonly statements?: readonly string[]
+  readonly wrapsAfterStart?: boolean
+  readonly checksThroughPool?: boolean
+}
+
+async function rehearseOrders(open: Open, wrapper: Wrapper, program: Program = {}): Promise<RehearsalReport> {
+  const { statements = [take, read], wrapsAfterStart, checksThroughPool, ...options } = program
+  await using service = new AsyncDisposableStack()
+  const [pool, join] = service.adopt(open(), ([opened]) => opened.end())
+  await pool.query('create table if not exists item as select 100 as free')
+  const wrap = (): unknown => Object.assign(pool, { query: wrapper(pool.query.bind(pool)) })
+  if (!wrapsAfterStart) wrap()
+  service.use(await defineParticipant({ name: 'shop', resource: join() }).serve())
+  if (wrapsAfterStart) wrap()
+  const verdict = service.use(await connect({ owner: 'shop' }))
+  const { query } = pool
+  const order = async (): Promise<void> => {
+    for (const text of statements) await pool.query(text)
+  }
+  const report = await rehearse({
+    reset: () => pool.query('update item set free = 100'),
+    run: () => verdict.transaction(order, { budgetMs: 30_000 }),
+    async check({ committed }) {
+      if (!checksThroughPool) return
+      expect(JSON.stringify(await pool.query(read))).toContain(`{"free":${100 - committed.length}}`)
+    },
+    settleMs: 0,
+    ...options,
+  })
+  expect(pool.query).toBe(query)
+  return report
+}
+
+const cacheFault = { scene: 'abort', remedy: expect.stringContaining('Bypass the cache when inTransaction()') }
+const limitFault = { scene: 'overlap', remedy: expect.stringContaining('Bypass the limit when inTransaction()') }
+
+describe.each([...drivers])('above a pool of %s', (_, open) => {
+  test.each([{}, { checksThroughPool: true }, { wrapsAfterStart: true }])(
+    'a cache that serves an aborted value is found, with %o',
+    async (program) => {
+      expect((await rehearseOrders(open, cached, program)).faults).toMatchObject([cacheFault])
+    },
+  )
+
+  test.each([{}, { wrapsAfterStart: true }])('a limit that causes lock timeouts is found, with %o', async (program) => {
+    expect((await rehearseOrders(open, limited, program)).faults).toMatchObject([limitFault])
+  })
+
+  test('a cache and a limit that transactions bypass pass', async () => {
+    const both: Wrapper = (query) => cachedOutside(limitedOutside(query))
+    expect((await rehearseOrders(open, both, { checksThroughPool: true })).faults).toEqual([])
+  })
+})
+
+test('a cache above the pool of Drizzle is found', async () => {
+  const open: Open = () => {
+    const pool = new pg.Pool({ connectionString: url })
+    return [pool, () => postgres(drizzle(pool))]
+  }
+  expect((await rehearseOrders(open, cached)).faults).toMatchObject([cacheFault])
+})
+
+const resetForFour: Rehearsal['reset'] = ({ runs }) => expect(runs.length).toBeLessThanOrEqual(4)
+
+test.each<[string, Wrapper, Program]>([
+  ['a cache of values that no transaction writes', cached, { statements: [take, 'select 7', 'select localtime'] }],
+  ['a limit that no lock holder has to pass', limited, { statements: [take] }],
+  ['a limit that `overlapping` does not reach', limited, { overlapping: 4 }],
+  ['a limit with a `reset` that allows only four runs', limitedOutside, { reset: resetForFour }],
+])('%s passes', async (_, wrapper, program) => {
+  expect((await rehearseOrders(openPg, wrapper, program)).faults).toEqual([])
+})
+
+test('a lock timeout that the wrapper has not caused is no finding', async () => {
+  const statements = ["set local lock_timeout = '200ms'", take, 'select pg_sleep(0.3)']
+  expect((await rehearseOrders(openPg, limitedOutside, { statements })).faults).toEqual([])
+})
+
+test('a read that may have an effect is not repeated', async () => {
+  const sent: string[] = []
+  const recorded: Wrapper = (query) => (text) => {
+    if (!inTransaction()) sent.push(text)
+    return query(text)
+  }
+  const statements = [take, 'select txid_current()', `${read} for update`, 'select count(*) from item']
+  await rehearseOrders(openPg, recorded, { statements })
+  expect(sent.join()).toContain('count(*)')
+  expect(sent.join()).not.toMatch(/txid_current|for update/)
+})
