@@ -30,7 +30,7 @@ const slow = [
   'test/processes/members/{group-restore,group-save,members}.test.ts',
   'test/processes/mistakes/bad-days.test.ts',
   'test/processes/readme/{after-commit,call-chain,coordination,existing-service,nestjs}.test.ts',
-  'test/processes/rehearsal/{faults,node-test,orms}.test.ts',
+  'test/processes/rehearsal/{faults,node-test,orms,wrapped-pools}.test.ts',
   'test/processes/releases/{databases,express,starting}.test.ts',
   'test/processes/security/renewal.test.ts',
   'test/processes/server/{following,operating}.test.ts',

@@ -13,6 +13,5 @@ export function isInDevelopment(signal: NodeJS.Signals): boolean {
 /** File watchers restart a process with SIGTERM, as orchestrators do. */
 function isWatched(): boolean {
   const { WATCH_REPORT_DEPENDENCIES: ofNodeWatch, npm_lifecycle_script: script = '' } = process.env
-  const isTsxWatch = process.send !== undefined && process.execArgv.some((word) => /tsx.dist.preflight/.test(word))
-  return ofNodeWatch !== undefined || isTsxWatch || /(^|\s)(--watch|watch|dev|nodemon|ts-node-dev)(\s|$)/.test(script)
+  return ofNodeWatch !== undefined || /(^|\s)(--watch|watch|dev|nodemon|ts-node-dev)(\s|$)/.test(script)
 }
