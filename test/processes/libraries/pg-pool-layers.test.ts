@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { connect, outside } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
+import { markAsOfService } from '@verdict/participant/internal'
 import { postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
@@ -388,6 +389,40 @@ describe('a wrapper that changes no result', () => {
       expect([place, outcome]).toEqual([place, 'committed'])
     }
     expect(await notes()).toHaveLength(places.length * (1 + logs))
+  })
+
+  async function startAsService(pool: pg.Pool): Promise<Places['run']> {
+    const resource = postgres(pool, { strict: true })
+    markAsOfService(resource)
+    const started = await startPlaces(resource)
+    onTestFinished(() => started[Symbol.asyncDispose]())
+    return started.run
+  }
+
+  test('may set up a client that is then destroyed', async () => {
+    const pool = onCheckout(timeout)
+    const run = await startAsService(pool)
+    const code = () =>
+      pool
+        .connect()
+        .then((client) => client.release(true))
+        .then(() => pool.query(insert))
+    expect((await run('operation', code)).outcome).toBe('committed')
+  })
+
+  test.for<[string, typeof logging, string]>([
+    ['commits if it does not wait', logging, 'committed'],
+    ['is refused if it waits', (query, text) => query(text).then(() => query(insert)), 'asks for the isolation'],
+  ])('and writes at another isolation level %s', async ([, wrapper, expected]) => {
+    const pool = onQuery(wrapper)
+    const run = await startAsService(pool)
+    const { outcome } = await run('operation', async () => {
+      const client = await pool.connect()
+      for (const text of ['begin isolation level repeatable read', read, 'commit']) await client.query(text)
+      client.release()
+      await pool.query(read)
+    })
+    expect(outcome).toContain(expected)
   })
 
   test('leaves the isolation level open by a health check', async () => {

@@ -15,6 +15,8 @@ type Method = (...call: readonly unknown[]) => unknown
 /** One call of a custom method. */
 interface Call {
   readonly calls: CustomCalls
+  /** Whether the method only lends a connection. */
+  readonly isCheckout: boolean
   /** The transaction or operation of the caller. Undefined outside of transactions. */
   readonly owner: object | undefined
   /** Whether a request that is known to belong to this call has reached the pool. */
@@ -79,6 +81,11 @@ export class CustomCalls {
     return marks.getStore()?.calls === this
   }
 
+  /** Whether a queue in the custom code may hold calls. */
+  get hasWaiting(): boolean {
+    return this.#waiting.size > 0
+  }
+
   /**
    * Notes that a request has reached the pool. The layers of a driver may each do so for the same request.
    * @returns a promise for which the request must wait, if it may belong to another transaction. It rejects if the request is turned back.
@@ -115,6 +122,7 @@ export class CustomCalls {
     const run = (pool: unknown, args: readonly unknown[], repetitions: number): unknown => {
       const call: Call = {
         calls: this,
+        isCheckout: statement === undefined,
         owner: surroundingWork()?.unit,
         hasArrived: false,
         isMarkUsed: false,
@@ -218,6 +226,23 @@ export function isBeforeDriver(): boolean {
 /** Whether the running code is a custom method, or was started by one. */
 export function isInCustomMethod(): boolean {
   return marks.getStore() !== undefined
+}
+
+/** Whether the running code is a custom method that sets up a connection before it lends it. */
+export function isInCustomCheckout(): boolean {
+  const call = marks.getStore()
+  return call?.isCheckout === true && !call.hasEnded
+}
+
+/**
+ * Examines a statement that a custom method may be sending for itself, such as a log entry.
+ * @returns undefined if it is not. Otherwise a promise that says, before the statement can have a reply, whether the
+ * method has returned without it.
+ */
+export function examineExtraStatement(): Promise<boolean> | undefined {
+  const call = marks.getStore()
+  if (!call?.hasAskedAgain || call.calls.hasWaiting) return undefined
+  return new Promise((resolve) => process.nextTick(() => resolve(call.hasEnded)))
 }
 
 /** Records a statement of a branch, if a custom method has sent it. */
