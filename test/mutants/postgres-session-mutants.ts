@@ -17,6 +17,12 @@ function customCallRule(fault: string, code: string, replacement: string, name: 
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
   rule(
+    'a lowered branch loses an update after a sum',
+    'if (!isLocked && rows[0]',
+    'if (false && rows[0]',
+    'loses no update after a read that cannot lock',
+  ),
+  rule(
     'strict ignores an inner READ COMMITTED',
     ' || lowers || ',
     ' || ',

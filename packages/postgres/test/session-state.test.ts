@@ -6,7 +6,7 @@ import { operationScope } from '@verdict/protocol'
 import pg from 'pg'
 import Cursor from 'pg-cursor'
 import QueryStream from 'pg-query-stream'
-import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { postgres } from '../src/resource.ts'
 import { makeNote, payments, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
@@ -638,15 +638,31 @@ describe('the option strict, on a pool at REPEATABLE READ', () => {
     'locks the rows that are read after a later %s',
     async (begin) => {
       const { run, commit } = await open('parts')
-      await run(...lower, 'commit', begin, 'select sum(cents) from account', [
-        'select cents from account where id = $1;',
-        ['a1'],
-      ])
+      await run(...lower, 'commit', begin, ['select cents from account where id = $1;', ['a1']])
       await expect(lockFromOutside()).rejects.toMatchObject({ code: '55P03' })
       await run(debit, 'commit')
       expect([await commit(), warned]).toEqual(['committed', [expect.stringContaining('asks for the isolation')]])
     },
   )
+
+  test.each([
+    'select sum(cents) from account',
+    'select * from account left join invoice on true',
+    'with found as (select cents from account) select * from found',
+  ])('loses no update after a read that cannot lock: %s', async (read) => {
+    const { run } = await open('parts')
+    await run(...lower, 'commit', 'begin', read)
+    await testDb.sql(debit)
+    await expect(run(debit)).rejects.toMatchObject({ code: '40001' })
+  })
+
+  test('continues after such a read while the server is quiet', async () => {
+    const { run, commit } = await open('parts')
+    await run(...lower, 'commit')
+    // Autovacuum may commit at any moment.
+    await vi.waitFor(() => run('begin', 'select sum(cents) from account', debit).finally(() => run('rollback')))
+    expect(await commit()).toBe('committed')
+  })
 
   test('never lowers SERIALIZABLE', async () => {
     const { run } = await open('parts')

@@ -366,6 +366,10 @@ describe('a wrapper that changes no result', () => {
   }
   const logging: Parameters<typeof onQuery>[0] = (query, text) =>
     query(text).finally(() => void query("insert into note values ('log')").catch(() => undefined))
+  async function rollingBack(client: pg.PoolClient): Promise<pg.PoolClient> {
+    wrap(client, 'release', (release) => () => void client.query('rollback').finally(release))
+    return client
+  }
   const timeout = "set statement_timeout = '20s'"
 
   test.for<[string, () => pg.Pool, number]>([
@@ -373,6 +377,15 @@ describe('a wrapper that changes no result', () => {
     ['resets and then sets', () => onCheckout('reset all', timeout), 0],
     ['discards and then sets', () => onCheckout('discard all', timeout), 0],
     ['resets in a listener', () => onCheckout(timeout).on('release', (_, client) => void client.query('reset all')), 0],
+    ['rolls back at the release', () => poolOf(preparing(rollingBack)), 0],
+    [
+      'fails to write its log',
+      () =>
+        onQuery((query, text) =>
+          query(text).finally(() => void query('insert into missing values (1)').catch(() => undefined)),
+        ),
+      0,
+    ],
     ['adds query_timeout', () => onQuery((query, text) => query({ text, query_timeout: 60_000, label: 'x' })), 0],
     ['logs to a table without waiting', () => onQuery(logging), 4],
     ['logs through a custom checkout', () => onQuery(logging, onCheckout('reset all', timeout)), 4],
@@ -455,6 +468,24 @@ describe('a wrapper that changes no result', () => {
 })
 
 describe('a Proxy around a pool of pg', () => {
+  test('leaves a subclass its private fields', async () => {
+    class Counting extends pg.Pool {
+      #calls = 0
+      count(): number {
+        return ++this.#calls
+      }
+    }
+    for (const name of ['query', 'connect'])
+      Reflect.set(Counting.prototype, name, function (this: Counting, ...call: readonly unknown[]) {
+        this.count()
+        return Reflect.apply(Reflect.get(pg.Pool.prototype, name), this, call)
+      })
+    const pool = new Proxy(poolOf(Counting), {
+      get: (target, name) => (name === 'query' ? target.query.bind(target) : Reflect.get(target, name)),
+    })
+    await expectSameAsOutside(await start(pool), byQuery(pool))
+  })
+
   test.for(Object.entries(proxies))('runs once for each query if it %s', async ([, around]) => {
     let calls = 0
     const pool = around(poolOf(), () => calls++)

@@ -9,6 +9,7 @@ import {
   BranchMisuseError,
   copyValues,
   endsTransaction,
+  isExtraStatement,
   isInCustomMethod,
   isStoreError,
   type LockMonitor,
@@ -27,6 +28,7 @@ import type { ExtendedQuery, ExtendedResult } from '../connection/extended-query
 import { causeOf, isServerError, severalStatements, sqlState } from '../connection/server-error.ts'
 import { type ClientSession, clientOf } from './branch-client.ts'
 import { isCleanupOfCheckout, resultOfHealthCheck } from './custom-checkout.ts'
+import { RepeatableReads } from './repeatable-reads.ts'
 import { type ResetCommand, resetCommand } from './session-reset.ts'
 import { SessionState } from './session-state.ts'
 import { splitSettings } from './several-statements.ts'
@@ -37,7 +39,6 @@ import {
   functionsIn,
   hasSeveralStatements,
   labelOf,
-  lockingQueryFor,
   readsNothing,
   readsTypes,
   savepointCommand,
@@ -82,9 +83,6 @@ const writingCommands: ReadonlySet<string | null> = new Set(['INSERT', 'UPDATE',
 // DO block.
 const effectiveCommands: ReadonlySet<string | null> = new Set(['NOTIFY', 'LOCK', 'DO'])
 
-/** The SQLSTATE classes of an unsupported lock, a read-only transaction and a missing privilege. */
-const cannotLock = /^(?:0A|25|42)/
-
 const startTimeoutMs = 2_000 // Prisma's engine is loaded in a tenth of that, once in a process
 
 const internalNames = /^verdict_/ // of Verdict's statements on the same connection
@@ -118,6 +116,7 @@ export class BranchSession implements Sql, ClientSession {
   readonly #state: SessionState
   readonly #containsFailures: boolean
   readonly #isReadOnly: boolean
+  #repeatableReads: RepeatableReads | undefined
   #isLent = false
   /** The operation that a library object was created for, until its first statement. */
   #borrower: Borrower | undefined
@@ -316,8 +315,8 @@ export class BranchSession implements Sql, ClientSession {
         : runOne(config, text)
       return (library ? this.#noted(answer) : answer) as Promise<SqlResult<Row>>
     }
-    // The operation cannot await a listener, or the reset that a wrapper sends when it takes a client back.
-    if (this.#shared.isListener(client) || (client && resetCommand(text))) {
+    // The operation cannot await a listener, or the cleanup that a wrapper sends when it takes a client back.
+    if (this.#shared.isListener(client) || (client && (resetCommand(text) || isCleanupOfCheckout(text)))) {
       const answer = run(client)
       answer.catch(() => undefined) // the branch knows what has failed in it
       return answer
@@ -554,23 +553,15 @@ export class BranchSession implements Sql, ClientSession {
       this.#inner.applyModes(client, text)
     }
     this.#savepoints.use(client)
-    const locking = transaction && this.#inner.lacksReadView(transaction) && this.#lockRows(statement, text)
-    const answer = this.#state.watch({ text, values, client, transaction }, () =>
-      this.#sendContained(statement, text, client ?? turnOf),
+    const run = (): Promise<QueryResult<object>> =>
+      this.#state.watch({ text, values, client, transaction }, () =>
+        this.#sendContained(statement, text, client ?? turnOf),
+      )
+    if (transaction === undefined || !this.#inner.lacksReadView(transaction)) return await run()
+    this.#repeatableReads ??= new RepeatableReads(this.#connection)
+    return await this.#repeatableReads.protect(transaction, { ...statement, text }, run, (other, isContained) =>
+      unseen(() => this.#send(other, text, isContained)),
     )
-    return locking ? (await Promise.all([answer, locking]))[0] : await answer
-  }
-
-  /** Keeps other transactions from changing the rows of a read. The server cannot lock every read, such as a sum. */
-  async #lockRows(statement: Statement | ExtendedQuery, read: string): Promise<void> {
-    const text = lockingQueryFor(read)
-    if (text === undefined) return
-    const locking = 'oids' in statement ? { ...statement, text } : { text, values: statement.values ?? [] }
-    try {
-      await this.#connection.contain(() => unseen(() => this.#send(locking, read, true)))
-    } catch (error) {
-      if (!cannotLock.test(sqlState(error) ?? '')) throw error
-    }
   }
 
   /** Gives a single statement its own savepoint, if it may fail alone or must not write. On a pool it would be a transaction by itself. */
@@ -580,10 +571,11 @@ export class BranchSession implements Sql, ClientSession {
     client: object | undefined,
   ): Promise<QueryResult<object>> {
     const isReadOnly = this.#state.isReadOnlyFor(client)
-    // A wrapper that logs to a table must not fail a branch that cannot write.
-    const isFutile = (this.#isReadOnly || this.#state.isSnapshot) && isInCustomMethod() && writesOrLocks(text)
+    // On a pool, a wrapper's log entry fails alone. It always fails in a branch that cannot write.
+    const mayBeLog =
+      isInCustomMethod() && (this.#isReadOnly || this.#state.isSnapshot || isExtraStatement()) && writesOrLocks(text)
     if (
-      !(this.#containsFailures || isReadOnly || isFutile) ||
+      !(this.#containsFailures || isReadOnly || mayBeLog) ||
       readsNothing(text) ||
       this.#savepoints.isInTransaction(client)
     )

@@ -207,13 +207,6 @@ export function onlyChangesSettings(text: string): boolean {
   return called.length > 0 && called.every((name) => name === setConfig)
 }
 
-/** A query that locks the rows which a plain read returns. Undefined if the read must not be evaluated twice. */
-export function lockingQueryFor(text: string): string | undefined {
-  const isQuery = firstWord(text) === 'select' || firstWord(text) === 'with'
-  if (!isQuery || writesOrLocks(text) || functionsIn(text).length > 0) return undefined
-  return `select from (${text.replace(/;\s*$/, '')}\n) as locked for share`
-}
-
 /** Whether a statement takes or releases an advisory lock that belongs to its session. */
 export function usesSessionLock(text: string): boolean {
   return /\bpg_(?:try_)?advisory_(?:un)?lock/i.test(text)

@@ -234,14 +234,16 @@ export function isInCustomCheckout(): boolean {
   return call?.isCheckout === true && !call.hasEnded
 }
 
-/**
- * Examines a statement that a custom method may be sending for itself, such as a log entry.
- * @returns undefined if it is not. Otherwise a promise that says, before the statement can have a reply, whether the
- * method has returned without it.
- */
+/** Whether a custom method may be sending a statement for itself, such as a log entry. */
+export function isExtraStatement(): boolean {
+  const call = marks.getStore()
+  return call?.hasAskedAgain === true && !call.calls.hasWaiting
+}
+
+/** For an extra statement, resolves before its reply with whether the custom method has returned without it. */
 export function examineExtraStatement(): Promise<boolean> | undefined {
   const call = marks.getStore()
-  if (!call?.hasAskedAgain || call.calls.hasWaiting) return undefined
+  if (call === undefined || !isExtraStatement()) return undefined
   return new Promise((resolve) => process.nextTick(() => resolve(call.hasEnded)))
 }
 

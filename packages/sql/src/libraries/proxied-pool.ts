@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events'
 import { types } from 'node:util'
 
 const found = new WeakMap<object, object>()
@@ -16,7 +17,8 @@ export function behindProxy<Pool extends object>(pool: Pool): Pool {
 
 /** The object on which a replaced method calls the original one. If it was called on a Proxy, the traps still apply. */
 export function receiverOf(receiver: unknown, pool: object): object {
-  return types.isProxy(receiver) ? (receiver as object) : pool
+  const isRealPool = types.isProxy(pool) && receiver instanceof EventEmitter // only that has a subclass's private fields
+  return isRealPool || types.isProxy(receiver) ? (receiver as object) : pool
 }
 
 /** JavaScript does not reveal the target of a Proxy, but there are two indirect ways to it. */
