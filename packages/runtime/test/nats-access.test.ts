@@ -6,6 +6,7 @@ import { connectNats, type NatsAccess, NatsConnectionError, withoutLogins } from
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { makeCertificates, makeNkey, makeOperator } from '../../../infra/servers/nats-keys.ts'
+import { readAccess } from '../src/nats/access.ts'
 import { until } from './until.ts'
 
 type Ways = Readonly<
@@ -187,6 +188,26 @@ describe('TLS', () => {
       vi.stubEnv('VERDICT_NATS_TLS_CA', value)
       expect(await open({ servers: `nats://${hostAndPort}` })).toBe('connected')
     }
+  })
+
+  test.each([
+    ['DNS:localhost', /^connected$/],
+    ['DNS:other.example', /certificate is for another name/],
+  ])('checks a certificate for %s at a loopback address', async (names, result) => {
+    const other = makeCertificates(mkdtempSync(join(folder.path, 'named-')), names)
+    await using nats = await startConfiguredNats(
+      `tls { cert_file: "${other.server.cert}", key_file: "${other.server.key}" }`,
+    )
+    expect(await open({ servers: `tls://127.0.0.1:${nats.port}`, tls: { caFile: other.ca } })).toMatch(result)
+  })
+
+  test.each([
+    ['192.0.2.1', 'DNS:nats.example', true],
+    ['192.0.2.1', 'DNS:localhost', false],
+    ['other.example', 'DNS:nats.example', false],
+  ])('an announced server at %s with a certificate for %s is accepted: %s', (host, subjectaltname, isAccepted) => {
+    const { checkServerIdentity } = Object(readAccess({ servers: 'tls://nats.example' }, {}).options.tls)
+    expect(checkServerIdentity(host, { subjectaltname }) === undefined).toBe(isAccepted)
   })
 
   test('uses our certificate where the server requires one', async () => {

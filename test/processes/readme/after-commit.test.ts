@@ -134,7 +134,7 @@ test('an event is once in the stream, though it was published twice', async () =
     `jetstream { store_dir: ${JSON.stringify(join(folder, 'jetstream'))} }`,
   )
   const nats = await connectNats({ port: server.port })
-  const { streams } = await jetstreamManager(nats)
+  const { streams } = await jetstreamManager(nats as never) // its types are those of an older client
   await streams.add({ name: 'orders', subjects: ['orders.>'] })
   process.env['NATS_URL'] = `127.0.0.1:${server.port}`
   const { publish } = await import('../../../examples/outbox/publish.ts')

@@ -1,5 +1,5 @@
-// The client library cannot cancel an attempt to connect, and leaves its socket open after a timeout. At a silent server, that socket would keep the process
-// alive. The library does not expose it, so it is taken from Node's diagnostics channel.
+// The client library cannot cancel an attempt to connect. At a silent server, its socket would keep the process alive
+// until the timeout. The library does not expose that socket, so it is taken from Node's diagnostics channel.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
@@ -12,7 +12,7 @@ const currentAttempt = new AsyncLocalStorage<readonly Socket[]>()
 let openAttempts = 0
 
 /**
- * Runs an attempt to connect, and closes its sockets if it fails. The signal cancels it only while the server is silent. After the server's greeting, the
+ * Runs an attempt to connect. The signal cancels it only while the server is silent. After the server's greeting, the
  * attempt continues until it succeeds or times out, and the caller must close a connection that it no longer needs.
  */
 export async function attemptUntil<T>(signal: AbortSignal, connect: () => Promise<T>): Promise<T> {
@@ -32,9 +32,6 @@ export async function attemptUntil<T>(signal: AbortSignal, connect: () => Promis
   openAttempts += 1
   try {
     return await currentAttempt.run(sockets, connect)
-  } catch (error) {
-    for (const socket of sockets) socket.destroy()
-    throw error
   } finally {
     // In Node 22, a storage that is enabled makes every promise of the process slower.
     if (--openAttempts === 0) currentAttempt.disable()

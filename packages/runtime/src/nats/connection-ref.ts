@@ -9,16 +9,11 @@ interface Handle {
 /** A socket with TLS also has these. */
 interface Socket extends Handle, Partial<Pick<TLSSocket, 'getPeerCertificate' | 'getCertificate'>> {}
 
-/**
- * Internals of the client library that keep a process alive, or waiting, and for which it has no API. If a later version names them
- * differently, processes stay alive, and wait.
- */
+/** Private members of the client library, whose version is pinned for this reason. */
 interface Handles {
   readonly protocol?: {
-    readonly transport?: { readonly socket?: Socket; readonly isClosed?: boolean; readonly closeError?: Error }
+    readonly transport?: { readonly socket?: Socket; closed(): Promise<unknown> }
     readonly heartbeats?: { readonly timer?: Handle }
-    /** Ends the present attempt to connect. */
-    readonly connectError?: (why: Error) => void
   }
 }
 
@@ -34,15 +29,11 @@ export function keepAlive(connection: NatsConnection, isNeeded: boolean): void {
 }
 
 /**
- * Ends an attempt to reconnect if the server has closed the connection, for example because it refuses our certificate. The client library
- * would wait for 20 seconds. Returns the reason, if it is known.
+ * Resolves with the error that closes the present socket. The client library does not report why an attempt to
+ * reconnect has failed, for example because the server refuses our certificate.
  */
-export function abortReconnectAttempt(connection: NatsConnection): Error | undefined {
-  const { protocol } = connection as Handles
-  const { isClosed = false, closeError } = protocol?.transport ?? {}
-  if (!isClosed || protocol?.connectError === undefined) return undefined
-  protocol.connectError(closeError ?? new Error('The server hung up.'))
-  return closeError
+export async function closeReason(connection: NatsConnection): Promise<unknown> {
+  return await (connection as Handles).protocol?.transport?.closed()
 }
 
 /** When the first certificate of a connection ends, in ms since 1970: the server's or the client's. Undefined without TLS. */
