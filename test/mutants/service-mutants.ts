@@ -18,6 +18,19 @@ const usualHistories: Mutant['caughtBy'] = [
 /** What belongs to a service is used as the service made it, and is clean when it comes back. */
 export const serviceMutants: readonly Mutant[] = [
   {
+    fault: 'a test rolls back the branch of another test that is running',
+    package: 'testing',
+    code: '.filter(({ id }) => isStale(groupOf(id)))',
+    replacement: '',
+    caughtBy: [
+      {
+        kind: 'test',
+        file: 'test/processes/mistakes/interrupted-test.test.ts',
+        name: 'rolls back the branch of a killed test',
+      },
+    ],
+  },
+  {
     fault: 'what a branch leaves in its session is found by the next one',
     package: 'postgres',
     code: 'if (this.#setup.length === 0) restore(',

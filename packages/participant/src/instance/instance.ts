@@ -14,7 +14,7 @@ import {
   subjects,
   type TransactionId,
 } from '@verdict/protocol'
-import { httpOperation, snapshotOperation } from '@verdict/protocol/internal'
+import { httpOperation, snapshotOperation, testCleanups } from '@verdict/protocol/internal'
 import { type BusMessage, FairQueue, type Subscription, type World } from '@verdict/runtime'
 import { type LocalLink, sleep } from '@verdict/runtime/internal'
 import { localName } from '../context/local-code.ts'
@@ -133,6 +133,8 @@ export class Instance {
     }
     if (options.schedules.size > 0 && facts.schedules === undefined)
       await stopped(new ResourceUnfitError(noSchedules(participant)))
+    const cleanup = testCleanups.get(world.bus)
+    if (cleanup) await cleanup.rollBackBranches(resource).catch(stopped)
     const floors = await resource.floors().catch(stopped)
     const { store } = facts
     const id = makeInstanceId(world.random.bytes(12), store)
