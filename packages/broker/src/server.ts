@@ -2,14 +2,13 @@ import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
 import { Broker, type Effect } from './core/broker.ts'
 
-/** Other machines must not reach the broker, because it has no logins and no TLS. */
-const host = '127.0.0.1'
-
 /** Most bytes that wait for a client that does not read, as with `nats-server`. */
 const defaultMaxPendingBytes = 64 * 1024 * 1024
 
 export interface BrokerOptions {
-  /** Port of 127.0.0.1; with 0 the system chooses one. */
+  /** The address to listen on. The default is 127.0.0.1, because the broker has no logins and no TLS. */
+  readonly host?: string
+  /** With 0, the system chooses a port. */
   readonly port: number
   /** Bytes that may wait for a client before it is disconnected. Default: 64 MiB. */
   readonly maxPendingBytes?: number
@@ -23,10 +22,11 @@ export interface RunningBroker extends AsyncDisposable {
 }
 
 /**
- * Starts a broker with the core of NATS' client protocol, for development and tests. It listens on 127.0.0.1 only.
+ * Starts a broker with the core of NATS' client protocol, for development and tests.
  * @throws the system's error when it cannot listen on the port
  */
 export async function startBroker({
+  host = '127.0.0.1',
   port,
   maxPendingBytes = defaultMaxPendingBytes,
 }: BrokerOptions): Promise<RunningBroker> {

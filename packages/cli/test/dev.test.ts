@@ -303,6 +303,7 @@ async function freeAgain(port: number): Promise<boolean> {
 
 test.each([
   [['--replicas', '2'], 'Expected 1, 3, 5 or 7'],
+  [['--host', '0.0.0.0:4222'], 'without a port'],
   [['--port', '0'], 'Expected a port'],
   [['--servers', 'nats://127.0.0.1', '--port', '4222'], 'cannot be used with'],
   [['--broker', 'mine'], 'Allowed choices are own, nats-server'],
@@ -311,3 +312,17 @@ test.each([
   expect(code).toBe(2)
   expect(err).toContain(why)
 })
+
+// Only Linux has a second loopback address by default.
+test.runIf(process.platform === 'linux')(
+  'verdict dev listens on the address of --host, and warns that it has no login',
+  async () => {
+    const port = await freePort()
+    const dev = start(...own, String(port), '--host', '127.0.0.2')
+    const { url, console: link } = await dev.ready()
+    expect([url, new URL(link).hostname]).toEqual([`nats://127.0.0.2:${port}`, '127.0.0.1'])
+    expect(await verdict('status', '--servers', url)).toMatchObject({ code: 0 })
+    await dev.end('SIGINT')
+    expect(await dev.err).toContain('listens on 127.0.0.2 and has no login')
+  },
+)

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandContext } from '../command-context.ts'
 import type { RunProgram } from '../console/start-console.ts'
@@ -12,6 +13,7 @@ export function addDevCommand(program: Command, context: CommandContext, runProg
     .addOption(
       new Option('--servers <urls>', 'use these running NATS servers instead of starting a broker').conflicts([
         'broker',
+        'host',
         'port',
       ]),
     )
@@ -24,8 +26,13 @@ export function addDevCommand(program: Command, context: CommandContext, runProg
     .addOption(
       new Option(
         '--port <n>',
-        'port of the broker on 127.0.0.1; if it is in use, the next free port is used (default: 4222)',
+        'port of the broker; if it is in use, the next free port is used (default: 4222)',
       ).argParser(port),
+    )
+    .option(
+      '--host <address>',
+      'address of the broker, such as 0.0.0.0 for containers; the broker has no login (default: 127.0.0.1)',
+      host,
     )
     .option(
       '--console-port <n>',
@@ -50,4 +57,13 @@ export function addDevCommand(program: Command, context: CommandContext, runProg
 function replicas(text: string): number {
   if (/^[1357]$/.test(text.trim())) return Number(text)
   throw new InvalidArgumentError('Expected 1, 3, 5 or 7.')
+}
+
+function host(text: string): string {
+  const address = text
+    .trim()
+    .replace(/^\[(.*)\]$/, '$1')
+    .replace(/^localhost$/i, '127.0.0.1')
+  if (isIP(address)) return address
+  throw new InvalidArgumentError('Expected an IP address of this machine without a port, or 0.0.0.0 for all of them.')
 }

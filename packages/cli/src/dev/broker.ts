@@ -9,12 +9,21 @@ const maxPorts = 100
 
 const defaultPort = 4222
 
+const loopback = '127.0.0.1'
+
 export interface BrokerOptions {
   /** Addresses of servers that are running. */
   readonly servers?: string
   /** Which broker to start. */
   readonly broker?: 'own' | 'nats-server'
+  /** The IP address on which the broker listens. */
+  readonly host?: string
   readonly port?: number
+}
+
+/** Whether the broker was asked to listen on another address than the usual one of this machine. */
+export function isExposed({ host = loopback }: BrokerOptions): boolean {
+  return host !== loopback && host !== '::1'
 }
 
 /** The NATS server of `verdict dev`. */
@@ -34,11 +43,11 @@ export interface DevBroker extends AsyncDisposable {
  * @throws CommandError
  */
 export async function findBroker(options: BrokerOptions): Promise<DevBroker> {
-  const { servers, broker, port } = options
+  const { servers, broker, host, port } = options
   if (servers !== undefined) return given(servers)
-  const isChosen = broker !== undefined || port !== undefined
+  const isChosen = broker !== undefined || host !== undefined || port !== undefined
   const envUrl = isChosen ? undefined : envOf(process.env)[natsVariables.servers]
-  if (envUrl === undefined) return launchBroker(broker, port ?? defaultPort)
+  if (envUrl === undefined) return launchBroker(broker, port ?? defaultPort, host)
   const localUrl = /^(?:nats:\/\/)?(?:127\.0\.0\.1|localhost)(?::(\d{1,5}))?\/?$/i
   const [, local] = localUrl.exec(envUrl) ?? [envUrl, 'elsewhere']
   const localPort = Number(local ?? defaultPort)
@@ -49,7 +58,7 @@ function given(url: string): DevBroker {
   return { kind: 'given', url, lost: new Promise(() => {}), [Symbol.asyncDispose]: async () => {} }
 }
 
-async function launchBroker(chosen: BrokerOptions['broker'], wantedPort: number): Promise<DevBroker> {
+async function launchBroker(chosen: BrokerOptions['broker'], wantedPort: number, host = loopback): Promise<DevBroker> {
   const program = chosen === 'own' ? undefined : findNatsServer()
   if (chosen === 'nats-server' && program === undefined) {
     throw new CommandError(
@@ -57,31 +66,38 @@ async function launchBroker(chosen: BrokerOptions['broker'], wantedPort: number)
       'nats-server was not found on PATH. Install it, or omit --broker to use the built-in broker.',
     )
   }
-  const port = await freePort(wantedPort)
-  const address = { url: `nats://127.0.0.1:${port}`, ...(port === wantedPort ? {} : { takenPort: wantedPort }) }
+  const port = await freePort(wantedPort, host)
+  const reachable = host === '0.0.0.0' || host === '::' ? loopback : host.replace(/.*:.*/, '[$&]')
+  const address = { url: `nats://${reachable}:${port}`, ...(port === wantedPort ? {} : { takenPort: wantedPort }) }
   if (program !== undefined) {
-    const nats = await startNatsProcess(program, ['-a', '127.0.0.1', '-p', String(port)])
+    const nats = await startNatsProcess(program, ['-a', host, '-p', String(port)])
     return { kind: 'nats-server', ...address, lost: nats.lost, [Symbol.asyncDispose]: () => nats.kill() }
   }
-  const own = await startBroker({ port })
+  const own = await startBroker({ host, port })
   return { kind: 'own', ...address, lost: new Promise(() => {}), [Symbol.asyncDispose]: () => own.stop() }
 }
 
-async function freePort(from: number): Promise<number> {
+async function freePort(from: number, host: string): Promise<number> {
   const last = Math.min(from + maxPorts - 1, 65_535)
-  for (let port = from; port <= last; port += 1) if (await isFree(port)) return port
+  for (let port = from; port <= last; port += 1) if (await isFree(port, host)) return port
   throw new CommandError(
     'failure',
-    `The ports ${from} to ${last} of 127.0.0.1 are all in use. Choose another port with --port.`,
+    `The ports ${from} to ${last} of ${host} are all in use. Choose another port with --port.`,
   )
 }
 
-async function isFree(port: number): Promise<boolean> {
-  const probe = createServer().listen(port, '127.0.0.1')
+async function isFree(port: number, host = loopback): Promise<boolean> {
+  const probe = createServer().listen(port, host)
   try {
     await once(probe, 'listening')
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'EADDRINUSE') return false
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'EADDRINUSE') return false
+    if (code === 'EADDRNOTAVAIL')
+      throw new CommandError(
+        'usage',
+        `${host} is not an address of this machine. Use --host 0.0.0.0 for all of its addresses.`,
+      )
     throw error
   }
   probe.close()

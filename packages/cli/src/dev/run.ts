@@ -8,7 +8,7 @@ import type { CommandContext } from '../command-context.ts'
 import { type RunProgram, startConsole } from '../console/start-console.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { version } from '../version.ts'
-import { type BrokerOptions, type DevBroker, findBroker } from './broker.ts'
+import { type BrokerOptions, type DevBroker, findBroker, isExposed } from './broker.ts'
 import { DevFolder } from './dev-folder.ts'
 import { type RunningGroup, startGroup } from './group.ts'
 
@@ -55,6 +55,10 @@ export async function runDev(options: DevOptions, context: CommandContext, runPr
   const stopped = stopSignal(terminal)
   using home = new DevFolder(options.folder)
   await using broker = await findBroker(options)
+  if (isExposed(options))
+    terminal.err(
+      `Warning: the broker listens on ${options.host} and has no login. Anyone who can reach it can call your services and decide their transactions, so use it only in a network that you trust.\n`,
+    )
   const log = logFor(terminal)
   const telemetry = await startTelemetry({ service: 'coordinator', version, log })
   await using _telemetry = { [Symbol.asyncDispose]: () => telemetry.stop() }
@@ -201,9 +205,12 @@ function describe(
   const taken = takenPort === undefined ? '' : ` Port ${takenPort} is in use, so the next free port was chosen.`
   const size = replicas.length === 1 ? 'one replica' : `${replicas.length} replicas`
   return (
-    `${paint('bold', `Verdict is running for development${kind === 'given' ? '' : ', reachable only from this machine'}.`)}${taken}\n\n` +
+    `${paint('bold', `Verdict is running for development${kind === 'given' || isExposed(options) ? '' : ', reachable only from this machine'}.`)}${taken}\n\n` +
     settings.map((setting) => line(setting, 'set this in the environment of your services')).join('') +
     line(statusCommand, `shows the state of the group ${group}`) +
+    (isExposed(options) && url.includes('//127.0.0.1:')
+      ? '\nIn a container, replace 127.0.0.1 with the name of this machine, such as host.docker.internal.\n'
+      : '') +
     `\nIn a browser: ${paint('green', link)}\n` +
     `\nIt uses ${brokers[kind]}, runs ${size} and stores its data in ${options.folder}. Press Ctrl-C to stop it.\n` +
     'Start PostgreSQL yourself. To enable prepared transactions, run `alter system set max_prepared_transactions = 200` and restart it.\n'
