@@ -310,6 +310,18 @@ describe('verdict doctor', () => {
     ])
   })
 
+  test('adds up the connections of the instances on each database server, and still exits with 0', async () => {
+    const on = (name: string, server: string) =>
+      instance(name, '0.7.0', { condition: { findings: [], connections: { server, limit: 100, peak: 81 } } })
+    const instances = [on('stock', 'a'), on('orders', 'a'), on('payments', 'b')]
+    const group = new FakeGroup({ leader: 'n1', reports: all(), services: () => ({ instances }) })
+    const { code, out } = await group.run('doctor')
+    expect(code).toBe(0)
+    expect(out.match(/.*max_connections.*/g)).toEqual([
+      expect.stringMatching(/orders, stock: .* 2 instances can open 162 .* is 100/),
+    ])
+  })
+
   test('says for each database whether the connection is encrypted and verified', async () => {
     const instances = [
       instance('orders', '0.6.0', { condition: { findings: [], tls: 'verified' } }),

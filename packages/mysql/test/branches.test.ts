@@ -342,6 +342,7 @@ describe.each([
     expect(await own.resource.examine?.()).toEqual({
       findings: [],
       connectionsLeft: expect.any(Number),
+      connections: { server: expect.stringMatching(/.:\d+$/), limit: expect.any(Number), peak: expect.any(Number) },
       tls: 'none',
       advice: expect.stringMatching(/^The binary log has/),
     })

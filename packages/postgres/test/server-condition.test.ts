@@ -125,6 +125,7 @@ test('a running participant examines its server: settings, connections, tables, 
     findings: [],
     preparedLeft: 40,
     connectionsLeft: expect.any(Number),
+    connections: { server: expect.stringMatching(/^\d+/), limit: expect.any(Number), peak: 40 },
   })
   await testDb.sql('alter system set full_page_writes = off')
   await testDb.sql('select pg_reload_conf()')
