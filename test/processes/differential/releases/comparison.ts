@@ -1,4 +1,5 @@
 import type { Campaign } from '../campaign.ts'
+import type { CheckResult } from '../check.ts'
 import { setupOf } from '../generator.ts'
 import { parse, show } from '../notation.ts'
 import type { Traits } from '../programs.ts'
@@ -27,9 +28,15 @@ const control = parse('local, pool at read-committed, two-phase: add0')
 /** Generates programs, and reports those that were right on a release but are not right on the candidate. */
 export async function compareWithReleases(comparison: Comparison): Promise<ComparisonReport> {
   const { library, start, from, seeds, programs = [], examples, onProgram } = comparison
+  /** What each version first made of the current program. */
+  const firstResults = new Map<string, CheckResult>()
   const checkerOf = (runner: Runner): Checker => ({
     version: runner.version,
-    check: (program) => runner.check({ library, start, program }),
+    async check(program) {
+      const result = await runner.check({ library, start, program })
+      if (!firstResults.has(runner.version)) firstResults.set(runner.version, result)
+      return result
+    },
   })
   const runners = comparison.releases.filter(({ version }) => start !== 'service' || version !== '0.4.0')
   const [candidate, releases] = [checkerOf(comparison.candidate), runners.map(checkerOf)]
@@ -47,10 +54,12 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
   const failures: string[] = []
   const kinds: string[] = []
   for (const { name, program } of entries) {
+    firstResults.clear()
     const found = await judge(program, candidate, releases)
     const judgement = typeof found === 'string' ? found : 'regressed'
     counts[judgement] = (counts[judgement] ?? 0) + 1
-    onProgram?.(`${name}, ${judgement}: ${show(program)}`)
+    const details = [...firstResults].map(([version, { finding, detail = '' }]) => `${version}: ${finding} ${detail}`)
+    onProgram?.([`${name}, ${judgement}: ${show(program)}`, ...details].join('\n    '))
     if (typeof found === 'string') continue
     const kind = kindOf(found)
     kinds.push(kind)

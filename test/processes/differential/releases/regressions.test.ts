@@ -20,7 +20,7 @@ test.each(['refused', 'wrong result', 'conflict', 'hang'] as const)(
 )
 
 test('a refusal is no regression if the release had a wrong result', async () => {
-  expect(await judge(program, always('refused'), [always('wrong result')])).toBe('no worse')
+  expect(await judge(program, always('refused'), [always('wrong result')])).toBe('never right')
 })
 
 test('a release does not count if it is right for only one order of the strands', async () => {

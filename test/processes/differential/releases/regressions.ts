@@ -15,7 +15,7 @@ export interface Regression extends CheckResult {
 }
 
 /** The judgements that pass. `unsteady` means that the difference depends on timing, or on the outcome. */
-export const judgements = ['right', 'no worse', 'unsteady'] as const
+export const judgements = ['right', 'never right', 'unsteady'] as const
 export type Judgement = (typeof judgements)[number]
 
 const grades = { wrong: 0, conflict: 1, right: 2 }
@@ -42,7 +42,7 @@ export async function judge(
   const result = await candidate.check(program)
   const grade = gradeOf(result, program)
   if (grade === grades.right) return 'right'
-  let judgement: Judgement = 'no worse'
+  let judgement: Judgement = 'never right'
   for (const release of releases) {
     const wasBetter = async (variant: Program): Promise<boolean> =>
       gradeOf(await release.check(variant), variant) > grade

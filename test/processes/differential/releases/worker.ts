@@ -22,14 +22,23 @@ export interface Reply extends CheckResult {
 const server = await startServer(process.argv[2] as ServerName)
 let current: { readonly key: unknown; readonly subject: Subject } | undefined
 
-async function check({ library, start, program }: Request): Promise<Reply> {
-  const key = [library, start, program.setup]
+/** On a busy machine, a racer can hold its lock for longer than the usual timeout. That race is repeated with this one. */
+const longLockWaitMs = 5_000
+
+async function check(request: Request): Promise<Reply> {
+  const reply = await checkOnce(request)
+  const hasTimedOut = reply.finding === 'conflict' && reply.detail?.includes('(lock-timeout)')
+  return hasTimedOut ? checkOnce(request, longLockWaitMs) : reply
+}
+
+async function checkOnce({ library, start, program }: Request, lockWaitMs?: number): Promise<Reply> {
+  const key = [library, start, program.setup, lockWaitMs]
   if (current === undefined || !isDeepStrictEqual(key, current.key)) {
     await current?.subject.close()
     const open = librariesOf(server.name)[library]
     if (open === undefined) throw new Error(`There is no library ${library} for ${server.name}.`)
     const mode = start === 'service' ? 'strict' : start
-    current = { key, subject: await openSubject(server, open, mode, program.setup, start) }
+    current = { key, subject: await openSubject(server, open, mode, program.setup, { start, lockWaitMs }) }
   }
   const { subject } = current
   const { checkResult, isUsable } = await checkWithinLimit(() => checkResultOnly(subject, program))
