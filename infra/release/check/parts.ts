@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { passes } from '../../../test/processes/differential/check.ts'
 import { serverNames } from '../../../test/processes/differential/database.ts'
-import { judgements } from '../../../test/processes/differential/releases/regressions.ts'
+import { diagnoses } from '../../../test/processes/differential/releases/regressions.ts'
 import { biases } from '../../../test/simulation/biases.ts'
 import type { Overrides } from '../../../test/simulation/history-config.ts'
 import { slowTests } from '../../test-runner/slow-tests.ts'
@@ -197,7 +197,7 @@ export const parts: readonly Part[] = [
     batches(`differential-releases-${server}`, 'programs', 20, (from, seeds) => ({
       script: 'differential',
       args: ['--against', 'all', '--server', server, '--from', from, '--seeds', seeds],
-      count: (output) => countPrograms(output, judgements),
+      count: (output) => countPrograms(output, diagnoses),
     })),
   ),
   batches('differential-http', 'seeds', 200, seededTest('packages/http/test/differential', 'HTTP_CASES')),

@@ -4,7 +4,7 @@ import { setupOf } from '../generator.ts'
 import { parse, show } from '../notation.ts'
 import type { Traits } from '../programs.ts'
 import type { Start } from '../subject.ts'
-import { type Checker, type Judgement, judge, kindOf, shrinkRegression } from './regressions.ts'
+import { type Checker, type Diagnosis, diagnose, kindOf, shrinkRegression } from './regressions.ts'
 import type { Runner } from './runner.ts'
 import { programOf } from './seeds.ts'
 
@@ -18,7 +18,7 @@ export interface Comparison extends Omit<Campaign, 'server' | 'mode' | 'hasLayer
 }
 
 export interface ComparisonReport {
-  readonly counts: Partial<Record<Judgement | 'regressed', number>>
+  readonly counts: Partial<Record<Diagnosis | 'regressed', number>>
   /** Descriptions of regressions, with their seeds and shrunk programs. */
   readonly failures: readonly string[]
 }
@@ -55,11 +55,11 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
   const kinds: string[] = []
   for (const { name, program } of entries) {
     firstResults.clear()
-    const found = await judge(program, candidate, releases)
-    const judgement = typeof found === 'string' ? found : 'regressed'
-    counts[judgement] = (counts[judgement] ?? 0) + 1
+    const found = await diagnose(program, candidate, releases)
+    const diagnosis = typeof found === 'string' ? found : 'regressed'
+    counts[diagnosis] = (counts[diagnosis] ?? 0) + 1
     const details = [...firstResults].map(([version, { finding, detail = '' }]) => `${version}: ${finding} ${detail}`)
-    onProgram?.([`${name}, ${judgement}: ${show(program)}`, ...details].join('\n    '))
+    onProgram?.([`${name}, ${diagnosis}: ${show(program)}`, ...details].join('\n    '))
     if (typeof found === 'string') continue
     const kind = kindOf(found)
     kinds.push(kind)

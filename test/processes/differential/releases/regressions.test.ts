@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Finding } from '../check.ts'
 import { parse, show } from '../notation.ts'
 import type { Program } from '../programs.ts'
-import { type Checker, judge } from './regressions.ts'
+import { type Checker, diagnose } from './regressions.ts'
 
 const program = parse('local, pool at read-committed: add0 | read0')
 const checker = (find: (program: Program) => Finding): Checker => ({
@@ -15,26 +15,26 @@ test.each(['refused', 'wrong result', 'conflict', 'hang'] as const)(
   '"%s" is a regression if any release was right',
   async (finding) => {
     const release = always('equal')
-    expect(await judge(program, always(finding), [always(finding), release])).toEqual({ finding, program, release })
+    expect(await diagnose(program, always(finding), [always(finding), release])).toEqual({ finding, program, release })
   },
 )
 
 test('a refusal is no regression if the release had a wrong result', async () => {
-  expect(await judge(program, always('refused'), [always('wrong result')])).toBe('never right')
+  expect(await diagnose(program, always('refused'), [always('wrong result')])).toBe('never right')
 })
 
 test('a release does not count if it is right for only one order of the strands', async () => {
   const lucky = checker((given) => (show(given).endsWith('read0 | pause add0') ? 'wrong result' : 'equal'))
-  expect(await judge(program, always('refused'), [lucky])).toBe('unsteady')
+  expect(await diagnose(program, always('refused'), [lucky])).toBe('unsteady')
 })
 
 test('a release does not count if its writes survive an abort', async () => {
   const lucky = checker(({ aborts }) => (aborts ? 'trace after an abort' : 'equal'))
-  expect(await judge(program, always('refused'), [lucky])).toBe('unsteady')
+  expect(await diagnose(program, always('refused'), [lucky])).toBe('unsteady')
 })
 
 test('a refusal must repeat to be a regression, but a wrong result need not', async () => {
   const once = (...findings: Finding[]): Checker => checker(() => findings.pop() ?? 'equal')
-  expect(await judge(program, once('refused'), [always('equal')])).toBe('unsteady')
-  expect(await judge(program, once('wrong result'), [always('equal')])).toMatchObject({ finding: 'wrong result' })
+  expect(await diagnose(program, once('refused'), [always('equal')])).toBe('unsteady')
+  expect(await diagnose(program, once('wrong result'), [always('equal')])).toMatchObject({ finding: 'wrong result' })
 })

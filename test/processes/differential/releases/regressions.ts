@@ -14,9 +14,9 @@ export interface Regression extends CheckResult {
   readonly release: Checker
 }
 
-/** The judgements that pass. `unsteady` means that the difference depends on timing, or on the outcome. */
-export const judgements = ['right', 'never right', 'unsteady'] as const
-export type Judgement = (typeof judgements)[number]
+/** The diagnoses that pass. `unsteady` means that the difference depends on timing, or on the outcome. */
+export const diagnoses = ['right', 'never right', 'unsteady'] as const
+export type Diagnosis = (typeof diagnoses)[number]
 
 const grades = { wrong: 0, conflict: 1, right: 2 }
 /** How often a result must repeat. */
@@ -34,20 +34,20 @@ function gradeOf({ finding }: CheckResult, { aborts }: Program): number {
 }
 
 /** Runs a program on the candidate. Unless it is right there, looks for a release on which it steadily did better. */
-export async function judge(
+export async function diagnose(
   program: Program,
   candidate: Checker,
   releases: readonly Checker[],
-): Promise<Judgement | Regression> {
+): Promise<Diagnosis | Regression> {
   const result = await candidate.check(program)
   const grade = gradeOf(result, program)
   if (grade === grades.right) return 'right'
-  let judgement: Judgement = 'never right'
+  let diagnosis: Diagnosis = 'never right'
   for (const release of releases) {
     const wasBetter = async (variant: Program): Promise<boolean> =>
       gradeOf(await release.check(variant), variant) > grade
     if (!(await wasBetter(program))) continue
-    judgement = 'unsteady'
+    diagnosis = 'unsteady'
     if (!(await holdsForAll(timingsOf(program), wasBetter))) continue
     // A statement that misses the branch looks right as long as its transaction commits.
     if (!isRace(program) && !(await wasBetter({ ...program, aborts: true }))) continue
@@ -56,7 +56,7 @@ export async function judge(
     const mayBeTimeout = result.finding === 'refused' || result.finding === 'conflict' || result.finding === 'hang'
     if (!mayBeTimeout || (await holdsForAll(repeated(program), failsAgain))) return { ...result, program, release }
   }
-  return judgement
+  return diagnosis
 }
 
 /** Tells the causes of regressions apart. The start of a refusal names its transaction and location, so only its end counts. */
@@ -70,7 +70,7 @@ export async function shrinkRegression(regression: Regression, candidate: Checke
   let attempts = 0
   await shrink(regression.program, async (simpler) => {
     if (++attempts > maxShrinkAttempts) return false
-    const found = await judge(simpler, candidate, [regression.release])
+    const found = await diagnose(simpler, candidate, [regression.release])
     if (typeof found === 'string' || kindOf(found) !== kindOf(regression)) return false
     smallest = found
     return true
