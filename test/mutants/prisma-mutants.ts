@@ -2,6 +2,11 @@ import type { Catcher, Mutant } from './mutant.ts'
 
 const file = 'test/processes/libraries/prisma/prisma.test.ts'
 const prisma = (name: string): Catcher => ({ kind: 'test', file, name })
+const prisma8 = (name: string): Catcher => ({
+  kind: 'test',
+  file: 'test/processes/libraries/prisma/prisma-8.test.ts',
+  name,
+})
 
 /** A Prisma client that all transactions share runs each query in the right one. */
 export const prismaMutants: readonly Mutant[] = [
@@ -46,5 +51,40 @@ export const prismaMutants: readonly Mutant[] = [
     code: 'watchForPrisma(source, isOfService(this))',
     replacement: 'watchForPrisma(source, false)',
     caughtBy: [prisma('is refused at the start if Prisma is connected')],
+  },
+  {
+    fault: 'Prisma 8 evicts the clients of branches',
+    package: 'postgres',
+    code: 'session ? this.pool.connect() : acquireClient.call(this)',
+    replacement: 'acquireClient.call(this)',
+    caughtBy: [prisma8('has found a stale connection')],
+  },
+  {
+    fault: 'branches lack the session settings of Prisma 8',
+    package: 'postgres',
+    code: "event === 'connect' ? [apply] : []",
+    replacement: '[]',
+    caughtBy: [prisma8('session settings')],
+  },
+  {
+    fault: 'Prisma 8 writes outside of a transaction that begins before the start',
+    package: 'postgres',
+    code: '? checkSignature() : prepare()',
+    replacement: '? checkSignature() : checkSignature()',
+    caughtBy: [prisma8('connects in onModuleInit')],
+  },
+  {
+    fault: 'a transaction of Prisma 8 stays open after its timeout',
+    package: 'postgres',
+    code: 'acquireConnection.call(this).then(rollBackOnDestroy)',
+    replacement: 'acquireConnection.call(this)',
+    caughtBy: [prisma8("a write after Prisma's timeout")],
+  },
+  {
+    fault: 'a transaction inside one of Prisma 8 is accepted',
+    package: 'postgres',
+    code: "noteTransactions(db, 'db.transaction')",
+    replacement: '',
+    caughtBy: [prisma8('inside db.transaction is refused')],
   },
 ]

@@ -1,10 +1,11 @@
-/** The CPU time and memory of a branch that uses Prisma. `npm run bench -- prisma`. It fails if either exceeds its limit. */
+/** The CPU time and memory of a branch that uses Prisma. `npm run bench -- prisma [8]`. It fails if either exceeds its limit. */
 import { loadavg } from 'node:os'
 import { PrismaPg } from '@prisma/adapter-pg'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { startService } from 'verdict'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
+import { find, loadPrisma8 } from '../../processes/libraries/prisma/prisma-8-client.ts'
 import { PrismaClient } from '../../processes/libraries/programs/generated/prisma/client.ts'
 import { median } from './median.ts'
 
@@ -30,14 +31,23 @@ function keptKb(): number {
   return (heapUsed + external) / 1_000
 }
 
+/** A client of the chosen version, and one query in a transaction of that client. */
+function clientOn(source: pg.Pool): readonly [object, Work] {
+  if (process.argv.includes('8')) {
+    const db = loadPrisma8().client({ pg: source })
+    return [db, () => db.transaction((tx) => find(tx, 'a'))]
+  }
+  const client = new PrismaClient({ adapter: new PrismaPg(source) })
+  return [client, () => client.$transaction((tx) => tx.account.findFirst({ where: { cents: { gt: 0 } } }))]
+}
+
 await using database = await TestDatabase.make()
 await using _verdict = await startInProcess()
 await using end = new AsyncDisposableStack()
 const pool = end.adopt(new pg.Pool({ connectionString: database.server.url }), (one) => one.end())
-const prisma = new PrismaClient({ adapter: new PrismaPg(pool) })
+const [prisma, alone] = clientOn(pool)
 const service = end.use(await startService({ name: 'bank', database: prisma, signals: [] }))
 
-const alone: Work = () => prisma.$transaction((tx) => tx.account.findFirst({ where: { cents: { gt: 0 } } }))
 const plain: Work = () => service.transaction(() => pool.query('select * from account where cents > $1 limit 1', [0]))
 const joined: Work = () => service.transaction(alone)
 

@@ -64,7 +64,7 @@ function otherAdapter(name: string): ResourceUnfitError {
 
 function nativeEngine(): ResourceUnfitError {
   return new ResourceUnfitError(
-    'This Prisma client uses the native engine or Accelerate, whose queries cannot join transactions. Use Prisma 6.16 or later, and pass the adapter @prisma/adapter-pg to the client. With Prisma 6, also set engineType = "client" in the generator: docs/guides/prisma.md#requirements.',
+    'This Prisma client uses the native engine or Accelerate, whose queries cannot join transactions. Use a version of Prisma from 6.16 to 7.10, and pass the adapter @prisma/adapter-pg to the client. With Prisma 6, also set engineType = "client" in the generator: docs/guides/prisma.md#requirements.',
   )
 }
 

@@ -14,7 +14,7 @@ const entry = { create: { at: new Date(0), size: 1 } }
 const euros = { needs: { cents: true }, compute: ({ cents }: { cents: number }): number => cents / 100 }
 
 /** Returns a function that resumes all of its callers in one tick. */
-function barrier(count: number): () => Promise<void> {
+export function barrier(count: number): () => Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   let missing = count
   return () => {
