@@ -4,7 +4,7 @@ import { setupOf } from '../generator.ts'
 import { parse, show } from '../notation.ts'
 import type { Traits } from '../programs.ts'
 import type { Start } from '../subject.ts'
-import { type Checker, type Diagnosis, diagnose, kindOf, shrinkRegression } from './regressions.ts'
+import { type Checker, type Diagnosis, diagnose, kindOf, type Regression, shrinkRegression } from './regressions.ts'
 import type { Runner } from './runner.ts'
 import { programOf } from './seeds.ts'
 
@@ -55,7 +55,8 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
   const kinds: string[] = []
   for (const { name, program } of entries) {
     firstResults.clear()
-    const found = await diagnose(program, candidate, releases)
+    const result = await diagnose(program, candidate, releases)
+    const found = typeof result !== 'string' && isDocumented(result, start) ? 'documented' : result
     const diagnosis = typeof found === 'string' ? found : 'regressed'
     counts[diagnosis] = (counts[diagnosis] ?? 0) + 1
     const details = [...firstResults].map(([version, { finding, detail = '' }]) => `${version}: ${finding} ${detail}`)
@@ -68,6 +69,16 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
     failures.push(`${finding}, but right on ${release.version}, ${name}: ${show(smallest)}\n    ${detail}`)
   }
   return { counts, failures }
+}
+
+/**
+ * Two aborts in docs/operate/upgrading.md#compatibility, where 0.5.0 and 0.6.0 need opposite things. Wrong data is
+ * never accepted.
+ */
+function isDocumented({ release, finding, detail = '', program: { setup } }: Regression, start: Start): boolean {
+  if (release.version !== '0.5.0') return false
+  if (finding === 'conflict') return start === 'strict' && setup.poolLevel === 'serializable'
+  return finding === 'refused' && setup.layers.includes('unawaited-log') && detail.includes('lastval or currval')
 }
 
 /** Without this check, a release on which the test cannot run would make every program pass. */

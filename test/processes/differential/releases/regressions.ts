@@ -15,7 +15,7 @@ export interface Regression extends CheckResult {
 }
 
 /** The diagnoses that pass. `unsteady` means that the difference depends on timing, or on the outcome. */
-export const diagnoses = ['right', 'never right', 'unsteady'] as const
+export const diagnoses = ['right', 'never right', 'unsteady', 'documented'] as const
 export type Diagnosis = (typeof diagnoses)[number]
 
 const grades = { wrong: 0, conflict: 1, right: 2 }
