@@ -7,6 +7,20 @@ const routes = (name: string): Mutant['caughtBy'] => [test('http/routes', name)]
 /** An HTTP request to a declared service takes part in the transaction, or aborts it. */
 export const httpMutants: readonly Mutant[] = [
   {
+    fault: "H12: the requests of a library's own copy of undici are not held",
+    package: 'protocol',
+    code: '  watchUndiciCopies(holdUndiciRequests)\n',
+    replacement: '',
+    caughtBy: held('a request of a copy of undici that was loaded'),
+  },
+  {
+    fault: 'C7: an empty list of callers accepts every caller, as a mocked service does',
+    package: 'participant',
+    code: 'if (callers === everyCaller) return',
+    replacement: 'if (callers?.length === 0) return',
+    caughtBy: [test('http/mocked-services', 'a service with an empty list accepts none')],
+  },
+  {
     fault: 'H1: the global agent of node:https is not joined',
     package: 'http',
     code: '  joinAgent(https.globalAgent)\n',

@@ -25,6 +25,7 @@ import {
   type DelegationResult,
   type LocalBranch,
   localOperation,
+  remedyForAbsent,
   type SendCall,
   type StrictHttp,
   strictHttpToSend,
@@ -201,7 +202,7 @@ export class CallQueue {
     const advice =
       absent.length === 0
         ? ' Increase budgetMs, or do less in one transaction.'
-        : ` No instance of ${absent.join(', ')} was connected. Check that its service runs, under this name and in the same namespace.`
+        : ` No instance of ${absent.join(', ')} was connected. ${remedyForAbsent(...absent)}`
     // A problem with the connection is appended to the reason later, instead of the advice.
     const hasConnectionProblem = this.#state.context.world.bus.trouble?.(begunAtMs) !== undefined
     const message = `${budgetOf(endsAtMs - begunAtMs)} was spent before ${before}.${hasConnectionProblem ? '' : advice}`

@@ -1,5 +1,6 @@
 /** Writing requests to an undeclared origin (rule H12). A real server records what reaches it. */
 import http from 'node:http'
+import { createRequire } from 'node:module'
 import { setTimeout } from 'node:timers/promises'
 import { context, createContextKey } from '@opentelemetry/api'
 import { connect, type TransactionOptions } from '@verdict/client'
@@ -69,6 +70,15 @@ async function startService(name: string) {
   return { participant, resource, url: await listen(cleanup, server) }
 }
 
+/** Loads undici once more, like a library that has its own copy. */
+function copyOfUndici(): typeof undici {
+  const require = createRequire(import.meta.url)
+  for (const file of Object.keys(require.cache))
+    if (file.includes('undici')) Reflect.deleteProperty(require.cache, file)
+  return require('undici')
+}
+
+const earlierCopy = copyOfUndici()
 const [shop, stock, ledger] = [await startService('shop'), await startService('stock'), await startService('ledger')]
 joinHttp({ stock: stock.url, ledger: ledger.url }, { strict: true })
 declarations.isOfService = true
@@ -106,6 +116,18 @@ const clients: Readonly<Record<string, (path: string, signal: AbortSignal) => Pr
 
 const never = new AbortController().signal
 const pick = <T>(table: Readonly<Record<string, T>>, name: string): T => table[name] as T
+
+test.each([
+  ['before', () => earlierCopy],
+  ['after', copyOfUndici],
+])('a request of a copy of undici that was loaded %s the start is held', async (_, load) => {
+  const pool = new (load().Pool)(vendor)
+  onTestFinished(() => pool.destroy())
+  const [awaited, left] = [newPath(), newPath()]
+  expect(await reasonOf(verdict.transaction(() => pool.request({ method: 'POST', path: awaited })))).toBeDefined()
+  await verdict.transaction(async () => void pool.request({ method: 'POST', path: left }).catch(ignore))
+  await expect.poll(() => [countOf(awaited), countOf(left)]).toEqual([0, 1])
+})
 
 describe('a request that the code waits for', () => {
   const scenario = fc.record({

@@ -23,6 +23,7 @@ import {
   type LocalBranch,
   localInstances,
   nearName,
+  remedyForAbsent,
   type SendCall,
   viaOperation,
   withoutArguments,
@@ -318,7 +319,7 @@ function unanswered(
     return opening === undefined
       ? {
           code: reasonCodes.unreachable,
-          message: `No instance of ${participant} was connected for ${firstCallTiming.unreachableTimeoutMs / 1_000} s, the longest that a call waits for one. Check that its service runs, under this name and in the same namespace.${hint}${advice}`,
+          message: `No instance of ${participant} was connected for ${firstCallTiming.unreachableTimeoutMs / 1_000} s, the longest that a call waits for one. ${remedyForAbsent(participant)}${hint}${advice}`,
           retryable: true,
           ...source,
         }

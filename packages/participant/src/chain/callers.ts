@@ -18,9 +18,13 @@ import { ParticipantError } from '../core/errors.ts'
 /** The services that may call a participant. Undefined if it has no list: then any client may call it directly, and no delegated call is accepted. */
 export type Callers = readonly ParticipantName[] | undefined
 
+/** The callers of a mocked service in a test, which accepts every call. It is recognized by its identity. */
+export const everyCaller: readonly ParticipantName[] = []
+
 /** @throws ParticipantError `bad-definition`, ProtocolError `bad-name` */
 export function readCallers(participant: string, option: unknown): Callers {
   if (option === undefined) return undefined
+  if (option === everyCaller) return everyCaller
   if (Array.isArray(option)) return option.map(participantName)
   throw new ParticipantError(
     'bad-definition',
@@ -48,6 +52,7 @@ const needsNoListing: readonly string[] = [localName, callsOperation, snapshotOp
  * @throws Refusal `call-not-allowed`
  */
 export function checkCaller(participant: ParticipantName, callers: Callers, { id, operation, origin, job }: Run): void {
+  if (callers === everyCaller) return
   const { name } = operation
   const listed: readonly string[] = [participant, ...(callers ?? [])]
   // An owner name is shorter than a participant name may be, so a service with a long name acts as an owner under a prefix.

@@ -5,6 +5,7 @@ import { guardNodeRequests } from './guard-node-http.ts'
 import { guardUndiciRequests } from './guard-undici.ts'
 import { holdNodeRequests } from './hold-node-http.ts'
 import { holdUndiciRequests } from './hold-undici.ts'
+import { watchUndiciCopies } from './undici-copies.ts'
 
 const guards = sharedValue('HTTP guards', () => ({ areInstalled: false }))
 
@@ -18,4 +19,5 @@ export function guardRequests(): void {
   watchNetworkRequests() // after the guards, so that it skips the requests which they refuse
   holdNodeRequests()
   holdUndiciRequests()
+  watchUndiciCopies(holdUndiciRequests)
 }

@@ -3,6 +3,7 @@ import { originsOf } from './guard-undici.ts'
 import { holdRequest } from './held-requests.ts'
 import { isJoined } from './joined-requests.ts'
 import { mayBeInTransaction, urlsOf } from './network-requests.ts'
+import { dispatcherKeys, globalOfFetch } from './undici-copies.ts'
 
 /** Undici has two generations of handlers. */
 interface Handler {
@@ -27,8 +28,6 @@ interface DispatcherBase {
   close: (this: object, callback?: () => void) => unknown
 }
 
-const globalDispatchers = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))
-
 const patched = sharedValue('holding dispatchers', () => new WeakSet<object>())
 
 /** For each dispatcher, one promise for each of its held requests, which resolves when that request is no longer held. */
@@ -39,8 +38,8 @@ const heldBy = new WeakMap<object, Set<Promise<void>>>()
  * copies at once.
  */
 export function holdUndiciRequests(...dispatchers: readonly unknown[]): void {
-  void globalThis.Response // Node loads its own copy at the first use
-  for (const dispatcher of [...dispatchers, ...globalDispatchers.map((key) => Reflect.get(globalThis, key))]) {
+  const globals = [globalOfFetch(), globalThis].flatMap((home) => dispatcherKeys.map((key) => Reflect.get(home, key)))
+  for (const dispatcher of [...dispatchers, ...globals]) {
     const base = baseOf(dispatcher)
     if (base === undefined || patched.has(base)) continue
     patched.add(base)
