@@ -21,10 +21,15 @@ export function listExamples(): ReadonlyMap<string, string> {
   return new Map(names.map((name) => [name, JSON.parse(readFileSync(manifest(name), 'utf8')).description]))
 }
 
-/** The databases that an example needs: one for each of its SQL files. */
+/** The PostgreSQL databases that an example needs: one for each of its SQL files. */
 export function databasesOf(example: string): readonly string[] {
   const files = readdirSync(join(examples, example)).filter((file) => file.endsWith('.sql'))
   return files.map((file) => basename(file, '.sql'))
+}
+
+/** Whether an example needs a MariaDB server, in which it creates its own tables. */
+export function needsMariaDb(example: string): boolean {
+  return 'mysql2' in JSON.parse(readFileSync(join(examples, example, 'package.json'), 'utf8')).dependencies
 }
 
 /** Creates the databases of an example with their tables. Returns variables such as `ORDERS_DATABASE_URL`. */

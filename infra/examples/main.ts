@@ -2,12 +2,13 @@
 import { spawn } from 'node:child_process'
 import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { join } from 'node:path'
+import { mariaDbPrograms, startMysql } from '../servers/mysql.ts'
 import { startNats } from '../servers/nats.ts'
 import { freePort } from '../servers/port.ts'
 import { startPostgres } from '../servers/postgres.ts'
 import { ended, Guard, lineOf, startOptions } from '../servers/process.ts'
 import { Coordinators, canRunServers } from '../shop/coordinators.ts'
-import { createDatabases, databasesOf, listExamples, runExample } from './example.ts'
+import { createDatabases, databasesOf, listExamples, needsMariaDb, runExample } from './example.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 
@@ -52,6 +53,12 @@ async function run(example: string, signal: AbortSignal): Promise<void> {
   if (databases.length > 0) {
     console.log(`Starting a temporary PostgreSQL server (databases: ${databases.join(', ')}).`)
     Object.assign(env, await createDatabases(example, running.use(await startPostgres())))
+  }
+  if (needsMariaDb(example)) {
+    console.log('Starting a temporary MariaDB server.')
+    const programs = mariaDbPrograms()
+    if (programs === undefined) throw new Error('MariaDB was not found. Install it, so that mariadbd is on the PATH.')
+    env['MARIADB_URL'] = running.use(await startMysql(programs)).url
   }
   signal.throwIfAborted()
   env['VERDICT_NATS_URL'] = await (canRunServers()

@@ -1,9 +1,10 @@
 import { syncBuiltinESMExports } from 'node:module'
 import { constants } from 'node:os'
 import { flushHeldRequests, sharedValue } from '@verdict/protocol/internal'
-import { timers } from '@verdict/runtime'
+import { systemClock, timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
 import { isInDevelopment } from './development.ts'
+import { keepProcessAlive } from './instance-connections.ts'
 import { OpenRequests } from './open-requests.ts'
 import { stopInstances } from './served-instances.ts'
 import { flushTelemetry } from './telemetry/flush.ts'
@@ -14,6 +15,9 @@ export const endSignals = ['SIGTERM', 'SIGINT'] as const
 type EndSignal = (typeof endSignals)[number]
 
 type Exit = (this: void, ...args: Parameters<typeof process.exit>) => never
+
+/** How long after the signal services keep running for the application's listener. Kubernetes allows 30 s in all. */
+const applicationMs = 20_000
 
 /** How long other listeners of the signal may take after the shutdown is complete. Some never end the process. */
 const othersMs = 10_000
@@ -30,9 +34,14 @@ const copiesMs = 400
 /** A step of the shutdown that takes longer than this logs what it waits for. */
 const silentMs = 1_000
 
-/** What the shutdown needs from the result of `startService`. */
+const otherListener = 'another listener of the signal to end the process'
+
+/** What the shutdown needs from the result of `startService`. That of an older copy lacks the optional methods. */
 interface Service {
   pause(): void
+  finishBranches?(): Promise<void>
+  /** Waits a limited time for the client's transactions, which may need any instance of this process. */
+  closeClient?(): Promise<void>
   stop(): Promise<void>
 }
 
@@ -45,13 +54,16 @@ export function stopAtShutdown(service: Service): () => void {
 }
 
 /**
- * Shuts the process down in order: it answers its HTTP requests, which may still need the instances, then stops the instances, then sends the last telemetry.
+ * Shuts the process down in order. It waits for everything that may still need an instance: HTTP requests, the
+ * application's listener, and the transactions of all clients. Then it stops the instances, and sends the last telemetry.
  */
 class GracefulShutdown {
   readonly #requests = new OpenRequests()
   readonly #signals = new Set<EndSignal>()
+  readonly #applicationEnd = Promise.withResolvers<void>()
   #progress: 'none' | 'underway' | 'done' = 'none'
   #isRepeated = false
+  #isOverdue = false
   #isInterrupted = false
   #expectsCopies = true
   /** The listeners of the signals when the last SIGINT arrived, apart from its copies. */
@@ -91,6 +103,7 @@ class GracefulShutdown {
     }
     if (!isAlone) return
     this.#isRepeated = true
+    this.#applicationEnd.resolve()
     if (this.#progress === 'done') this.#exitSoon()
   }
 
@@ -111,11 +124,14 @@ class GracefulShutdown {
 
   async #shutDown(signal: EndSignal, isAlone: boolean): Promise<void> {
     this.#progress = 'underway'
-    this.#releaseExit = holdExit()
+    this.#releaseExit = holdExit(this.#applicationEnd.resolve)
+    const deadlineMs = systemClock.nowMs() + applicationMs
     try {
       for (const service of services) service.pause()
       await waitFor(() => this.#requests.describe(), this.#requests.end({ closesStreams: isInDevelopment(signal) }))
-      const stopping = Promise.allSettled([...services].map((service) => service.stop()))
+      if (!isAlone && services.size > 0) await waitFor(() => otherListener, this.#awaitApplication(deadlineMs))
+      const closing = forAllServices((service) => service.closeClient?.())
+      const stopping = closing.then(() => forAllServices((service) => service.stop()))
       await waitFor(() => 'running transactions and deferred calls', stopping.then(stopInstances))
       await waitFor(() => 'requests that transactions have left behind', flushHeldRequests())
     } finally {
@@ -123,15 +139,38 @@ class GracefulShutdown {
       this.#progress = 'done'
       this.#releaseExit()
     }
-    if (isAlone) process.exit()
-    if (!this.#isRepeated) logIfSlow(() => 'another listener of the signal to end the process')
+    if (isAlone || this.#isOverdue) process.exit()
+    if (!this.#isRepeated) logIfSlow(() => otherListener)
     this.#exitSoon()
+  }
+
+  /** Waits until the application calls `process.exit`, repeats the signal, or has nothing left to do. */
+  async #awaitApplication(deadlineMs: number): Promise<void> {
+    const { promise: ended, resolve: end } = this.#applicationEnd
+    const timer = systemClock.after(deadlineMs - systemClock.nowMs(), () => {
+      this.#isOverdue = true
+      process.stderr.write(
+        `Verdict ends the process, because it is still running ${applicationMs / 1_000} s after the signal. If your shutdown code needs more time, pass signals: [] to startService, and call stop() yourself.\n`,
+      )
+      end()
+    })
+    process.once('beforeExit', () => end())
+    // Other listeners of `beforeExit`, such as telemetry, should not run while a branch is open.
+    await Promise.race([ended, forAllServices((service) => service.finishBranches?.())])
+    keepProcessAlive(false)
+    await ended
+    keepProcessAlive(true)
+    timer.cancel()
   }
 
   /** Ends the process after a delay. Without remaining work it ends by itself before that. */
   #exitSoon(): void {
     timers.setTimeout(() => process.exit(), this.#isRepeated ? repeatedMs : othersMs).unref()
   }
+}
+
+async function forAllServices(step: (service: Service) => Promise<void> | undefined): Promise<void> {
+  await Promise.allSettled([...services].map(async (service) => await step(service)))
 }
 
 /** Logs what the shutdown waits for, unless the returned function is called within a second. */
@@ -156,7 +195,7 @@ async function waitFor(describe: () => string, step: Promise<unknown>): Promise<
  * Delays calls of `process.exit` until the returned function is called. Other listeners of the signal, such as telemetry, often end the
  * process when they are done. A code that is passed to the returned function replaces theirs.
  */
-function holdExit(): (code?: number) => void {
+function holdExit(onExit: () => void): (code?: number) => void {
   const exit = Reflect.get(process, 'exit') as Exit
   let exitArgs: Parameters<Exit> | undefined
   const replaceExit = (by: (...args: Parameters<Exit>) => void): void => {
@@ -165,6 +204,7 @@ function holdExit(): (code?: number) => void {
   }
   replaceExit((...args) => {
     exitArgs ??= args
+    onExit()
   })
   return (code) => {
     replaceExit(exit)

@@ -36,6 +36,15 @@ test('the quickstart example sells one mug, and rolls back the order for a secon
 
 test('`npm run example` lists the examples if the name is unknown', async () => {
   const names = [...listExamples().keys()]
-  expect(names).toEqual(['call-chain', 'express-and-nestjs', 'locks', 'nestjs', 'outbox', 'prisma', 'quickstart'])
+  expect(names).toEqual([
+    'call-chain',
+    'express-and-nestjs',
+    'locks',
+    'nestjs',
+    'outbox',
+    'prisma',
+    'quickstart',
+    'several-databases',
+  ])
   await expect(launch('shop')).rejects.toMatchObject({ code: 2, stderr: expect.stringMatching(names.join('[^]*')) })
 })

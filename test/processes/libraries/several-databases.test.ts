@@ -1,0 +1,91 @@
+import 'reflect-metadata'
+import { Module } from '@nestjs/common'
+import { NestFactory } from '@nestjs/core'
+import { startInProcess } from '@verdict/testing'
+import pg from 'pg'
+import { type RunningService, startService } from 'verdict'
+import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
+
+const stack = new AsyncDisposableStack()
+afterAll(() => stack.disposeAsync())
+const postgres = stack.use(await startPostgres())
+stack.use(await startInProcess())
+let databases = 0
+
+/** Creates a database with one account, and returns the options of its service. */
+async function createBank() {
+  databases += 1
+  const name = `bank${databases}`
+  await query(postgres, `create database ${name}`)
+  const database = new pg.Pool({ connectionString: new URL(name, postgres.url).href })
+  onTestFinished(() => database.end())
+  await database.query('create table account (cents int check (cents >= 0)); insert into account values (10)')
+  return { name, database, settings: { lockTimeoutMs: 20_000 } }
+}
+
+type Bank = Awaited<ReturnType<typeof createBank>>
+
+const add = ({ database }: Bank, cents: number) => database.query('update account set cents = cents + $1', [cents])
+const balances = (...banks: Bank[]) =>
+  Promise.all(banks.map(async ({ database }) => (await database.query('select cents from account')).rows[0].cents))
+
+test('a transaction commits in both databases of its process, or in neither', async () => {
+  const [east, west] = [await createBank(), await createBank()]
+  await using _west = await startService(west)
+  await using verdict = await startService(east)
+  const transfer = () => verdict.transaction(() => add(east, 7).then(() => add(west, -7)))
+  await transfer()
+  await expect(transfer()).rejects.toMatchObject({ reason: { code: 'resource-refused' } })
+  expect(await balances(east, west)).toEqual([17, 3])
+})
+
+test('the victim of a deadlock between the two databases is retried', async () => {
+  const [east, west] = [await createBank(), await createBank()]
+  await using _west = await startService(west)
+  await using verdict = await startService(east)
+  const bothLocked = Promise.withResolvers<void>()
+  let attempts = 0
+  const transfer = (from: Bank, to: Bank, cents: number) => {
+    const work = async () => {
+      await add(from, -cents)
+      attempts += 1
+      if (attempts === 2) bothLocked.resolve()
+      await bothLocked.promise
+      await add(to, cents)
+    }
+    return verdict.transaction(work, { retry: 'contention', budgetMs: 30_000 })
+  }
+  await Promise.all([transfer(east, west, 1), transfer(west, east, 3)])
+  expect(await balances(east, west)).toEqual([12, 8])
+})
+
+// Nest 10 always identifies modules by a hash.
+test.for(['reference', 'deep-hash'] as const)(
+  'app.close() keeps all databases until the transactions of all clients have ended, with modules identified by %s',
+  async (moduleIdGeneratorAlgorithm) => {
+    const banks = [await createBank(), await createBank()]
+    class App {}
+    const user = { provide: 'user', inject: [getVerdictToken()], useFactory: ({ name }: RunningService) => name }
+    Module({ imports: banks.map((bank) => VerdictModule.forRoot(bank)), providers: [user] })(App)
+    const options = { logger: false, abortOnError: false, moduleIdGeneratorAlgorithm } as const
+    const app = await NestFactory.createApplicationContext(App, options)
+    expect(app.get('user')).toBe(banks[0]?.name)
+    const clients = app.get<RunningService>(getVerdictToken(), { each: true })
+    expect(clients).toHaveLength(2)
+    const closed = Promise.withResolvers<void>()
+    const work = async () => {
+      await closed.promise
+      for (const bank of banks) await add(bank, 1)
+    }
+    const running = clients.map((client) => client.transaction(work, { budgetMs: 30_000 }))
+    const closing = app.close()
+    const refusalOf = (client: RunningService) => client.transaction(() => undefined).catch((error) => error.code)
+    await expect.poll(() => Promise.all(clients.map(refusalOf)), { timeout: 20_000 }).toEqual(['closed', 'closed'])
+    closed.resolve()
+    await Promise.all([...running, closing])
+    expect(await balances(...banks)).toEqual([12, 12])
+  },
+)

@@ -1,0 +1,46 @@
+// A worker with two databases. It sends `working`, and continues its work at its parent's next message.
+import { once } from 'node:events'
+import { createPool } from 'mysql2/promise'
+import pg from 'pg'
+import { PgBoss } from 'pg-boss'
+import { type Contract, startService } from 'verdict'
+
+const { SHOP_URL = '', BILLING_URL = '', LISTENER = '' } = process.env
+const shop = new pg.Pool({ connectionString: SHOP_URL })
+const billing: { query(text: string): Promise<unknown>; end(): Promise<void> } = BILLING_URL.startsWith('mysql')
+  ? createPool(BILLING_URL)
+  : new pg.Pool({ connectionString: BILLING_URL })
+const insert = 'insert into entry values (1)'
+const add = async (): Promise<void> => void (await billing.query(insert))
+await startService({ name: 'billing', database: billing, operations: { add } })
+const verdict = await startService<{ billing: Contract<{ add(): void }> }>({ name: 'shop', database: shop })
+
+async function awaitParent(): Promise<void> {
+  process.send?.('working')
+  await once(process, 'message')
+}
+
+async function order(between?: () => Promise<void>): Promise<void> {
+  await verdict.transaction(
+    async (tx) => {
+      await shop.query(insert)
+      await between?.()
+      await (LISTENER === 'exits' ? tx.on('billing').add() : add())
+    },
+    { budgetMs: 30_000 },
+  )
+}
+
+if (LISTENER === 'none') await order(awaitParent)
+else {
+  const boss = await new PgBoss(SHOP_URL).start()
+  const shutDown = async (): Promise<void> => {
+    await boss.stop()
+    if (LISTENER === 'exits') process.exit(7)
+    await Promise.all([shop.end(), billing.end()])
+  }
+  process.on('SIGTERM', () => void shutDown())
+  await boss.createQueue(LISTENER)
+  await boss.send(LISTENER, {})
+  await boss.work(LISTENER, () => awaitParent().then(() => order()))
+}
