@@ -5,6 +5,31 @@ const caught = (name: string): Mutant['caughtBy'] => [test('testing/own-branch',
 /** What a transaction callback writes to its own database is a part of the transaction, and nothing else is. */
 export const ownBranchMutants: readonly Mutant[] = [
   {
+    fault: 'the first database of a process hides a deadlock in the second',
+    package: 'client',
+    code: 'reasons.find(({ code }) => code === reasonCodes.deadlock) ?? reasons[0]',
+    replacement: 'reasons[0]',
+    caughtBy: [test('client/own-branches', 'gets the reason deadlock')],
+  },
+  {
+    fault: 'a shutdown stops the second database while a transaction needs it',
+    package: 'participant',
+    code: 'service.closeClient?.()',
+    replacement: 'service.stop()',
+    caughtBy: [
+      { kind: 'test', file: 'test/processes/releases/worker.test.ts', name: 'can use a second database after SIGTERM' },
+    ],
+  },
+  {
+    fault: 'Nest merges two imports of the module, so the second database commits by itself',
+    package: 'nestjs',
+    code: 'imports += 1',
+    replacement: '',
+    caughtBy: [
+      { kind: 'test', file: 'test/processes/libraries/several-databases.test.ts', name: 'identified by deep-hash' },
+    ],
+  },
+  {
     fault: 'the callback goes on alone after its transaction has given up',
     package: 'client',
     code: 'return this.#state.context.world.clock.nowMs() >= this.#leftUntilMs',
