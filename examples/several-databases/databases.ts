@@ -11,3 +11,4 @@ await setup.end()
 
 export const shop = new Pool({ connectionString: SHOP_DATABASE_URL })
 export const billing = createPool({ uri: MARIADB_URL, database: 'example_billing' })
+billing.pool.on('connection', (one) => one.query('set session transaction isolation level read committed'))

@@ -16,6 +16,7 @@ test('connections to MariaDB do not delay the exit of a worker that has finished
   await using stack = new AsyncDisposableStack()
   const { url } = stack.use(await startMysql(mariaDbPrograms() ?? skip('MariaDB is not available')))
   const admin = stack.adopt(await createConnection(url), (connection) => connection.end())
+  await admin.query('set global transaction isolation level read committed')
   await admin.query('create database billing')
   await admin.query('create table billing.entry (id int)')
   const { log } = await terminateWorker({ ...(await startServers(stack)), BILLING_URL: `${url}/billing` }, 'returns')
