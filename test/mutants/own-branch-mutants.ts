@@ -5,6 +5,13 @@ const caught = (name: string): Mutant['caughtBy'] => [test('testing/own-branch',
 /** What a transaction callback writes to its own database is a part of the transaction, and nothing else is. */
 export const ownBranchMutants: readonly Mutant[] = [
   {
+    fault: 'the first database of a process explains the errors of the second',
+    package: 'sql',
+    code: 'origins.set(error, database)',
+    replacement: '',
+    caughtBy: [{ kind: 'test', file: 'test/processes/libraries/several-databases.test.ts', name: 'or in neither' }],
+  },
+  {
     fault: 'the first database of a process hides a deadlock in the second',
     package: 'client',
     code: 'reasons.find(({ code }) => code === reasonCodes.deadlock) ?? reasons[0]',

@@ -38,7 +38,7 @@ test('a transaction commits in both databases of its process, or in neither', as
   await using verdict = await startService(east)
   const transfer = () => verdict.transaction(() => add(east, 7).then(() => add(west, -7)))
   await transfer()
-  await expect(transfer()).rejects.toMatchObject({ reason: { code: 'resource-refused' } })
+  await expect(transfer()).rejects.toMatchObject({ reason: { code: 'resource-refused', participant: west.name } })
   expect(await balances(east, west)).toEqual([17, 3])
 })
 

@@ -8,6 +8,7 @@ import {
   differences,
   isStoreError,
   type LockMonitor,
+  noteOrigin,
   type PoolDifference,
   Savepoints,
   type SessionActivity,
@@ -228,6 +229,11 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
   /** Statements of the operation without a result. */
   get running(): number {
     return this.#running
+  }
+
+  /** Identifies the database, so that its errors can be distinguished from those of others. */
+  get origin(): string {
+    return `${this.#connection.history} ${this.#connection.database}`
   }
 
   /** The last error of the database, even if the operation has gone on. */
@@ -512,6 +518,7 @@ export class BranchSession implements Sql, ClientSession, IsolationHost {
       const afterMs = Math.round(timers.nowMs() - sentAtMs)
       const statement = labelOf(call.options.sql)
       const holders = await this.#lockMonitor.holdersBehind(error)
+      noteOrigin(error, this.origin)
       attachContext(error, { message: error.message, statement, afterMs, holders, cause: undefined })
       this.#lastError = error
       if (fatalErrors.has(errorNumber(error)) || isQueryTimeout(error)) this.#failure ??= error

@@ -4,6 +4,7 @@ import { messageOf } from '@verdict/protocol/internal'
 import {
   contextOf,
   findReason,
+  isOfOtherDatabase,
   isStoreError,
   lockReason,
   missingTable,
@@ -68,8 +69,10 @@ export function troubleCodeOf(error: unknown): TroubleCode | undefined {
 }
 
 /** The reason for an error of an operation, as far as it comes from the database or from the branch's session. */
-export function explain(error: unknown): Reason | undefined {
-  return findReason(error, (found) => (isStoreError(found) ? reasonOf(found) : undefined))
+export function explain(error: unknown, origin?: string): Reason | undefined {
+  return findReason(error, (found) =>
+    isStoreError(found) && !isOfOtherDatabase(found, origin) ? reasonOf(found) : undefined,
+  )
 }
 
 /** Whether an error has the number of another one in its fields, without having that one as its cause. */

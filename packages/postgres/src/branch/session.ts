@@ -13,6 +13,7 @@ import {
   isInCustomMethod,
   isStoreError,
   type LockMonitor,
+  noteOrigin,
   Savepoints,
   type SessionTag,
   SharedSession,
@@ -259,6 +260,11 @@ export class BranchSession implements Sql, ClientSession {
   /** The first error of the database. Later ones in the failed transaction only repeat it. */
   get failure(): Error | undefined {
     return this.#failure
+  }
+
+  /** Identifies the database, so that its errors can be distinguished from those of others. */
+  get origin(): string {
+    return this.#connection.place
   }
 
   /** The last error of the database that repeats no other one, even if the operation has rolled its part back since. */
@@ -605,6 +611,7 @@ export class BranchSession implements Sql, ClientSession {
         const cause = isServerError(error) ? causeOf(error, text, statement.values?.length ?? 0) : undefined
         const isWrite = this.#verify !== undefined && sqlState(error) === sqlStates.readOnlyTransaction
         const context = { message: error.message, statement: labelOf(text), afterMs, holders }
+        noteOrigin(error, this.origin)
         attachContext(error, { ...context, cause: isWrite ? writeInSnapshot : cause })
       }
       throw error

@@ -4,6 +4,7 @@ import {
   connectionMessage,
   contextOf,
   findReason,
+  isOfOtherDatabase,
   isStoreError,
   lockReason,
   reason,
@@ -64,11 +65,11 @@ const advice: Readonly<Record<string, string>> = {
 }
 
 /** The reason for an error of an operation, as far as it comes from the database or from the branch's session. */
-export function explain(error: unknown): Reason | undefined {
+export function explain(error: unknown, origin?: string): Reason | undefined {
   return findReason(error, (found) => {
     if (Reflect.get(found, 'code') === sqlStates.misused)
       return reason(reasonCodes.operationFailed, found.message, false)
-    if (!isStoreError(found)) return undefined
+    if (!isStoreError(found) || isOfOtherDatabase(found, origin)) return undefined
     const isEcho = sqlState(found) === sqlStates.failedTransaction && isStoreError(found.cause)
     return isEcho ? reasonOfCaught(found.cause as Error) : reasonOf(found)
   })

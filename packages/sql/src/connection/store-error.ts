@@ -13,6 +13,18 @@ export function throwStoreError(error: unknown): never {
   throw error
 }
 
+const origins = new WeakMap<object, string>()
+
+/** Notes in which database a statement has failed, because a transaction callback may use several. */
+export function noteOrigin(error: Error, database: string): void {
+  origins.set(error, database)
+}
+
+/** Whether the error is known to come from another database than this one. */
+export function isOfOtherDatabase(error: object, database: string | undefined): boolean {
+  return database !== undefined && (origins.get(error) ?? database) !== database
+}
+
 /** The result of a request, or the error of the database. Any other error is thrown. */
 export function attempt<T>(answer: Promise<T>): Promise<T | Error> {
   return answer.catch(returnStoreError)
