@@ -1,4 +1,5 @@
-import { type Dispatcher, MockAgent, ProxyAgent, RetryAgent } from 'undici'
+import { warnOfChange } from '@verdict/protocol/internal'
+import { type Dispatcher, MockAgent, Pool, ProxyAgent, RetryAgent } from 'undici'
 import { customInterceptorsOf, uncomposed } from './custom-interceptors.ts'
 
 // A request that takes part never enters the dispatcher that was joined. This file finds custom code in that dispatcher, which might have added something
@@ -54,6 +55,13 @@ function hasCustomProduct(dispatcher: Dispatcher, origin: string, depth: number)
   } catch {
     return true // the request would have failed on the network
   }
+}
+
+/** Warns if undici has renamed the fields that Verdict reads. A new pool opens no connection. */
+export function checkFields(): void {
+  const pool = new Pool('http://localhost')
+  for (const name of ['factory', 'options', 'url'])
+    if (!fieldOf(pool, name)) warnOfChange('undici', name, 'requests may skip custom code, or leave before the commit')
 }
 
 /** Undici keeps its fields under symbols that it does not export. */

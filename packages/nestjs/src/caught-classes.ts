@@ -1,5 +1,6 @@
-import type { ExecutionContext, Type } from '@nestjs/common'
+import { Catch, type ExecutionContext, type Type, UseFilters } from '@nestjs/common'
 import { type ApplicationConfig, Reflector } from '@nestjs/core'
+import { warnOfChange } from '@verdict/protocol/internal'
 
 /** The key under which `@UseFilters` stores its arguments. */
 const filtersKey = '__exceptionFilters__'
@@ -7,6 +8,14 @@ const filtersKey = '__exceptionFilters__'
 const classesKey = '__filterCatchExceptions__'
 
 const reflector = new Reflector()
+
+/** Warns if Nest's decorators store their arguments under other keys. */
+export function checkFilterKeys(): void {
+  const sample = (): void => {}
+  for (const decorate of [Catch(), UseFilters()]) decorate(sample)
+  for (const key of [filtersKey, classesKey])
+    if (!reflector.get(key, sample)) warnOfChange('NestJS', key, "exception filters may miss Verdict's errors")
+}
 
 /** Returns the classes that the exception filters of a handler name in `@Catch`. */
 export function caughtClasses(context: ExecutionContext, config: ApplicationConfig): readonly Type[] {

@@ -4,7 +4,13 @@ import type { ModulesContainer } from '@nestjs/core'
 import type { ServeOptions } from '@verdict/participant'
 import type { Dependency } from './options.ts'
 import type { Servable } from './startup.ts'
-import { type DataSource, findDataSource, preparedBranches, type StartingDataSource } from './typeorm-startup.ts'
+import {
+  checkContainer,
+  type DataSource,
+  findDataSource,
+  preparedBranches,
+  type StartingDataSource,
+} from './typeorm-startup.ts'
 
 /** The pause between two checks for prepared branches. A running instance resolves its own branches much faster. */
 const checkIntervalMs = 1_000
@@ -41,6 +47,7 @@ export class StartupRecovery {
   constructor(modules: ModulesContainer, createParticipant: EarlyParticipant) {
     this.#modules = modules
     this.#createParticipant = createParticipant
+    checkContainer(modules, StartupRecovery)
     void this.#warnOfSlowStart()
     this.#watching = this.#watch()
   }

@@ -1,5 +1,6 @@
 import type { InjectionToken } from '@nestjs/common'
 import type { ModulesContainer } from '@nestjs/core'
+import { expectMembers, warnOfChange } from '@verdict/protocol/internal'
 
 /** The token under which `TypeOrmModule` provides the options of its DataSource. */
 const optionsToken = 'TypeOrmModuleOptions'
@@ -31,6 +32,16 @@ const listings: Readonly<Record<string, string>> = {
   postgres: 'select gid as data from pg_prepared_xacts where database = current_database()',
   mysql: 'xa recover',
   mariadb: 'xa recover',
+}
+
+/** Warns if `findDataSource` cannot read this container. `starting` is a provider that is under construction. */
+export function checkContainer(modules: ModulesContainer, starting: InjectionToken): void {
+  const effect = 'a migration may wait for prepared transactions forever'
+  for (const { name, providers } of modules.values()) {
+    if (providers.has(starting))
+      expectMembers('NestJS', providers.get(starting), ['settlementSignal.asPromise'], effect)
+    if (name === 'TypeOrmCoreModule' && !providers.has(optionsToken)) warnOfChange('NestJS', optionsToken, effect)
+  }
 }
 
 /** Finds the default DataSource of the application. Nest has no public way to observe a provider that is under construction, so this reads its container. */

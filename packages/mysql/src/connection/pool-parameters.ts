@@ -1,5 +1,7 @@
 // Finds the parameters that a pool has ignored. A pool of `mysql2` keeps neither its URL nor the parameters that it does not know.
+
 import { unescape as unescaped } from 'node:querystring'
+import { expectMembers } from '@verdict/protocol/internal'
 import { envOf } from '@verdict/runtime'
 import mysql2, { type ConnectionOptions, type Pool } from 'mysql2'
 import { isDriverOption, type PoolSettings } from './connection-options.ts'
@@ -15,6 +17,7 @@ const noted = new WeakMap<Pool, UrlParameters>()
 export function keepIgnoredParameters(): void {
   const config: { parseUrl?: (url: string) => ConnectionOptions } = Object(Reflect.get(mysql2, 'ConnectionConfig'))
   const { parseUrl } = config
+  expectMembers('mysql2', config, ['parseUrl'], 'TLS parameters in the URL of a pool may be ignored')
   if (parseUrl === undefined) return
   config.parseUrl = (url) => {
     const options = parseUrl.call(config, url)

@@ -1,6 +1,8 @@
 // `pg-cursor` and `pg-query-stream` keep a portal open, which needs the connection for itself. In a branch they get an SQL cursor instead, so that
 // pages are fetched as they are read, and other statements can run in between.
+
 import { EventEmitter } from 'node:events'
+import { expectMembers } from '@verdict/protocol/internal'
 import type pg from 'pg'
 import type { Statement } from '../connection/connection.ts'
 
@@ -29,6 +31,7 @@ let cursors = 0
 export function serveCursor(cursor: Cursor, client: pg.Client, run: (statement: Statement) => Promise<unknown>): void {
   // As `pg` does for each query, so that the type parsers of the service's pool apply.
   const result = Reflect.get(cursor, '_result') as { _types?: unknown } | undefined
+  expectMembers('pg-cursor', cursor, ['_result._types'], 'cursors may ignore custom type parsers')
   if (result) result._types ??= client
   cursor.submit(new Portal(cursor, run))
 }

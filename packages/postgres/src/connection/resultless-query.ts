@@ -1,3 +1,4 @@
+import { expectMembers } from '@verdict/protocol/internal'
 import pg from 'pg'
 
 /** Statements of Verdict's own of which only a failure matters. With a name or values the text is one statement, otherwise it may be several. */
@@ -31,6 +32,7 @@ export function queryClassOf(client: pg.Client): typeof pg.Query {
 
 /** Instrumentations may send a plain copy of a query's fields instead of the query. So the methods only leave work out, and nothing depends on their calls. */
 function withoutResults(Query: typeof pg.Query): QueryClass {
+  expectMembers('pg', new Query(''), ['_rowMode'], 'a wrapped query may ignore rowMode')
   return class extends Query {
     readonly name: string | undefined
     readonly callback: (error: Error | null) => void

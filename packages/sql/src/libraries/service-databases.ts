@@ -1,4 +1,5 @@
 import { ResourceUnfitError } from '@verdict/participant'
+import { expectMembers } from '@verdict/protocol/internal'
 import type { DatabaseLibrary, FindSource } from './library.ts'
 import { noteTransactions } from './own-transactions.ts'
 import { findReplicas } from './replicas.ts'
@@ -15,14 +16,16 @@ export interface JoinedDatabase<Source, Branch> {
 interface Drizzle<Pool> {
   readonly $client: Pool
   readonly $replicas?: readonly Drizzle<Pool>[]
-  readonly $primary?: object
+  readonly $primary?: Drizzle<Pool>
   select(): { readonly session: { readonly client: unknown } }
 }
 
 /** Older versions of Drizzle do not list their replicas, but each query builder has the client of one. */
 function replicaPoolsOf<Pool>(db: Drizzle<Pool>, isPool: (value: unknown) => value is Pool): readonly Pool[] {
   if (db.$replicas) return db.$replicas.map(({ $client }) => $client)
-  return db.$primary ? findReplicas(() => db.select().session.client).filter(isPool) : []
+  if (!db.$primary) return []
+  expectMembers('Drizzle', db.$primary.select(), ['session.client'], 'reads from replicas may bypass transactions')
+  return findReplicas(() => db.select().session.client).filter(isPool)
 }
 
 /** What one kind of database takes. */
