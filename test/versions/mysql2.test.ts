@@ -1,4 +1,4 @@
-/** Runs tests of the MySQL resource with versions of `mysql2` that cannot reset a connection by themselves. */
+/** Runs tests of the MySQL resource with the newest `mysql2`, and with versions that cannot reset a connection. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -14,10 +14,10 @@ const files = [
   'test/processes/libraries/mysql-libraries.test.ts',
 ]
 
-/** That test sends a quote to a server with NO_BACKSLASH_ESCAPES, which these versions escape wrongly on any connection. */
+/** That test sends a quote to a server with NO_BACKSLASH_ESCAPES, which old versions escape wrongly on any connection. */
 const withoutUnescapedQuotes = '^(?!.*texts arrive as they are)'
 
-test.skipIf(mysqlPrograms() === undefined).each(['3.11.0', '3.21.1'])(
+test.skipIf(mysqlPrograms() === undefined).each(['3.11.0', '3.21.1', 'latest'])(
   'branches and libraries work with mysql2 %s',
   async (version) => {
     using user = newProject()
@@ -30,7 +30,8 @@ test.skipIf(mysqlPrograms() === undefined).each(['3.11.0', '3.21.1'])(
     const run = (command: string, ...args: string[]) => promisify(execFile)(command, args, options)
     const found = await run('node', '--input-type=module', '-e', "console.log(import.meta.resolve('mysql2'))")
     expect(found.stdout).toContain('verdict-user-')
-    const { stdout } = await run('npm', 'test', '--', ...files, '-t', withoutUnescapedQuotes)
+    const { stdout, stderr } = await run('npm', 'test', '--', ...files, '-t', withoutUnescapedQuotes)
+    expect(stderr).not.toContain('VERDICT_LIBRARY_CHANGED')
     expect(stdout).toContain(`${files.length} passed (${files.length})`)
   },
   900_000,

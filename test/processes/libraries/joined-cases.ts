@@ -27,6 +27,16 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
     await testDb[Symbol.asyncDispose]()
   })
 
+  beforeAll(() => {
+    const warnings: (Error & { code?: string })[] = []
+    const collect = (warning: Error): void => void warnings.push(warning)
+    process.on('warning', collect)
+    return () => {
+      process.off('warning', collect)
+      expect(warnings.filter(({ code }) => code === 'VERDICT_LIBRARY_CHANGED')).toEqual([])
+    }
+  })
+
   const fail = (): never => {
     throw new Error('no')
   }
