@@ -201,7 +201,11 @@ export function schemaFor(value: unknown): z.ZodType<Message> {
   const type = typeof value === 'object' && value !== null && 'type' in value ? value.type : undefined
   const cached = compiled.get(type)
   if (cached !== undefined) return cached
-  const member = union.options.find((option) => option._zod.propValues['type']?.has(type as string))
+  const member = union.options.find((option) => {
+    // Without this private member, messages are checked by the slower schema.
+    const { propValues }: { readonly propValues?: Record<string, ReadonlySet<unknown>> } = Object(option._zod)
+    return propValues?.['type']?.has(type)
+  })
   if (member === undefined) return message
   const schema = z.compile(member)
   compiled.set(type, schema)
