@@ -67,7 +67,7 @@ export const prismaMutants: readonly Mutant[] = [
     caughtBy: [prisma8('session settings')],
   },
   {
-    fault: 'Prisma 8 writes outside of a transaction that begins before the start',
+    fault: 'a transaction that begins before the start uses Prisma 8 before its pool is joined',
     package: 'postgres',
     code: '? checkSignature() : prepare()',
     replacement: '? checkSignature() : checkSignature()',

@@ -66,7 +66,6 @@ test('a client with the option cursor writes and reads in a transaction', async 
 
 test('a client that connects in onModuleInit of NestJS joins a transaction there', async () => {
   const db = kit.client({})
-  onTestFinished(() => db.close())
   const early = {
     provide: 'early',
     inject: [getVerdictToken()],
@@ -85,6 +84,7 @@ test('a client that connects in onModuleInit of NestJS joins a transaction there
   })(App)
   const app = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false })
   await app.close()
+  await db.close() // not in a hook, because after a failure it may wait for a query forever
   expect(await bank.ids()).toBe('b')
 })
 
