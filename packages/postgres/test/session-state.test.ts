@@ -658,9 +658,9 @@ describe('the option strict, on a pool at REPEATABLE READ', () => {
 
   test('continues after such a read while the server is quiet', async () => {
     const { run, commit } = await open('parts')
-    await run(...lower, 'commit')
+    await run(...lower, 'commit', 'begin')
     // Autovacuum may commit at any moment.
-    await vi.waitFor(() => run('begin', 'select sum(cents) from account', debit).finally(() => run('rollback')))
+    await vi.waitFor(() => run('rollback', 'begin', 'select sum(cents) from account', debit, 'commit'))
     expect(await commit()).toBe('committed')
   })
 

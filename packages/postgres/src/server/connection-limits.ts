@@ -1,6 +1,3 @@
-import type { StoreCondition } from '@verdict/protocol'
-import type { Query } from './server-settings.ts'
-
 /**
  * SQL: the limits of the server, the database and the role on sessions. It reads the function behind pg_stat_activity once: a new session needs
  * twice as long for the view.
@@ -18,13 +15,3 @@ export const selectLimits = `
     ('the connection limit of the database', "inDatabase", datconnlimit),
     ('the connection limit of the role', "ofRole", rolconnlimit)
   ) limits (what, taken, most) where most >= 0`
-
-// The start time identifies the server, because copies of one server share their system identifier.
-const selectServer = `
-  select extract(epoch from pg_postmaster_start_time())::text as server, current_setting('max_connections')::int as limit`
-
-/** Reads what `verdict doctor` needs to add up the connections of all instances on this server. */
-export async function readDemand(query: Query, peak: number): Promise<Pick<StoreCondition, 'connections'>> {
-  const [found] = await query<{ server: string; limit: number }>(selectServer)
-  return found ? { connections: { ...found, peak } } : {}
-}

@@ -218,3 +218,13 @@ export async function warnIfShared(connection: Connection, participant: Particip
     { code: 'VERDICT_SHARED_DATABASE' },
   )
 }
+
+// The start time identifies the server, because copies of one server share their system identifier.
+const selectServer = `
+  select extract(epoch from pg_postmaster_start_time())::text as server, current_setting('max_connections')::int as limit`
+
+/** Reads what `verdict doctor` needs to add up the connections of all instances on this server. */
+export async function readDemand(query: Query, peak: number): Promise<Pick<StoreCondition, 'connections'>> {
+  const [found] = await query<{ server: string; limit: number }>(selectServer)
+  return found ? { connections: { ...found, peak } } : {}
+}

@@ -62,7 +62,9 @@ export function testPrisma8(kit: Prisma8Kit, bank: Bank, way: 'a pool' | 'an add
     const ids = Array.from({ length: size }, (_, at) => `b${String(at).padStart(2, '0')}`)
     const expectVisible = async (asked: readonly string[], wanted: readonly boolean[]): Promise<void> => {
       await beforeReads()
-      const found = await Promise.all(asked.map(read)).finally(afterReads)
+      const reading = Promise.all(asked.map(read))
+      await reading.then(afterReads, afterReads)
+      const found = await reading
       expect.soft(found.map(Boolean)).toEqual(wanted)
     }
     operations = ids.map(
@@ -83,7 +85,11 @@ export function testPrisma8(kit: Prisma8Kit, bank: Bank, way: 'a pool' | 'an add
     test('with db.transaction', () => crowd((id) => db.transaction((tx) => find(tx, id))))
     test('with a model in a variable, and an iterator', () => {
       const { account } = db.orm.public
-      return crowd(async (id) => (await Array.fromAsync(account.where({ id }).all()))[0])
+      return crowd(async (id) => {
+        const rows = []
+        for await (const row of account.where({ id }).all()) rows.push(row)
+        return rows[0]
+      })
     })
     test('with a prepared statement', async () => {
       const columns = { id: 'pg/text@1' }

@@ -1,6 +1,6 @@
 // A user's tests of the orders service, for any test runner and mock library.
 const assert = require('node:assert/strict')
-const { once } = require('node:events')
+const events = require('node:events')
 const http = require('node:http')
 const axios = require('axios').create({ proxy: false })
 const request = require('supertest')
@@ -25,7 +25,7 @@ async function mock({ nock, msw, setupServer }, url, status) {
 }
 
 async function listen(server) {
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await events.once(server.listen(0, '127.0.0.1'), 'listening')
   return `http://127.0.0.1:${server.address().port}`
 }
 
@@ -119,7 +119,7 @@ module.exports = ({ test, beforeAll, beforeEach, afterAll }, library) => {
   for (const [name, write] of Object.entries(writers))
     test(`a write of ${name} to another origin is held, and is sent only if it is not awaited`, async () => {
       await assert.rejects(transaction(write), /assumed that the code waits/)
-      let writing
+      let writing = Promise.resolve()
       await transaction(async () => {
         writing = write()
         await reserve()

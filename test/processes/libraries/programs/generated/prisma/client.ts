@@ -46,6 +46,7 @@ config.compilerWasm = {
 export interface PrismaClient {
   readonly account: {
     create(query: { data: Account }): Promise<Account>
+    findUnique(query: { where: { id: string } }): Promise<Account | null>
     findFirst(query: { where: { cents: { gt: number } } }): Promise<Account | null>
     update(query: {
       where: { id: string; cents?: { gte: number } }
@@ -57,6 +58,7 @@ export interface PrismaClient {
     }): Promise<Account[]>
   }
   readonly entry: { findMany(query: { include: { owner: true }; orderBy: { account: 'asc' } }): Promise<unknown[]> }
+  $disconnect(): Promise<void>
   $transaction<T>(work: (tx: PrismaClient) => Promise<T>, options?: { isolationLevel?: 'RepeatableRead' }): Promise<T>
 }
 
