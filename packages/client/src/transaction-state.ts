@@ -13,7 +13,7 @@ import {
 import { appendMessage, CommitCallbacks, emitWarning, httpOperation, UnitOfWork } from '@verdict/protocol/internal'
 import type { CostCounter } from './core/cost.ts'
 import { type EnlistedBranches, newEnlistedBranches, setRollbackOnly } from './core/enlisted-branches.ts'
-import { appendToMessage, ClientError, TransactionAborted } from './core/errors.ts'
+import { appendToMessage, ClientError, overloadOf, TransactionAborted } from './core/errors.ts'
 import type { ClientContext } from './requests/group.ts'
 
 /**
@@ -132,8 +132,10 @@ export class TransactionState {
   }
 }
 
-/** Returns the abort reason for an error that the transaction callback threw. */
+/** Returns the abort reason for an error that the transaction callback threw, or for a limit of this client. */
 export function reasonOf(error: unknown): Reason {
+  const overload = overloadOf(error)
+  if (overload !== undefined) return cutReason(overload)
   const message = `The transaction callback threw: ${describeError(error)}`
   const retryable = error instanceof ClientError && error.retryable
   return cutReason({ code: reasonCodes.clientAborted, message, retryable })

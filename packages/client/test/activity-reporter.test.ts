@@ -231,3 +231,13 @@ describe('a client', () => {
     expect(await reportsOf(new ScriptedPeers(), act, null)).toEqual([])
   })
 })
+
+test('a refusal for overload counts as a failure, also before the transaction has begun', () => {
+  const report = reportOf((reporter) => {
+    reporter.refused(new ClientError('overloaded', 'Too many.'))
+    reporter.refused(new ClientError('bad-option', 'No.'))
+    reporter.threw(aborted('overloaded'), undefined)
+    reporter.refused(aborted('overloaded'))
+  })
+  expect(report?.aborts).toMatchObject([{ code: 'overloaded', count: 2, cause: { code: 'overloaded' } }])
+})

@@ -73,3 +73,19 @@ test('a participant without replies leaves room in the client for transactions w
   expect(outcomes[0]).toBe('committed')
   expect(outcomes.join()).toContain('1024 transactions of this client are already waiting for silent,')
 })
+
+test('every limit of the client reports overload, and answers with 503', async () => {
+  const peers = new ScriptedPeers()
+  peers.participant('payments', () => 'silence')
+  const errors = await peers.run((verdict) => {
+    const order = (): Promise<unknown> =>
+      verdict
+        .transaction((tx) => tx.on<Payments>('payments').debit({ account: 'ada', cents: 5 }), { budgetMs: 100 })
+        .catch((error: unknown) => error)
+    return Promise.all(Array.from({ length: 4_097 }, order))
+  })
+  const answer = { status: 503, retryable: true, answer: { code: 'unavailable' } }
+  const reason = { code: 'overloaded', message: expect.stringMatching(/^1024 transactions .* more\.$/) }
+  expect(errors[maxWaitingForOne]).toMatchObject({ ...answer, reason })
+  expect(errors.at(-1)).toMatchObject({ ...answer, code: 'overloaded', limit: 'maxTransactions' })
+})

@@ -442,7 +442,7 @@ export function failingTransactions({ activity }: Observation): readonly Finding
       data: 'Safe. Every transaction has one outcome in all services, even if its client has not learned it.',
       blocked: 'Their callers get errors.',
       recovery: 'Transactions succeed again once the cause has ended.',
-      action: 'Fix the other findings first. If there are none, check the logs of the clients for this error.',
+      action: `Fix the other findings first. If there are none, ${cause.code === reasonCodes.overloaded ? 'run more instances, or limit the incoming requests' : 'check the logs of the clients for this error'}.`,
       manual: 'docs/operate/runbooks/transactions-failing.md',
     },
   ]

@@ -103,7 +103,7 @@ export const reasonCodes = {
   resourceRefused: 'resource-refused',
   /** An attempt to open a snapshot has failed, for example because a step took too long. The client tries again, so only spans and events show this code. */
   snapshotSpoiled: 'snapshot-spoiled',
-  /** A limit of the participant or of the coordinator group was reached. */
+  /** A limit of the client, of the participant or of the coordinator group was reached. */
   overloaded: 'overloaded',
   /** The instance that held the branch was shutting down, and the branch did not end within `drainMs`. Another instance will handle the next attempt. */
   draining: 'draining',
