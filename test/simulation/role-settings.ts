@@ -48,6 +48,7 @@ export function drawRoleSettings(
     participant: {
       lockTimeoutMs: random.pick([100, 3_000]),
       stuckAfterMs: random.pick([500, 30_000]),
+      maxRetryMs: 5_000, // another value would give the recorded seeds other histories
       maxStuckRetryMs: random.pick([1_000, 10_000]),
       alarmAfterMs: random.pick([1_000, 60_000]),
       troubleReportMs: random.pick([500, 15_000]),

@@ -65,7 +65,7 @@ $ verdict txn resolve ${id(1)} --participant orders --by NAME --because TEXT`,
   'a full disk': `act: The payments service cannot finish 12 transactions: its disk is full.
 Safe. The outcome is decided, and the changes wait in the database.
 The rows that they have changed in payments stay locked. Other transactions continue.
-The service retries once a minute.
+The service retries every 2 seconds by default.
 Free up space on the disk of its database. Nothing else is needed.`,
   'another database': `act: The payments service does not start, because it is connected to a different database than before.
 Safe, as long as the service does not run on that database.

@@ -99,6 +99,11 @@ export class MemoryStore {
     this.#scripts.set(method, [...(this.#scripts.get(method) ?? []), ...answers])
   }
 
+  /** Drops the scripted answers that a method has not given yet. */
+  repair(method: Method): void {
+    this.#scripts.delete(method)
+  }
+
   /** One instance's view. */
   resource(): Resource<MemorySession> {
     return {

@@ -26,9 +26,35 @@ const alarms = (env: TestEnvironment): unknown[] =>
 
 describe('R16: an outcome that the resource refuses to apply', () => {
   const error = new Error('the tablespace is read-only')
+  const quiet = { inquireAfterMs: 3_600_000, sweepMs: 3_600_000 }
+  const patient = { ...quiet, maxRetryMs: 5_000, maxStuckRetryMs: 60_000 }
+
+  async function afterOutage(outageMs: number, settings = quiet) {
+    const { env, list, token } = await prepared(settings)
+    env.store.script('finish', ...Array.from({ length: 1_000 }, () => error))
+    const sendOutcome = (): void => env.outcome('committed', list, token)
+    sendOutcome()
+    await env.advance(outageMs)
+    env.store.repair('finish')
+    expect(env.store.effects).toEqual([])
+    return { env, sendOutcome }
+  }
+
+  test.each([7_000, 35_000, 600_000])('is applied within 2 s after an outage of %i ms', async (outageMs) => {
+    const { env } = await afterOutage(outageMs)
+    await env.advance(2_000)
+    expect(env.store.effects).toEqual(['a'])
+  })
+
+  test.each([quiet, patient])('is retried at once when the group sends it again, with %j', async (settings) => {
+    const { env, sendOutcome } = await afterOutage(36_000, settings)
+    sendOutcome()
+    await env.advance(10)
+    expect(env.store.effects).toEqual(['a'])
+  })
 
   test('is retried without limit, more and more rarely, and is reported to its group for that time', async () => {
-    const { env, list, token } = await prepared({ inquireAfterMs: 3_600_000, sweepMs: 3_600_000 })
+    const { env, list, token } = await prepared(patient)
     env.store.script('finish', ...Array.from({ length: 20 }, () => error))
     env.outcome('committed', list, token)
     await env.advance(25_000)
@@ -44,7 +70,7 @@ describe('R16: an outcome that the resource refuses to apply', () => {
   })
 
   test('is reported with the cause that the resource knows, also of a result `busy`, and with the latest', async () => {
-    const { env, list, token } = await prepared({ inquireAfterMs: 3_600_000, sweepMs: 3_600_000 })
+    const { env, list, token } = await prepared(patient)
     const full = new Error('No space left on device.')
     env.store.troubleCodes.set(full, 'disk-full').set(error, 'no-right')
     env.store.busyError = full

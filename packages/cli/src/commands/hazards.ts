@@ -117,7 +117,7 @@ function describeHazards(list: HazardList, paint: Paint): string {
 const fixes: Readonly<Record<TroubleKind, string>> = {
   quarantined:
     'check whether other participants have applied the transaction. If none has, allow the rollback with `verdict txn resolve`',
-  failing: 'fix the error in the note. The participant retries once a minute',
+  failing: 'fix the error in the note. The participant keeps retrying',
   overdue:
     'check with `verdict status` that the group has a leader. After a restore, also run `verdict group reconcile`',
   poisoned:

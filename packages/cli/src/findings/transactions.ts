@@ -92,7 +92,7 @@ const adviceByKind: Readonly<Record<TroubleKind, (participant: string, id: strin
   failing: () => ({
     level: 'act',
     data: 'Safe. The outcome is decided, and the changes wait in the database.',
-    recovery: 'The service retries once a minute.',
+    recovery: 'The service retries every 2 seconds by default.',
     action: 'Fix the error that the database reports. Nothing else is needed.',
     manual: 'docs/operate/runbooks/failing.md',
   }),

@@ -42,6 +42,8 @@ export class PhaseTwo {
   /** Answers that are being applied, by owner. */
   readonly #inProgress: FairQuota
   readonly #retryTimers = new Set<Timer>()
+  /** Ends a pause that has reached `maxRetryMs`, so that `verdict txn retry` acts at once. */
+  readonly #wakers = new Map<TransactionId, () => void>()
   #stopped = false
 
   constructor(
@@ -73,6 +75,7 @@ export class PhaseTwo {
     if (before !== undefined) {
       if (isOutcome(answer) && !isOutcome(before.answer)) this.#pending.set(id, pending)
       else this.#context.instrumentation.repeated(id)
+      this.#wakers.get(id)?.()
       return
     }
     const owner = ownerOf(id)
@@ -117,7 +120,7 @@ export class PhaseTwo {
         emit({ kind: 'retrying', id, attempt, error: result.failed })
       const longestMs =
         result !== 'changed' && this.#isStuck(id, pending, result) ? settings.maxStuckRetryMs : settings.maxRetryMs
-      await this.#pause(backoffMs(settings.retryMs, attempt - 1, longestMs))
+      await this.#pause(id, backoffMs(settings.retryMs, attempt - 1, longestMs))
     }
     this.#complete(id)
     this.#context.changed()
@@ -265,13 +268,17 @@ export class PhaseTwo {
     else this.#branches.notPrepared(id)
   }
 
-  #pause(delayMs: number): Promise<void> {
+  #pause(id: TransactionId, delayMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#context.world.clock.after(delayMs, () => {
+      const wake = (): void => {
+        timer.cancel()
         this.#retryTimers.delete(timer)
+        this.#wakers.delete(id)
         resolve()
-      })
+      }
+      const timer = this.#context.world.clock.after(delayMs, wake)
       this.#retryTimers.add(timer)
+      if (delayMs >= this.#context.settings.maxRetryMs) this.#wakers.set(id, wake)
     })
   }
 }
