@@ -21,10 +21,19 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a shutdown stops the second database while a transaction needs it',
     package: 'participant',
-    code: 'service.closeClient?.()',
-    replacement: 'service.stop()',
+    code: '=> service.closeClient?.()',
+    replacement: '=> service.stop()',
     caughtBy: [
       { kind: 'test', file: 'test/processes/releases/worker.test.ts', name: 'can use a second database after SIGTERM' },
+    ],
+  },
+  {
+    fault: 'a transaction in onModuleInit commits in the second database by itself',
+    package: 'nestjs',
+    code: 'startups.set(modules, all)',
+    replacement: '',
+    caughtBy: [
+      { kind: 'test', file: 'test/processes/libraries/several-databases.test.ts', name: 'covers all databases' },
     ],
   },
   {

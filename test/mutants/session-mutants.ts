@@ -272,8 +272,8 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a NestJS service runs an early transaction without its database',
     package: 'nestjs',
-    code: 'isStrict: service !== null',
-    replacement: 'isStrict: false',
+    code: 'isStrict && each === own',
+    replacement: 'false',
     caughtBy: [
       test(
         'nestjs/service',

@@ -1,11 +1,11 @@
 import 'reflect-metadata'
-import { Module } from '@nestjs/common'
+import { type DynamicModule, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
-import { startInProcess } from '@verdict/testing'
+import { memoryResource, startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { type RunningService, startService } from 'verdict'
 import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 
@@ -89,3 +89,42 @@ test.for(['reference', 'deep-hash'] as const)(
     expect(await balances(...banks)).toEqual([12, 12])
   },
 )
+
+/** Starts a Nest application that runs the work in `onModuleInit`, with the client of the first import. */
+async function initialize(imports: DynamicModule[], work: (verdict: RunningService) => Promise<void>): Promise<void> {
+  class App {}
+  const useFactory = (verdict: RunningService) => ({ onModuleInit: () => work(verdict) })
+  Module({ imports, providers: [{ provide: 'seed', inject: [getVerdictToken()], useFactory }] })(App)
+  const app = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false })
+  await app.close()
+}
+
+test.for<{ name: string }[]>([[], [{ name: 'gateway' }]])(
+  'a transaction in onModuleInit covers all databases (%#)',
+  async (first) => {
+    const [east, west] = [await createBank(), await createBank()]
+    const imports = [...first, east, west].map((options) => VerdictModule.forRoot(options))
+    await initialize(imports, async (verdict) => {
+      const transfer = (cents: number) => verdict.transaction(() => add(west, cents).then(() => add(east, -cents)))
+      await expect(transfer(11)).rejects.toThrow()
+      await transfer(1)
+    })
+    expect(await balances(east, west)).toEqual([9, 11])
+  },
+)
+
+test('a transaction in onModuleInit runs with a warning if the factory of another import fails so early', async () => {
+  using emitWarning = vi.spyOn(process, 'emitWarning')
+  const east = await createBank()
+  let isReady = false
+  const useFactory = () => {
+    if (!isReady) throw new Error('The database is not ready.')
+    return memoryResource()
+  }
+  const late = VerdictModule.forRootAsync({ owner: 'late', useFactory })
+  await initialize([VerdictModule.forRoot(east), late], async (verdict) => {
+    await verdict.transaction(() => add(east, 1))
+    isReady = true
+  })
+  expect(emitWarning).toHaveBeenCalledWith(expect.any(String), { code: 'VERDICT_NOT_STARTED' })
+})
