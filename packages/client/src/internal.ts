@@ -5,7 +5,7 @@ export {
   newDelegations,
   readDelegationReply,
 } from './chain/core/delegations.ts'
-export { connectClient } from './connect.ts'
+export { connectClient, sessionsOf } from './connect.ts'
 export { readDecided, readFound, readLone, type TransactionResult } from './core/answer.ts'
 export {
   beginCall,

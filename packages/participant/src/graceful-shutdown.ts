@@ -40,6 +40,8 @@ const otherListener = 'another listener of the signal to end the process'
 interface Service {
   pause(): void
   finishBranches?(): Promise<void>
+  /** Whether the client has a lock, an election, a registration or a watch, which may last until it is closed. */
+  isCoordinating?(): boolean
   /** Waits a limited time for the client's transactions, which may need any instance of this process. */
   closeClient?(): Promise<void>
   stop(): Promise<void>
@@ -155,6 +157,9 @@ class GracefulShutdown {
       end()
     })
     process.once('beforeExit', () => end())
+    // Other processes wait for the locks, and the application may finish only when it loses them. The whole client
+    // closes, so that a job cannot begin a transaction after it has lost its lock.
+    await forAllServices((service) => (service.isCoordinating?.() ? service.closeClient?.() : undefined))
     // Other listeners of `beforeExit`, such as telemetry, should not run while a branch is open.
     await Promise.race([ended, forAllServices((service) => service.finishBranches?.())])
     keepProcessAlive(false)

@@ -28,3 +28,9 @@ test.for([
   expect(log).not.toContain('signals: []')
   expect(code).toBe(exit)
 })
+
+test.for(['leads', 'watches'] as const)('a worker that %s exits before the time limit', async (listener) => {
+  const { code, log } = await terminateWorker(servers, listener)
+  expect(log).not.toContain('signals: []')
+  expect(code).toBe(0)
+})

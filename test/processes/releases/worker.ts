@@ -32,7 +32,16 @@ async function order(between?: () => Promise<void>): Promise<void> {
 }
 
 if (LISTENER === 'none') await order(awaitParent)
-else {
+else if (LISTENER === 'leads' || LISTENER === 'watches') {
+  process.on('SIGTERM', () => void Promise.all([shop.end(), billing.end()]))
+  const election = verdict.election('worker')
+  const lead = ({ signal }: { readonly signal: AbortSignal }) => Promise.all([awaitParent(), once(signal, 'abort')])
+  if (LISTENER === 'leads') await election.lead(lead).catch(() => undefined)
+  else {
+    const watch = await election.watch()
+    await Promise.all([Array.fromAsync(watch), awaitParent()])
+  }
+} else {
   const boss = await new PgBoss(SHOP_URL).start()
   const shutDown = async (): Promise<void> => {
     await boss.stop()

@@ -88,9 +88,11 @@ export class KeyWatch<T> implements Watch<T> {
     return {
       next: async () => {
         const release = this.#sessions.keepProcessAlive()
+        this.#sessions.watchers += 1
         try {
           while (shown === this.#turn && !this.#signal.aborted) await this.#turned.promise
         } finally {
+          this.#sessions.watchers -= 1
           release()
         }
         if (this.#signal.aborted) return { done: true, value: undefined }

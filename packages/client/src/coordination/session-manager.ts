@@ -11,6 +11,8 @@ export class SessionManager {
   readonly group: Group
   /** Keeps the process alive until the returned function is called. */
   readonly keepProcessAlive: () => () => void
+  /** How many loops wait for the next value of a watch. */
+  watchers = 0
   readonly #ttlMs: number
   readonly #closing = new AbortController()
   /** Releases that the log has not recorded yet. */
@@ -51,6 +53,11 @@ export class SessionManager {
   /** The present session, unless it is over. */
   get live(): Session | undefined {
     return this.#current?.isOver() === false ? this.#current : undefined
+  }
+
+  /** Whether the client holds or waits for a claim, or a loop waits for a watch. */
+  get isInUse(): boolean {
+    return this.watchers > 0 || this.live?.hasClaims === true
   }
 
   /** Asks the group which claims still exist, so that holders of lost ones are notified before the caller. */

@@ -137,6 +137,10 @@ export class Session {
     return promise
   }
 
+  get hasClaims(): boolean {
+    return this.#claimed.size > 0
+  }
+
   /** Registers a claim, whose listener is called when it is lost. */
   addClaim(token: Revision, claimed: ClaimListener): void {
     this.#claimed.set(token, claimed)
