@@ -1,7 +1,7 @@
 import { encodePayload, groupName, participantName } from '@verdict/protocol'
 import { retiredKey } from '@verdict/protocol/internal'
 import { CommandError, describeAge, leaderStatus, typedName } from '@verdict/server'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { assign } from '../requests/assign.ts'
 import { requestDetails } from '../requests/instances.ts'
@@ -12,9 +12,11 @@ import {
   type DecisionOptions,
   type GroupOptions,
   groupOption,
+  seconds,
   withDecisionOptions,
   withGroupOptions,
 } from './options.ts'
+import type { RecoverOptions } from './service-recover.ts'
 
 /** What `verdict service list --json` prints. */
 export interface ServiceList {
@@ -30,12 +32,22 @@ export interface ServiceRetirement {
   readonly retired: boolean
 }
 
-/** Adds `verdict service list`, `retire` and `restore`. */
+/** Adds `verdict service list`, `recover`, `retire` and `restore`. */
 export function addServiceCommand(program: Command, context: CommandContext): void {
-  const services = program.command('service').description('show instance lists, and retire services')
+  const services = program.command('service').description('show instance lists, and recover or retire services')
   withGroupOptions(services.command('list [name]'))
     .description('show the instance lists of service discovery; `verdict status` lists the participants')
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))
+  withGroupOptions(services.command('recover <participant>'))
+    .description("apply the group's outcomes to the prepared branches of a service; needs that service's token")
+    .requiredOption('--database <url>', "the URL of the service's database, or the name of a variable that contains it")
+    .option('--wait <seconds>', 'how long to wait for transactions that are undecided', seconds, 30)
+    .addOption(new Option('--durability <kind>', "as in the service's options").choices(['trust-storage', 'weak']))
+    .addOption(new Option('--proxy <mode>', "as in the service's options for PostgreSQL").choices(['session']))
+    .addHelpText('after', '\nExample:\n  verdict service recover stock --database DATABASE_URL')
+    .action(async (name: string, options: RecoverOptions) =>
+      (await import('./service-recover.ts')).recover(context, name, options),
+    )
   withDecisionOptions(services.command('retire <participant>'))
     .description('mark a participant as permanently removed, so that health checks no longer expect it to run')
     .addOption(groupOption())

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { ResourceUnfitError } from '@verdict/participant'
 import { warnOnce } from '@verdict/protocol/internal'
-import { droppedTables, isStoreError, warnOfLoss } from '@verdict/sql'
+import { droppedTables, isStoreError, noJournal, warnOfLoss } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers, isServerError, type ServerError } from '../connection/server-error.ts'
 import { laterTables, tables, version } from './schema.ts'
@@ -60,6 +60,17 @@ export async function migrate(connection: Connection): Promise<string> {
   if (store === undefined) throw new Error('broken invariant: the table verdict_store has one row')
   if (store.version === incomplete)
     await connection.query('update verdict_store set version = ? where version = ?', [version, incomplete])
+  return store.id
+}
+
+/**
+ * Returns the identity of this database, and changes nothing.
+ * @throws ResourceUnfitError unless the journal can be used as it is
+ */
+export async function requireJournal(connection: Connection): Promise<string> {
+  const missing = await findMissing(connection, [storeTable, ...journalTables])
+  const store = missing.length > 0 ? undefined : await readStore(connection)
+  if (store?.version !== version) throw new ResourceUnfitError(noJournal)
   return store.id
 }
 

@@ -52,14 +52,14 @@ export class Publisher {
   readonly #subjects: Subjects
   readonly #sender: Sender
   readonly #emit: Observer
-  readonly #instrumentation: Instrumentation
+  readonly #instrumentation: Pick<Instrumentation, 'leaving'>
 
   constructor(
     bus: Bus,
     subjects: Subjects,
     sender: Sender,
     emit: Observer,
-    instrumentation: Instrumentation,
+    instrumentation: Pick<Instrumentation, 'leaving'>,
     link?: LocalLink,
   ) {
     this.#bus = bus

@@ -395,20 +395,22 @@ function readMessage(payload: Uint8Array): Message | undefined {
 
 /**
  * Asks whether a group has recorded this store for a participant, without causing it to be recorded. Returns false if
- * no group replies in time.
+ * no group replies in time. With `group`, only the reply of that group counts.
  */
 export async function isStoreRemembered(
   { world, subjects, participant }: Pick<StoreCheckPorts, 'world' | 'subjects' | 'participant'>,
   { lineage, text }: { readonly lineage: string; readonly text: string },
+  { group, waitMs = answerMs }: { readonly group?: GroupId; readonly waitMs?: number } = {},
 ): Promise<boolean> {
   const instance = makeInstanceId(world.random.bytes(12), undefined)
   const replyTo = subjects.standingInstance(participant, instance)
   const { promise, resolve } = Promise.withResolvers<boolean>()
   const replies = world.bus.subscribe(replyTo, ({ payload }) => {
     const reply = readMessage(payload)
-    if (reply?.type === 'recalled') resolve(reply.isRemembered === true)
+    if (reply?.type === 'recalled' && (group === undefined || reply.group === group))
+      resolve(reply.isRemembered === true)
   })
-  const timer = world.clock.after(answerMs, () => resolve(false))
+  const timer = world.clock.after(waitMs, () => resolve(false))
   try {
     const message: Recall = {
       type: 'recall',

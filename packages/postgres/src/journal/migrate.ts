@@ -1,5 +1,5 @@
 import { ResourceUnfitError } from '@verdict/participant'
-import { connectionMessage, droppedTables, warnOfLoss } from '@verdict/sql'
+import { connectionMessage, droppedTables, noJournal, warnOfLoss } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { isServerError, sqlState } from '../connection/server-error.ts'
@@ -40,6 +40,12 @@ export async function migrate(connection: Connection, wasUsed: () => Promise<boo
     if (sqlState(cause) !== sqlStates.insufficientPrivilege) throw cause
     throw new ResourceUnfitError(whatToRun(connection.role, found, connectionMessage(cause)), { cause })
   }
+}
+
+/** @throws ResourceUnfitError unless the journal can be used as it is */
+export async function requireJournal(connection: Connection): Promise<void> {
+  const { version, needsRepair } = await readFound(queryOf(connection))
+  if (version !== newest || needsRepair) throw new ResourceUnfitError(noJournal)
 }
 
 /** The command that prints the SQL for an administrator, quoted for a message. */

@@ -75,3 +75,7 @@ export function expectedJournal(connection: object, id: TransactionId): string |
 export function isTestGroup(group: GroupId): boolean {
   return group.includes(`_${testGroupPrefix}`) // its only underscore comes before the incarnation
 }
+
+/** Why a resource that may not create tables refuses a database. */
+export const noJournal: string =
+  "This database does not have Verdict's tables in the version of this release. Nothing was changed. Check that the address is that of the service's database."

@@ -1,0 +1,58 @@
+import type { Resource } from '@verdict/participant'
+import { type RecoveredBranch, recoverBranches } from '@verdict/participant/internal'
+import { type InstanceId, makeToken, namespace, participantName } from '@verdict/protocol'
+import { envText } from '@verdict/runtime'
+import { CommandError, typedName } from '@verdict/server'
+import { type CommandContext, print, withGroup } from '../command-context.ts'
+import { count } from '../findings/finding.ts'
+import { isMysqlUrl } from '../requests/database.ts'
+import type { GroupOptions } from './options.ts'
+
+export interface RecoverOptions extends GroupOptions {
+  readonly database: string
+  readonly wait: number
+  readonly durability?: 'trust-storage' | 'weak'
+  readonly proxy?: 'session'
+}
+
+/** Runs `verdict service recover`. */
+export async function recover(context: CommandContext, name: string, options: RecoverOptions): Promise<void> {
+  const participant = participantName(typedName(name))
+  const resource = await resourceOf(options)
+  const result = await withGroup(context, options, async ({ world, subjects }, group) => {
+    const ownSubject = subjects.standingInstance(participant, makeToken<InstanceId>(world.random.bytes(12)))
+    world.bus.subscribe(ownSubject, () => {}, { onRefused() {} })
+    if ((await world.bus.refusalOf?.([ownSubject])) !== undefined)
+      throw new CommandError(
+        'unavailable',
+        `This login may not act as ${participant}. Set VERDICT_NATS_URL to the service's own token, which \`verdict token ${participant}\` prints.`,
+      )
+    const facts = await resource.start({ participant, isRecoveryOnly: true })
+    const ports = { participant, resource, world, group, namespace: namespace(options.namespace) }
+    const branches = await recoverBranches({ ...ports, waitMs: options.wait * 1_000 }, facts)
+    return { group, participant, store: facts.store?.text, branches }
+  }).finally(() => resource.stop())
+  print(context, options.json, result, ({ store, branches }) => {
+    const heading = `Found ${count(branches.length, 'prepared transaction')} of ${participant} in ${store}.\n`
+    return heading + branches.map(describeBranch).join('')
+  })
+  const remaining = result.branches.filter((branch) => branch.result === 'left' || branch.result === 'waiting')
+  if (remaining.length > 0)
+    throw new CommandError(
+      'failure',
+      `${count(remaining.length, 'transaction')} could not be finished. See docs/operate/runbooks/in-doubt.md.`,
+    )
+}
+
+function describeBranch({ id, result, note }: RecoveredBranch): string {
+  return `${result.padEnd(9)}  ${id}${note === undefined ? '' : `  ${note}`}\n`
+}
+
+async function resourceOf({ database, durability, proxy }: RecoverOptions): Promise<Resource<object>> {
+  const url = envText(process.env[database] ?? database)
+  const common = { capacity: 1, ...(durability && { durability }) }
+  if (isMysqlUrl(url)) return (await import('@verdict/mysql')).mysql({ ...common, uri: url })
+  if (!/^postgres(ql)?:\/\//i.test(url))
+    throw new CommandError('usage', '--database needs a postgres:// or mysql:// URL, or a variable that contains one.')
+  return (await import('@verdict/postgres')).postgres({ ...common, connectionString: url, ...(proxy && { proxy }) })
+}

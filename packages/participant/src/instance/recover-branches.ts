@@ -1,0 +1,124 @@
+import { type GroupId, groupOf, maxIdsPerMessage, type Outcome, subjects, type TransactionId } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
+import { sleep } from '@verdict/runtime/internal'
+import type { HeldRow, ResourceFacts } from '../contract/resource.ts'
+import { ParticipantError } from '../core/errors.ts'
+import { readGroup } from '../core/inbound.ts'
+import { makeInstanceId } from '../core/instance-id.ts'
+import { actionFor, type GroupAnswer, groupAnswerOf } from '../core/outcome-action.ts'
+import { defaultSettings } from '../core/settings.ts'
+import type { InstanceOptions } from './instance.ts'
+import { Publisher } from './publisher.ts'
+import { isStoreRemembered, StoreCheck } from './store-check.ts'
+
+const { maxDoubts, inquireAfterMs } = defaultSettings
+const roundMs = 250
+
+interface RecoveryOptions extends Pick<InstanceOptions, 'participant' | 'resource' | 'namespace' | 'world'> {
+  readonly group: GroupId
+  /** How long to wait for the group's first reply, and how long for outcomes. */
+  readonly waitMs: number
+}
+
+/** What has become of a prepared branch. `left` and `waiting` mean that it may still hold locks. */
+export interface RecoveredBranch {
+  readonly id: TransactionId
+  readonly result: Outcome | 'gone' | 'left' | 'waiting'
+  readonly note?: string
+}
+
+/**
+ * Applies a group's outcomes to the branches that are prepared in a started resource now (rules R6, R8). Unlike an
+ * instance, it reads only the answers to its own inquiries, so it takes no work and concludes nothing from missing rows.
+ * @throws ParticipantError `other-store` unless the group confirms that the store is the participant's (rule R9)
+ */
+export async function recoverBranches(
+  options: RecoveryOptions,
+  { store, durability }: ResourceFacts,
+): Promise<readonly RecoveredBranch[]> {
+  const { participant, resource, namespace, world, group, waitMs } = options
+  if (store?.lineage === undefined) throw new Error('broken invariant: a store that is recovered has a lineage')
+  // Without the role, which matters only for preparing, so that no running instance finds a difference.
+  const identity = { place: store.place, lineage: store.lineage, text: store.text }
+  const instance = makeInstanceId(world.random.bytes(12), store)
+  const ports = { participant, instance, subjects: subjects(namespace), world, store: identity, resource }
+  // This comes first, because the check of an instance makes a group record a store that it does not know.
+  if (!(await isStoreRemembered(ports, identity, options)))
+    throw new ParticipantError(
+      'other-store',
+      `The group ${group} has not confirmed that ${participant} uses ${store.text}. Nothing was changed. Check the name of the service and the address of its database.`,
+    )
+  const check = await StoreCheck.start(ports)
+  check.stop()
+
+  const rows = await resource.inDoubt(0, maxDoubts)
+  const results = new Map(rows.map(({ id }) => [id, beforeAnswer(id, group)]))
+  const waiting = (): HeldRow[] => rows.filter(({ id }) => results.get(id)?.result === 'waiting')
+  // A running instance finishes its young branches itself, and then starts their callbacks.
+  if (check.hasSeenPeer && waiting().length > 0) await sleep(world.clock, inquireAfterMs)
+
+  const publisher = new Publisher(world.bus, ports.subjects, { participant, instance, durability }, () => {}, {
+    leaving() {},
+  })
+  const answers = new Map<TransactionId, GroupAnswer | undefined>()
+  const replies = world.bus.subscribe(ports.subjects.controlInstance(group, participant, instance), (message) => {
+    const inbound = readGroup({ namespace, participant, instance }, message)
+    if (inbound.kind !== 'inquiry-answer') return
+    for (const answer of inbound.message.answers) answers.set(answer.id, groupAnswerOf(answer))
+  })
+  try {
+    for (const endMs = world.clock.nowMs() + waitMs; waiting().length > 0 && world.clock.nowMs() < endMs; ) {
+      const held = waiting().map(({ id, digest, token }) => ({ id, digest, token }))
+      while (held.length > 0) publisher.inquire({ group, branches: held.splice(0, maxIdsPerMessage) })
+      await sleep(world.clock, roundMs)
+      for (const row of waiting()) {
+        const { id } = row
+        const answer = answers.get(id)
+        const failed = (error: unknown): RecoveredBranch => ({ id, result: 'waiting', note: messageOf(error) })
+        if (answer !== undefined) results.set(id, await apply(options, publisher, row, answer).catch(failed))
+      }
+    }
+    return [...results.values()]
+  } finally {
+    replies.unsubscribe()
+  }
+}
+
+function beforeAnswer(id: TransactionId, group: GroupId): RecoveredBranch {
+  return groupOf(id) === group
+    ? { id, result: 'waiting', note: 'The group has not sent an outcome.' }
+    : { id, result: 'left', note: `It belongs to another group, ${groupOf(id)}.` }
+}
+
+/** Makes one attempt to apply an answer, by the same table as `PhaseTwo`. It rejects if it should be repeated. */
+async function apply(
+  { resource }: RecoveryOptions,
+  publisher: Publisher,
+  { id, history }: HeldRow,
+  answer: GroupAnswer,
+): Promise<RecoveredBranch> {
+  const row = await resource.look(id)
+  const action = actionFor(row, answer)
+  let busy = new Error('Another session is working on the branch.')
+  if (action.kind === 'later') throw busy
+  if (action.kind === 'hazard') return { id, result: 'left', note: `It contradicts the outcome: ${action.hazard}.` }
+  if (action.kind === 'quarantine')
+    return { id, result: 'left', note: 'It may have committed: docs/operate/runbooks/quarantined.md.' }
+  if (action.kind === 'ignore' || action.kind === 'tombstone')
+    return { id, result: row.state === 'prepared' ? 'left' : 'gone' }
+  if (action.kind === 'finish') {
+    const { branch, ending } = action
+    const key = { id, digest: branch.digest, token: branch.token }
+    const finished = await resource.finish(key, ending === 'released' ? 'aborted' : ending, (error) => {
+      busy = error
+    })
+    if (finished !== 'done') throw busy
+  }
+  const result = answer.kind
+  if (result !== 'committed' && result !== 'aborted') return { id, result: 'aborted' }
+  // A promoted copy has the identity of its original, which may still hold the branch and need the outcome.
+  if (history === 'changed')
+    return { id, result, note: 'Not acknowledged, because it was prepared before a failover, a restore or a copy.' }
+  publisher.acknowledge(id, answer.digest, result, undefined, {})
+  return { id, result }
+}
