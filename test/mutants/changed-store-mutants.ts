@@ -6,8 +6,31 @@ const hiddenWrite = test(
   'a read-only database refuses a write that a function hides, and closes the sessions of branches',
 )
 
+const recovery = (name: string) => ({ kind: 'test', file: 'test/processes/server/recover.test.ts', name }) as const
+
 /** The rules for a database that becomes read-only, and for an address that moves. */
 export const changedStoreMutants: readonly Mutant[] = [
+  {
+    fault: 'service recover records a wrong store',
+    package: 'participant',
+    code: '!(await isStoreRemembered(ports, identity, options))',
+    replacement: 'false',
+    caughtBy: [recovery('the command neither records nor uses a store that the group does not accept')],
+  },
+  {
+    fault: 'service recover acknowledges from a promoted copy',
+    package: 'participant',
+    code: "if (history === 'changed')",
+    replacement: 'if (false)',
+    caughtBy: [recovery('the command does not acknowledge an outcome from a promoted copy')],
+  },
+  {
+    fault: 'service recover creates tables',
+    package: 'postgres',
+    code: '(isRecoveryOnly ? requireJournal : migrate)',
+    replacement: 'migrate',
+    caughtBy: [recovery('the command creates no table in a wrong database')],
+  },
   {
     fault: 'a function writes in a read-only PostgreSQL database',
     package: 'postgres',

@@ -122,8 +122,8 @@ export const releaseMutants: readonly Mutant[] = [
   {
     fault: 'a service starts with an unfit database while NATS is down',
     package: 'service',
-    code: 'if (resource !== undefined) await checkResource(resource, participantName(name))',
-    replacement: '',
+    code: 'await checkResource(resource, participantName(name))',
+    replacement: '[]',
     caughtBy: [processes('starting', 'an unfit database or a failing migration fails the start during an outage')],
   },
 ]

@@ -233,7 +233,7 @@ test.each<[string, number, (ageMs: number) => Partial<Examination>, RegExp]>([
       const old = [{ group: strangers, count: 1, oldestMs, name: 'verdict_p' }]
       return { databases: [{ variable: 'PAYMENTS_URL', condition: { findings: [], old } }] }
     },
-    /^Start that group/,
+    /^If this database is a copy.*Otherwise start that group/,
   ],
   ['a lock that others wait for', urgentLockMs, (ageMs) => ({ locks: [lock(ageMs, 5)] }), /lock end.*leader election/],
   [

@@ -54,7 +54,7 @@ ${warning}`,
 Safe. All are decided, and payments commits or rolls back when it is back.
 The rows that they have changed in payments stay locked. Other services are not affected.
 The group resends the outcomes every 5 s. Once payments is back, the transactions finish within seconds.
-Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token.
 ${warning}`,
   'a hazard': `act: The orders service has lost its part of a committed transaction.
 The data in orders is wrong until you correct it. The other services commit, as decided.
@@ -66,7 +66,8 @@ $ verdict txn resolve ${id(1)} --participant orders --by NAME --because TEXT`,
 Safe. The outcome is decided, and the changes wait in the database.
 The rows that they have changed in payments stay locked. Other transactions continue.
 The service retries every 2 seconds by default.
-Free up space on the disk of its database. Nothing else is needed.`,
+Free up space on the disk of its database. Nothing else is needed.
+${warning}`,
   'another database': `act: The payments service does not start, because it is connected to a different database than before.
 Safe, as long as the service does not run on that database.
 Every transaction with payments is blocked, unless other instances of the service are running.
@@ -77,7 +78,7 @@ $ verdict store moved payments --by NAME --because TEXT`,
 Safe. All are decided, and payments commits or rolls back when it is back.
 The rows that they have changed in payments stay locked. Once 250,000 are waiting, new transactions with this service are refused.
 The group resends the outcomes every 5 s. Once payments is back, it catches up, 512 at a time.
-Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If the database is permanently lost, follow the runbook to resolve the transactions. To list them:
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. If the database is permanently lost, follow the runbook to resolve the transactions. To list them:
 $ verdict txn list --in-doubt
 ${warning}`,
   'a failed call': `act: A deferred call from orders has failed permanently: mailer.send.

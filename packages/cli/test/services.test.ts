@@ -19,7 +19,7 @@ import type { ServiceStatus } from '../src/commands/service-status.ts'
 import type { GroupStatus } from '../src/commands/status.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import { leaderReport } from '../src/findings/observation.ts'
-import { FakeGroup, type FakeGroupOptions, noServices, type ReportedServices } from './fake-group.ts'
+import { FakeGroup, type FakeGroupOptions, group as groupId, noServices, type ReportedServices } from './fake-group.ts'
 import { runningServices, situations } from './situations.ts'
 
 const participant = participantName('payments')
@@ -345,4 +345,16 @@ describe('verdict service retire and restore', () => {
     expect({ code, ...JSON.parse(out) }).toMatchObject({ code: 0, participant, retired: false })
     expect(group.sessionOperations).toEqual(operations)
   })
+})
+
+test.each<[string, string, ReportedServices, RegExp]>([
+  ['a stopped service that outcomes wait for', 'stopped', service([]), /verdict service recover payments/],
+  ['lock timeouts', 'errors', running({ branches: failures(50, 'lock-timeout') }), /Never end a prepared transaction/],
+  ["another group's branch", 'service orphans', running({ orphans: { group: groupId, count: 1 } }), /^If .* a copy/],
+])('the advice for %s keeps prepared branches safe', (_title, key, reported, advice) => {
+  const down = situations['a service down']
+  const awaited = [{ participant, count: 1, oldestMs: 0, nextTryMs: 0 }]
+  const replicas = down.replicas.map((each) => (each.report ? { ...each, report: { ...each.report, awaited } } : each))
+  const findings = diagnose({ ...down, replicas, ...reported })
+  expect(findings.find((finding) => finding.key === `${key} payments`)?.action).toMatch(advice)
 })

@@ -1,11 +1,14 @@
 import { connect } from '@verdict/client'
 import { defineParticipant, refuse } from '@verdict/participant'
+import { postgres } from '@verdict/postgres'
 import { connectNats, natsVariables, systemClock, systemRandom } from '@verdict/runtime'
 import { memoryResource } from '@verdict/testing'
+import { startService } from 'verdict'
 import { expect, test, vi } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 test('a migration at startup gets a table that a branch of the previous process had locked', async () => {
@@ -52,4 +55,23 @@ test('a migration at startup gets a table that a branch of the previous process 
   resources.use(await payments.serve({ settings: { ...settings, sweepMs: 60_000 }, migrate }))
   expect(await sale).toBe('TransactionAborted')
   expect(await query(database, 'select * from account')).toEqual([{ id: 'anna', cents: 100, name: null }])
+})
+
+test.each(['running', 'down'])('a blocked migration names the prepared branch while NATS is %s', async (state) => {
+  await using nats = await startNats()
+  await using testDb = await TestDatabase.make()
+  const earlier = await testDb.start()
+  const note = await testDb.prepared(earlier, 'a1')
+  if (state === 'down') await nats.stop()
+  using warned = vi.spyOn(process, 'emitWarning')
+  const starting = startService({
+    name: 'payments',
+    servers: nats.url,
+    signals: [],
+    database: postgres({ connectionString: testDb.server.url, strict: true }),
+    migrate: () => testDb.sql('alter table account add column name text'),
+  })
+  await expect.poll(() => warned.mock.calls.flat().join()).toContain(`the prepared transaction ${note.id}`)
+  await earlier.finish(note, 'aborted')
+  await (await starting).stop()
 })

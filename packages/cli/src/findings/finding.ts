@@ -94,3 +94,12 @@ export function count(number: number, one: string): string {
 export function list(names: readonly string[], word: 'and' | 'or'): string {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} ${word} ${names.at(-1)}`
 }
+
+/** The advice for a service that has prepared branches and is not running. */
+export function recoverAdvice(participant: string): string {
+  return `If ${participant} cannot start, free its rows by running \`verdict service recover ${participant} --database URL\` with its token.`
+}
+
+/** Precedes the advice for branches of another group, which would be harmful for a copy. */
+export const copyAdvice: string =
+  'If this database is a copy from another environment, never connect it to that group: follow docs/operate/runbooks/in-doubt.md#copies-of-a-database.'

@@ -1,7 +1,7 @@
 import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
 import type { FailureCause, KnownService, RecentFailures } from '@verdict/protocol/internal'
 import { describeAffected, describeAffectedByDatabase } from './affected-instances.ts'
-import { count, type Finding, list, manualFinishWarning } from './finding.ts'
+import { copyAdvice, count, type Finding, list, manualFinishWarning, recoverAdvice } from './finding.ts'
 import { asLinkSymptom } from './links.ts'
 import { cutFrom, networkOf } from './network.ts'
 import { leaderReport, type Observation } from './observation.ts'
@@ -183,6 +183,7 @@ function stopped(service: ObservedService): Finding {
     recovery: `Once an instance of ${participant} starts, it finishes its prepared branches and accepts calls.`,
     action:
       `Start ${participant}. If it is running, check its log: it may not reach NATS or its database, or lack a NATS permission.` +
+      (awaited > 0 ? ` ${recoverAdvice(participant)}` : '') +
       (isRetired
         ? ` Run \`verdict service restore ${participant}\` if it is to stay. Otherwise remove the calls to it from your services.`
         : '') +
@@ -232,7 +233,7 @@ function orphaned({ participant, instances }: ObservedService): readonly Finding
       data: 'At risk. Other services may have committed their parts of these transactions.',
       blocked: 'The rows of these transactions stay locked.',
       recovery: `None, unless ${orphans.group} runs again. This group cannot decide its transactions.`,
-      action: `Start ${orphans.group}. If its stores are lost, restore it from a backup.`,
+      action: `${copyAdvice} Otherwise start ${orphans.group}. If its stores are lost, restore it from a backup.`,
       warning: manualFinishWarning,
       manual: 'docs/operate/runbooks/in-doubt.md',
     },
@@ -319,7 +320,7 @@ function unexamined(service: ObservedService): readonly Finding[] {
 /** What an operator does about each kind of temporary failure. */
 const remedies: Readonly<Partial<Record<string, (participant: string) => string>>> = {
   [reasonCodes.lockTimeout]: (name) =>
-    `Find the session or transaction that holds the lock in the database of ${name}, and end it if it hangs. The message names the holder if it is known.`,
+    `Find the holder of the lock in the database of ${name}, which the message names if it is known. Never end a prepared transaction, because it may have committed: \`verdict txn show ID\` shows what it waits for. If the holder is another session that hangs, end that session.`,
   [reasonCodes.deadlock]: () =>
     "Call services and lock rows in the same order in all transactions, and set retry: 'contention'.",
   [reasonCodes.notSerializable]: () => "Keep transactions short, and set retry: 'contention'.",

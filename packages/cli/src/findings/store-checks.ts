@@ -3,7 +3,7 @@ import { describeAge } from '@verdict/server'
 import { nameOf, showClaims } from '../requests/keys.ts'
 import { describeAffectedByDatabase } from './affected-instances.ts'
 import type { Examination } from './check.ts'
-import { count, type Finding, urgentBranchMs, urgentCallMs, urgentLockMs } from './finding.ts'
+import { copyAdvice, count, type Finding, urgentBranchMs, urgentCallMs, urgentLockMs } from './finding.ts'
 import { leaderReport } from './observation.ts'
 
 /** A lock is rarely meant to be held for longer while others wait. */
@@ -43,7 +43,7 @@ export function checkOrphans(examination: Examination): readonly Finding[] | und
         level: old.oldestMs > urgentBranchMs ? 'act' : 'wait',
         summary: `${name}: ${count(old.count, 'transaction')} of the group ${old.group} ${old.count === 1 ? 'has' : 'have'} been prepared for ${describeAge(old.oldestMs)}, and ${old.count === 1 ? 'locks' : 'lock'} rows. This group is ${group}.`,
         action:
-          `Start that group, so that it can finish ${old.count === 1 ? 'it' : 'them'}. If the group is permanently lost, ` +
+          `${copyAdvice} Otherwise start that group, so that it can finish ${old.count === 1 ? 'it' : 'them'}. If the group is permanently lost, ` +
           `check whether the other databases have committed their part, then commit or roll back ${old.name} to match.`,
       })
     }

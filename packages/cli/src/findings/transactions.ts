@@ -10,7 +10,7 @@ import {
   type TroubleCode,
   type TroubleKind,
 } from '@verdict/protocol'
-import { count, type Finding, lateMs, list, manualFinishWarning, urgentBranchMs } from './finding.ts'
+import { count, type Finding, lateMs, list, manualFinishWarning, recoverAdvice, urgentBranchMs } from './finding.ts'
 import { callsOf, type Observation } from './observation.ts'
 
 const { maxUnacknowledged, deliveryWindow } = defaultSettings
@@ -94,6 +94,7 @@ const adviceByKind: Readonly<Record<TroubleKind, (participant: string, id: strin
     data: 'Safe. The outcome is decided, and the changes wait in the database.',
     recovery: 'The service retries every 2 seconds by default.',
     action: 'Fix the error that the database reports. Nothing else is needed.',
+    warning: manualFinishWarning,
     manual: 'docs/operate/runbooks/failing.md',
   }),
   quarantined: (participant, id) => ({
@@ -187,7 +188,7 @@ const causes: Readonly<Record<TroubleCode, { readonly reason: string; readonly a
   },
   unreachable: {
     reason: 'its database does not answer',
-    action: 'Start its database if it is down. Once it answers, the service continues within a minute.',
+    action: 'Start its database if it is down. Once it answers, the service continues within seconds.',
   },
 }
 
@@ -243,7 +244,7 @@ function lateOutcomeAdvice(
   isRunning: boolean,
   isUrgent: boolean,
 ): Pick<Finding, 'action' | 'command'> {
-  const start = `Start ${participant} or its database. If both are running, check the service's log for the cause, such as a missing NATS permission.`
+  const start = `Start ${participant} or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. ${recoverAdvice(participant)}`
   if (!isUrgent) return { action: isRunning ? `Check why ${participant} or its database is slow.` : start }
   const action = isRunning
     ? `Check that the number of waiting transactions is falling. If it is not, look for the cause in the logs of ${participant} and its database.`

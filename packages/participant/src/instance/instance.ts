@@ -34,6 +34,7 @@ import { onListening, phaseOf, type ServerPhase } from '../http/server-phase.ts'
 import { Outbox, type OutboxHost, type OutboxOptions } from '../outbox/outbox.ts'
 import { Instrumentation } from '../telemetry/instrumentation.ts'
 import { AdmissionQueue, type Admittable, lockTimeoutFor } from './admission-queue.ts'
+import { watchMigration } from './blocked-migration.ts'
 import { BranchTable } from './branch-table.ts'
 import { Branches } from './branches.ts'
 import { DatabaseCheck } from './database-check.ts'
@@ -148,7 +149,7 @@ export class Instance {
     await instance.#inDoubt.sweep(migrate && 0) // a migration may wait for the locks of the youngest branches, too
     if (migrate !== undefined) {
       await instance.#stopOnFailure(async () => {
-        await migrate()
+        await watchMigration(participant, world.clock, migrate, (minAgeMs) => resource.inDoubt(minAgeMs, 1))
         if (instance.#isDraining) return
         instance.#takeCalls()
         await instance.#subscribed()

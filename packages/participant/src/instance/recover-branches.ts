@@ -11,7 +11,8 @@ import type { InstanceOptions } from './instance.ts'
 import { Publisher } from './publisher.ts'
 import { isStoreRemembered, StoreCheck } from './store-check.ts'
 
-const { maxDoubts, inquireAfterMs } = defaultSettings
+/** The most prepared transactions that PostgreSQL allows. */
+const maxBranches = 262_143
 const roundMs = 250
 
 interface RecoveryOptions extends Pick<InstanceOptions, 'participant' | 'resource' | 'namespace' | 'world'> {
@@ -51,11 +52,11 @@ export async function recoverBranches(
   const check = await StoreCheck.start(ports)
   check.stop()
 
-  const rows = await resource.inDoubt(0, maxDoubts)
+  const rows = await resource.inDoubt(0, maxBranches)
   const results = new Map(rows.map(({ id }) => [id, beforeAnswer(id, group)]))
   const waiting = (): HeldRow[] => rows.filter(({ id }) => results.get(id)?.result === 'waiting')
   // A running instance finishes its young branches itself, and then starts their callbacks.
-  if (check.hasSeenPeer && waiting().length > 0) await sleep(world.clock, inquireAfterMs)
+  if (check.hasSeenPeer && waiting().length > 0) await sleep(world.clock, defaultSettings.inquireAfterMs)
 
   const publisher = new Publisher(world.bus, ports.subjects, { participant, instance, durability }, () => {}, {
     leaving() {},

@@ -1,5 +1,5 @@
 import type { ParticipantName } from '@verdict/protocol'
-import type { Resource, ResourceContext, ResourceFacts } from '../contract/resource.ts'
+import type { HeldRow, Resource, ResourceContext, ResourceFacts } from '../contract/resource.ts'
 import { ParticipantError } from '../core/errors.ts'
 
 /** A resource that instances of this process use. */
@@ -48,17 +48,23 @@ export async function startResource(resource: Resource<object>, context: Resourc
 /**
  * Starts a resource and stops it again, to find mistakes in its configuration while NATS is unreachable. If the
  * resource must ask a group before creating its journal, the journal is not created yet.
+ * @returns the oldest prepared branch, if there is one
  * @throws any error of the resource's `start`
  */
-export async function checkResource(resource: Resource<object>, participant: ParticipantName): Promise<void> {
+export async function checkResource(
+  resource: Resource<object>,
+  participant: ParticipantName,
+): Promise<readonly HeldRow[]> {
   const postponed = new Error('The journal is created once NATS is reachable.')
   try {
     await startResource(resource, { participant, isStoreRemembered: () => Promise.reject(postponed) })
   } catch (error) {
-    if (error === postponed) return
+    if (error === postponed) return []
     throw error
   }
+  const prepared = await resource.inDoubt(0, 1).catch(() => [])
   await stopResource(resource)
+  return prepared
 }
 
 /** Stops a resource when the last instance stops using it. */
