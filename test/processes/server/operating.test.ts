@@ -50,7 +50,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
     fleet = stack.use(await Fleet.create('a'))
     server = fleet.server('a')
     backups = join(fleet.folder, 'backups')
-    server.start()
+    server.start({ args: ['--backups', join(fleet.folder, 'first-backups')] })
     database = stack.use(await startPostgres()).url
     await server.ready()
     logins.machine = { VERDICT_SECRET: fleet.secret, VERDICT_PEERS: `a=127.0.0.1:${server.port}` }
@@ -59,6 +59,11 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
     stack.defer(() => serving.stop())
     await using client = await connect({ servers: await tokenOf('shop', '--role', 'client'), owner: 'shop' })
     await client.transaction((tx) => tx.on<ReturnType<typeof service>>('orders').touch(1))
+  })
+
+  test('makes its first backup without an error', async () => {
+    await server.says(/saved the group|could not be saved/)
+    expect(JSON.stringify(server.log)).not.toContain('could not be saved')
   })
 
   describe.each(['token', 'machine'] as const)('with only the variables of the %s', (login) => {

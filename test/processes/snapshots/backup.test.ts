@@ -216,9 +216,9 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     await startReplica()
     await startServices()
     await transfer()
-    // A new replica refuses a backup until it has written its applied state for the first time.
+    // A replica can be saved at once after its start.
     const replica = { dataFolder: join(data, 'n1'), groupFile: join(data, 'manifest.json') }
-    await vi.waitFor(() => saveGroup(replica, join(folder, 'first')), patience)
+    await saveGroup(replica, join(folder, 'first'))
   }, 180_000)
   afterAll(() => stack.disposeAsync())
   beforeEach(() => beforeDump(':'))

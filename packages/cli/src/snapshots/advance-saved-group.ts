@@ -12,7 +12,7 @@ import { type SavedReplica, saveGroup, storeFolder, toIsoTime } from '../command
 // dumps lack. A store cannot be taken back, and copying it takes too long to hold commits meanwhile. So the group is saved before the snapshot, and a
 // second copy supplies the log entries up to the snapshot's position. This works however often settings change.
 
-/** How often the store is copied again while its replica is behind. A healthy replica has written the applied state within 200 ms. */
+/** How often the store is copied again while its replica is behind. A replica before release 0.7 may take 2 s to write its applied state. */
 const maxCopies = 6
 
 /** The pause before the next copy is this long, times the number of copies so far: 7.5 s in total. */

@@ -49,12 +49,15 @@ export class ReplicaDisk {
   readonly #settings: RaftSettings
   readonly #listener: DiskListener
   readonly #stateImages: StateImageSender
+  readonly #clock: Pick<Clock, 'nowMs'>
+  #writingSinceMs: number | undefined
   #isClosed = false
 
   constructor(store: LogStore, settings: RaftSettings, clock: Pick<Clock, 'nowMs'>, listener: DiskListener) {
     this.#store = store
     this.#settings = settings
     this.#listener = listener
+    this.#clock = clock
     this.space = new OverlaySpace(store)
     this.appliedIndex = store.state.appliedIndex
     const maxChunkBytes = settings.maxAppendBytes - maxChunkHeaderBytes - maxHeaderBytes
@@ -65,6 +68,11 @@ export class ReplicaDisk {
       },
       fail: (error) => listener.fail(error),
     })
+  }
+
+  /** The age of the write in progress, or 0 if there is none. */
+  get writingMs(): number {
+    return this.#writingSinceMs === undefined ? 0 : this.#clock.nowMs() - this.#writingSinceMs
   }
 
   perform(effect: DiskEffect): void {
@@ -130,8 +138,10 @@ export class ReplicaDisk {
   }
 
   #whenWritten(written: Promise<void>, write: number, then: () => void): void {
+    this.#writingSinceMs = this.#clock.nowMs()
     written
       .then(() => {
+        this.#writingSinceMs = undefined
         if (this.#isClosed) return
         then()
         this.#listener.enqueue({ kind: 'persisted', write })

@@ -1,5 +1,5 @@
 import type { BusMessage, PublishOptions, Subscription, Timer, World } from '@verdict/runtime'
-import { withTimeLimit } from '@verdict/runtime/internal'
+import { sleep, withTimeLimit } from '@verdict/runtime/internal'
 import type { Consensus } from '../core/consensus.ts'
 import { checkPayload, decodeEnvelope, encodeMessage, maxHeaderBytes } from '../core/leader/codec.ts'
 import type { Effect, OverloadLimit, WhyRefused } from '../core/leader/effect.ts'
@@ -103,6 +103,8 @@ export interface RaftStatus {
    * than 1 s ago. Undefined once it has caught up.
    */
   readonly catchingUpTo?: LogIndex
+  /** For how long the write in progress has waited for the disk. Undefined unless that is a second or more. */
+  readonly writingMs?: number
   /** All other members; only a leader knows them. */
   readonly followers?: readonly FollowerStatus[]
 }
@@ -203,6 +205,12 @@ const maxDeferredEntries = 64
  */
 const maxKnownSenders = 64
 
+/** A write that has taken this long appears in the status. */
+const slowWriteMs = 1_000
+
+/** How long a backup waits until the applied state is on disk. */
+const maxAppliedWriteMs = 30_000
+
 /** How messages are published to another replica. */
 interface Route {
   readonly subject: string
@@ -301,6 +309,19 @@ export class RunningReplica<Result> implements Replica<Result> {
     this.#telemetry = new Instrumentation(this.state, world.clock, () => this.#proposals.size)
     this.#lastTickMs = world.clock.nowMs()
     this.#timer = this.#planTick(0)
+    store.beforeCopy?.(() => this.#writeApplied())
+  }
+
+  /** Writes the applied state now, because a restore cannot know whether later entries of the log were committed. */
+  async #writeApplied(): Promise<void> {
+    const { store, world } = this.#options
+    const { appliedIndex, settings } = this.state
+    const endMs = world.clock.nowMs() + maxAppliedWriteMs
+    while (store.state.appliedIndex < appliedIndex && !this.#failed) {
+      if (world.clock.nowMs() > endMs) throw new StoreError('failed', "The replica's disk does not finish its writes")
+      this.#enqueue({ kind: 'fullWriteRequested' })
+      await sleep(world.clock, settings.heartbeatMs)
+    }
   }
 
   propose(command: Uint8Array): Promise<Result> {
@@ -332,6 +353,7 @@ export class RunningReplica<Result> implements Replica<Result> {
   status(): RaftStatus {
     const { role, hardState, commitIndex, log } = this.state
     const missing = catchingUpTo(this.state)
+    const { writingMs } = this.#disk
     return {
       role: roleNames[role.kind],
       term: hardState.term,
@@ -340,6 +362,7 @@ export class RunningReplica<Result> implements Replica<Result> {
       appliedIndex: this.#disk.appliedIndex,
       lastIndex: lastIndexOf(log),
       ...(missing === undefined ? {} : { catchingUpTo: missing }),
+      ...(writingMs >= slowWriteMs && { writingMs }),
       ...(role.kind === 'leader' ? { followers: followersOf(this.state, role, this.#stoppedPeers) } : {}),
     }
   }
@@ -633,7 +656,7 @@ export class RunningReplica<Result> implements Replica<Result> {
     if (this.#sinceGreetingMs < settings.electionTimeoutMinMs) return
     this.#sinceGreetingMs = 0
     const storeAges = this.#storeAges
-    if (storeAges.isBehind) this.#enqueue({ kind: 'storeAgesChanged' })
+    if (storeAges.isBehind) this.#enqueue({ kind: 'fullWriteRequested' })
     const endsRound = ++this.#greetings % greetingsPerRound === 0
     if (endsRound)
       for (const peer of storeAges.outdatedAfterRound()) this.#emit({ kind: 'outdatedPeer', replica: peer })

@@ -121,6 +121,8 @@ export interface LogStore {
    * remains usable.
    */
   writeSnapshot?(): Promise<StateImageReader>
+  /** Registers a callback that the store awaits before it copies itself for a backup. If it rejects, the copy fails. */
+  beforeCopy?(prepare: () => Promise<void>): void
   /** Waits for writes in progress, then closes the files. Open state images end, too. Idempotent. */
   close(): Promise<void>
 }

@@ -318,9 +318,16 @@ export const storeMutants: readonly Mutant[] = [
     ],
   },
   {
+    fault: 'a backup lacks applied entries that were not written yet',
+    package: 'raft',
+    code: 'store.beforeCopy?.(() => this.#writeApplied())',
+    replacement: '',
+    caughtBy: [test('cli/saved-decisions', 'a restored backup has every decision that its replica had applied')],
+  },
+  {
     fault: 'received ages wait for a write that may never come',
     package: 'raft',
-    code: "if (storeAges.isBehind) this.#enqueue({ kind: 'storeAgesChanged' })",
+    code: "if (storeAges.isBehind) this.#enqueue({ kind: 'fullWriteRequested' })",
     replacement: '',
     caughtBy: [oldCopy],
   },

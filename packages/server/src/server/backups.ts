@@ -77,7 +77,9 @@ export class ScheduledBackups {
   async #check(): Promise<void> {
     const { folder, everyMs } = this.#schedule
     const state = this.#source.state()
-    const isReady = answer('GET', '/readyz', state).code === 200
+    // A new group has a leader a moment before it has applied its first entry.
+    const hasData = state.phase === 'serving' && state.coordinator.status().appliedIndex > 0
+    const isReady = hasData && answer('GET', '/readyz', state).code === 200
     try {
       if (state.phase === 'serving') await this.#saveIfDue(state.coordinator.status().group, isReady)
     } catch (error) {

@@ -65,8 +65,8 @@ export function dispatchEvent(state: RaftState, event: CommonEvent, effects: Eff
     case 'leaderUnreachable':
       suspectLeader(state, event.leader, event.chance)
       return
-    case 'storeAgesChanged':
-      state.hasUnwrittenAges = true
+    case 'fullWriteRequested':
+      state.isFullWriteDue = true
       return
     case 'restPermitted':
       state.mayRest = true

@@ -39,8 +39,8 @@ export type Event =
     }
   /** The bus reports no subscriber on the leader's subject. This is a hint, not proof. `chance` is as in `tick`. */
   | { readonly kind: 'leaderUnreachable'; readonly leader: ReplicaId; readonly chance: number }
-  /** The store ages of other replicas have changed, so a write that includes them is due now. */
-  | { readonly kind: 'storeAgesChanged' }
+  /** A write that includes the applied state and the store ages of other replicas is due now. */
+  | { readonly kind: 'fullWriteRequested' }
   /** All members run a version that understands quiescence. */
   | { readonly kind: 'restPermitted' }
   /**

@@ -24,7 +24,7 @@ export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): vo
   const waiting = state.appliedIndex - state.appliedHandedIndex
   const isLast = state.role.kind === 'stopped'
   const appliedDue =
-    state.hasUnwrittenAges || (waiting > 0 && (isLast || state.sinceAppliedHandedMs >= settings.applyFlushMs))
+    state.isFullWriteDue || (waiting > 0 && (isLast || state.sinceAppliedHandedMs >= settings.applyFlushMs))
   const chunk = takeChunk(state)
   if (entries.length === 0 && isHardStateDurable(state) && !appliedDue && chunk === undefined) return
   const number = ++state.writes
@@ -37,7 +37,7 @@ export function persist(state: RaftState, upTo: LogIndex, effects: Effect[]): vo
   if (takesApplied) {
     state.appliedHandedIndex = state.appliedIndex
     state.sinceAppliedHandedMs = 0
-    state.hasUnwrittenAges = false
+    state.isFullWriteDue = false
   }
   const membership = takesApplied ? appliedMembershipOf(state) : undefined
   effects.push({

@@ -171,8 +171,8 @@ export interface RaftState {
   sinceAppliedHandedMs: number
   /** Whether all members understand heartbeat pauses (see quiescence.ts). */
   mayRest: boolean
-  /** Whether the shell has received store ages that the next write must include. */
-  hasUnwrittenAges: boolean
+  /** Whether the next write must include the applied state and the store ages, even if it has nothing else. */
+  isFullWriteDue: boolean
   write: { readonly number: number; readonly hardState: HardState; lastIndex: LogIndex } | undefined
   writes: number
   /** The part of an unfinished state image that is on disk. The transfer continues from there. */
@@ -239,7 +239,7 @@ export function createState(options: CreateStateOptions): RaftState {
     appliedHandedIndex: appliedIndex,
     sinceAppliedHandedMs: 0,
     mayRest: false,
-    hasUnwrittenAges: false,
+    isFullWriteDue: false,
     write: undefined,
     writes: 0,
     staged,

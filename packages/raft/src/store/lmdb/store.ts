@@ -70,10 +70,15 @@ export async function identifyLmdbStore(path: string): Promise<StoreIdentity | u
 /** A store that other processes can copy while this one has it open. */
 class LmdbStore extends EngineLogStore {
   readonly #copies: CopyServer
+  #prepareCopy = (): Promise<void> => Promise.resolve()
 
   constructor(engine: StorageEngine, identity: StoreIdentity) {
     super(engine, identity, { clock: systemClock })
-    this.#copies = new CopyServer(engine.path, () => this.copy())
+    this.#copies = new CopyServer(engine.path, () => this.#prepareCopy().then(() => this.copy()))
+  }
+
+  beforeCopy(prepare: () => Promise<void>): void {
+    this.#prepareCopy = prepare
   }
 
   override async close(): Promise<void> {
