@@ -21,6 +21,9 @@ interface Day {
   readonly old?: readonly string[]
   readonly isIdle?: true
   readonly silentMs?: number
+  /** The servers whose disk has stalled. Their replicas still answer the leader. */
+  readonly stalled?: string
+  readonly resentPercent?: Readonly<Record<string, number>>
 }
 
 const idOf = (server: string): string => (server === 'a' ? server : `${server}-2bcdfgh`)
@@ -42,8 +45,12 @@ function observe(day: Day): Observation {
   const reportOf = (name: string): StatusReport => {
     const peers = servers
       .filter((peer) => peer !== name)
-      .map((peer) => ({ name: peer, silentMs: hears(name, peer) ? 300 : silentMs }))
-    const silent = peers.filter((peer) => peer.silentMs > 5_000).map((peer) => ({ replica: idOf(peer.name), silentMs }))
+      .map((peer) => ({ name: peer, silentMs: hears(name, peer) && !day.stalled?.includes(peer) ? 300 : silentMs }))
+    const silent = peers
+      .filter((peer) => peer.silentMs > 5_000 && !hears(name, peer.name))
+      .map((peer) => ({ replica: idOf(peer.name), silentMs }))
+    const writingMs = day.stalled?.includes(name) ? silentMs - 500 : 0
+    const resentPercent = day.resentPercent?.[name] ?? 0
     const hearsClient = !day.isIdle && orders.unreachable.length > 0 && hears(name, orders.server)
     return {
       ...(leaderReport(situations.well) as StatusReport),
@@ -51,7 +58,7 @@ function observe(day: Day): Observation {
       role: name === leader ? 'leader' : 'follower',
       isServer: true,
       ...(name === leader && { silent }),
-      ...(!old.includes(name) && { server: { name, runningMs: 3_600_000, peers } }),
+      ...(!old.includes(name) && { server: { name, runningMs: 3_600_000, peers, writingMs, resentPercent } }),
       ...(hearsClient && { clientReaches: [orders] }),
     }
   }
@@ -267,4 +274,41 @@ test.each<[Day, number, number]>([
   [{ servers: 'abcde', dead: 'a', old: ['b'] }, 1, 2],
 ])('on the day %j, the group survives %i of %i planned failures', (day, failures, planned) => {
   expect(toleranceOf(observe(day))).toEqual({ failures, planned })
+})
+
+describe('a stalled disk', () => {
+  const line = (server: string): string => `act: The disk of ${idOf(server)} has not finished a write for 20 s.`
+
+  test.each(['a', 'c'])('of %s is named instead of its links, and counts as a failure', (stalled) => {
+    const observed = observe({ stalled, silentMs: 20_500 })
+    expect(linesOf(observed)).toEqual([`${line(stalled)} A majority can still write.`])
+    expect(toleranceOf(observed)).toEqual({ failures: 0, planned: 1 })
+  })
+
+  test('is named first in a group without a leader', () => {
+    const [first] = linesOf(observe({ stalled: 'a', dead: 'b', leader: '', silentMs: 20_500 }))
+    expect(first).toBe(`${line('a')} Transactions across several services cannot commit.`)
+  })
+
+  test('is not taken for a broken link just before it is reported', () => {
+    expect(linesOf(observe({ stalled: 'a', silentMs: 5_200 }))).toEqual(['well: All is well.'])
+  })
+})
+
+test.each([
+  [{ a: 16, b: 12, c: 14 }, 'the server c seems to lose packets'],
+  [{ a: 15, c: 7 }, 'the server a seems to lose packets'],
+  [{ a: 2, b: 2, c: 2 }, 'All is well'],
+])('the status reports the resent packets %j as: %s', (resentPercent, text) => {
+  expect(linesOf(observe({ resentPercent }))).toEqual([expect.stringContaining(text)])
+})
+
+test('a missing list of services points to large packets only if the leader has also lost a link', () => {
+  const linesWith = (...faults: readonly string[]): string => {
+    const { survey: _survey, instances: _instances, ...observed } = observe({ faults })
+    return linesOf(observed).join('\n')
+  }
+  expect(linesWith('a-c')).toMatch(/^act: The network of the server c may drop large packets/)
+  expect(linesWith('a-c')).not.toContain(fine)
+  expect(linesWith()).not.toContain('large packets')
 })

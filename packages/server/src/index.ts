@@ -15,7 +15,7 @@ export {
   withFileOf,
 } from './replica/configuration.ts'
 export { EventLog, logStatus } from './replica/event-log.ts'
-export { heardMs } from './replica/health.ts'
+export { heardMs, stalledMsOf } from './replica/health.ts'
 export { isMarkedOutdated, markOutdated, OutdatedStoreError } from './replica/outdated-store.ts'
 export { hasName, isNameCut, nameOf, newReplicaId, replicaName } from './replica/replica-id.ts'
 export {

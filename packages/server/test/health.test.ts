@@ -60,6 +60,18 @@ describe('/readyz', () => {
     expect(answer('GET', '/readyz', state)).toMatchObject({ code: 200, body: 'ok\n' })
   })
 
+  test.each([
+    ['store', (writingMs: number) => ({ writingMs })],
+    ['volume', (writingMs: number) => ({ server: { ...server, writingMs } })],
+  ])('fails once a write to the %s has taken 5 s', (_, reportOf) => {
+    const after = (ms: number) => answer('GET', '/readyz', serving({ leader: 'c', ...reportOf(ms) }))
+    expect(after(4_999).code).toBe(200)
+    expect(after(5_000)).toMatchObject({
+      code: 503,
+      body: expect.stringContaining('failed disk: a write has not finished for 5 s'),
+    })
+  })
+
   test('does not advise a permanent stop to a server that is cut from its leader', () => {
     const { code, body } = answer('GET', '/readyz', serving({ replica: 'n1', voters, server }))
     expect(code).toBe(503)

@@ -7,6 +7,7 @@ import { leaderReport, type Observation, type Unreachable } from './observation.
 import { downReplicas, leaderless } from './replicas.ts'
 import { type Rule, rules } from './rules.ts'
 import { servicesOf } from './services.ts'
+import { stalledDisks } from './tolerance.ts'
 
 const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, notice: 2, well: 3 }
 
@@ -21,7 +22,7 @@ export function diagnose(observed: Observation): readonly [Finding, ...Finding[]
 
 function findingsOf(observed: Observation): readonly Finding[] {
   if (observed.unreachable !== undefined) return [unreachableFinding(observed.unreachable)]
-  if (leaderReport(observed) === undefined) return leaderlessFindings(observed)
+  if (leaderReport(observed) === undefined) return [...stalledDisks(observed), ...leaderlessFindings(observed)]
   const detected = rules.flatMap((rule) =>
     (rule.detect(observed) ?? [])
       .filter(({ level }) => level === 'act' || !rule.isPrecaution)

@@ -7,6 +7,9 @@ import type { Observation } from './observation.ts'
 /** Services may not have noticed yet that a server is back, if it has run for less. They probe every 8 s, and a client's report counts for 15 s. */
 const noticedMs = 30_000
 
+/** A server that loses 15% on its links reports about half of that, because its local traffic counts too. */
+const minLossPercent = 3
+
 const common = { data: 'Safe.', manual: 'docs/operate/runbooks/broken-link.md' } as const
 
 /**
@@ -16,7 +19,8 @@ const common = { data: 'Safe.', manual: 'docs/operate/runbooks/broken-link.md' }
 export function linkFindings(observed: Observation, hasSymptoms: boolean): readonly Finding[] {
   const network = networkOf(observed)
   const ofServices = reachesOf(observed).flatMap(([name, reach]) => serviceLink(network, name, reach))
-  const distinct = [...new Map(ofServices.map((finding) => [finding.key, finding])).values()]
+  const found = [...largePackets(observed, network), ...packetLoss(network), ...ofServices]
+  const distinct = [...new Map(found.map((finding) => [finding.key, finding])).values()]
   if (network.cuts.length === 0) return distinct
   const isAffected = hasSymptoms || distinct.some(({ level }) => level === 'act')
   return [...distinct, serversApart(network, describeImpact(observed, network, isAffected), isAffected)].toSorted(
@@ -39,6 +43,45 @@ export function asLinkSymptom(finding: Finding, summary: string = finding.summar
   }
 }
 
+const moveLeader = 'If it leads, move the leadership with `verdict group transfer ID` until that is fixed.'
+
+/** Both ends of a bad link resend packets. If all servers do, the leader is the suspect, because most traffic is its own. */
+function packetLoss({ servers, leader }: Network): readonly Finding[] {
+  const lossy = servers
+    .map(({ name, links }) => ({ name, percent: links?.resentPercent ?? 0 }))
+    .filter(({ percent }) => percent >= minLossPercent)
+    .toSorted((one, other) => other.percent - one.percent)
+  const suspect = lossy.length === servers.length ? leader : lossy[0]?.name
+  if (suspect === undefined || lossy.length === 0) return []
+  const shares = lossy.map(({ name, percent }) => `${percent}% on ${name}`).join(', ')
+  return [
+    {
+      ...common,
+      key: 'packet loss',
+      level: 'notice', // the counters include other programs on the machine
+      summary: `The network of the server ${suspect} seems to lose packets (TCP has resent ${shares}).`,
+      blocked: 'Transactions may be slow, or exceed their budget.',
+      action: `Check the network interface of ${suspect}, and its links to the other servers and the services. ${moveLeader}`,
+    },
+  ]
+}
+
+/** A leader that is only busy may fail to send its long report too, but does not lose a link. */
+function largePackets({ survey }: Observation, network: Network): readonly Finding[] {
+  const { leader } = network
+  if (survey !== undefined || cutFrom(network, leader).length === 0) return []
+  return [
+    {
+      ...common,
+      key: 'large packets',
+      level: 'act',
+      summary: `The network of the server ${leader} may drop large packets: its short report has arrived, but not its long one.`,
+      blocked: 'Transactions with large messages may fail, and delay the others.',
+      action: `Check the MTU of ${leader} and of the routes to it. ${moveLeader}`,
+    },
+  ]
+}
+
 function serversApart(network: Network, impact: string, isAffected: boolean): Finding {
   const isStopped = !canLead(network)
   const outlook = isStopped
@@ -54,7 +97,7 @@ function serversApart(network: Network, impact: string, isAffected: boolean): Fi
     showsImpact: true,
     recovery: 'The servers reconnect and catch up once the link works again.',
     action:
-      'These servers are running, so do not replace them. Check the firewall, the routing and the DNS between their machines. ' +
+      'These servers are running, so do not replace them. Check the firewall, the routing, the MTU and the DNS between their machines. ' +
       'Servers connect to each other on the port after that for services, which is 4223 by default.',
     ...(isStopped && { warning: manualFinishWarning }),
   }

@@ -1,4 +1,4 @@
-import type { ServerLinks } from '@verdict/protocol/internal'
+import type { ServerLinks, ServerReport } from '@verdict/protocol/internal'
 import { hasName, heardMs, nameOf } from '@verdict/server'
 import { leaderReport, type Observation } from './observation.ts'
 
@@ -14,7 +14,7 @@ export interface NetworkServer {
   /** It has answered, or another server hears it. */
   readonly isRunning: boolean
   /** Absent if it has not answered, or runs a release before 0.6. */
-  readonly links: ServerLinks | undefined
+  readonly links: ServerReport | undefined
 }
 
 /** A broken link between two running servers. */
@@ -64,9 +64,10 @@ function silenceOf(links: ServerLinks | undefined, peer: string): number | undef
   return links?.peers.find(({ name }) => name === peer)?.silentMs
 }
 
-/** The time for which the sender was down does not count. */
+/** The time for which the sender was down, or has waited for its disk, does not count. */
 function silenceBetween(listener: NetworkServer, sender: NetworkServer): number {
-  return Math.min(silenceOf(listener.links, sender.name) ?? 0, sender.links?.runningMs ?? Infinity)
+  const { runningMs = Infinity, writingMs = 0 } = sender.links ?? {}
+  return Math.min(silenceOf(listener.links, sender.name) ?? 0, runningMs) - writingMs
 }
 
 /** The running servers that this server cannot reach. */

@@ -10,7 +10,7 @@ import { silentReplicas } from './replicas.ts'
 import { failingTransactions, lockTimeouts, serviceFindings } from './services.ts'
 import { checkDatabases, checkOrphans, checkWaiting } from './store-checks.ts'
 import { refusedStores } from './stores.ts'
-import { missingVotes } from './tolerance.ts'
+import { missingVotes, stalledDisks } from './tolerance.ts'
 import { failedCalls, hazards, lateOutcomes, lateVotes, stuck, unaccounted, unknownCalls } from './transactions.ts'
 
 /** Detects one kind of problem. */
@@ -27,6 +27,7 @@ export interface Rule {
 export const rules: readonly Rule[] = [
   { detect: withLeader((leader, { atMs }) => hazards(leader, atMs)) },
   { detect: withLeader(unaccounted) },
+  { detect: stalledDisks },
   { detect: withLeader(stuck) },
   { detect: withLeader(refusedStores) },
   { detect: serviceFindings },

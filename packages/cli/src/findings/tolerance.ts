@@ -1,5 +1,5 @@
 // How many more replicas may fail before the group stops, and why that is fewer than planned.
-import { hasName } from '@verdict/server'
+import { describeAge, hasName, stalledMsOf } from '@verdict/server'
 import { count, type Finding, list } from './finding.ts'
 import { canLead, type Network, networkOf } from './network.ts'
 import { leaderReport, type Observation, type ObservedReplica } from './observation.ts'
@@ -32,11 +32,11 @@ function votersOf({ replicas }: Observation): readonly ObservedReplica[] {
   return replicas.filter(({ isLearner }) => !isLearner)
 }
 
-/** The voters that have not answered this tool, or that the leader does not hear. */
+/** The voters that have not answered this tool, whose disk has stalled, or that the leader does not hear. */
 function missingVoters(observed: Observation): readonly string[] {
   const silent = leaderReport(observed)?.silent ?? []
   return votersOf(observed)
-    .filter(({ replica, report }) => report === undefined || silent.some((each) => each.replica === replica))
+    .filter(({ replica, report }) => !report || stalledMsOf(report) || silent.some((each) => each.replica === replica))
     .map(({ replica }) => replica)
 }
 
@@ -125,4 +125,25 @@ export function missingVotes(observed: Observation): readonly Finding[] {
       manual: 'docs/operate/runbooks/replica-silent.md',
     },
   ]
+}
+
+/** Replicas that answer, but do not count for a majority, because they cannot write. */
+export function stalledDisks(observed: Observation): readonly Finding[] {
+  const hasMajority = 2 * missingVoters(observed).length < votersOf(observed).length
+  return observed.replicas.flatMap(({ replica, report }): Finding | [] => {
+    const sinceMs = report && stalledMsOf(report)
+    if (sinceMs === undefined) return []
+    return {
+      key: `stalled disk ${replica}`,
+      level: 'act',
+      summary: `The disk of ${replica} has not finished a write for ${describeAge(sinceMs)}.`,
+      sinceMs,
+      data: 'Safe.',
+      blocked: hasMajority ? 'A majority can still write.' : 'Transactions across several services cannot commit.',
+      showsImpact: true,
+      recovery: `Once its disk responds, ${replica} catches up.`,
+      action: `Check the volume of ${replica} and the kernel log of its machine. Do not stop another replica meanwhile.`,
+      manual: 'docs/operate/runbooks/replica-silent.md',
+    }
+  })
 }

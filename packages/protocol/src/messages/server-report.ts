@@ -16,14 +16,26 @@ export interface BackupReport {
   readonly isOverdue?: true
 }
 
-/** The links and the backups of one server. */
+/** The links, the disk and the backups of one server. */
 export interface ServerReport extends ServerLinks {
   /** Absent if it runs without `--backups`. */
   readonly backups?: BackupReport
+  /**
+   * For how long its next message to the other servers has waited for a write to its volume.
+   * @since 0.7
+   */
+  readonly writingMs?: number
+  /**
+   * The share of its machine's recent TCP packets that were lost and sent again. Absent if they were few, or unknown.
+   * @since 0.7
+   */
+  readonly resentPercent?: number
 }
 
 export const serverReport: z.ZodType<ServerReport> = objectOf<ServerReport>()({
   ...serverLinkFields,
+  writingMs: z.exactOptional(index),
+  resentPercent: z.exactOptional(index),
   backups: z.exactOptional(
     objectOf<BackupReport>()({
       everyMs: index,

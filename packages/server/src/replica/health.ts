@@ -3,6 +3,7 @@ import type { Coordinator } from '@verdict/coordinator'
 import type { StatusReport } from '@verdict/protocol'
 import { isBackupFailing, type ServerReport } from '@verdict/protocol/internal'
 import type { NatsBus } from '@verdict/runtime'
+import { describeAge } from '../process/age.ts'
 import { describeBackups } from './backup-status.ts'
 
 /** A server that was heard within this time is running. */
@@ -10,6 +11,15 @@ export const heardMs = 3_000
 
 /** Entries that a ready leader may have committed but not applied yet. */
 const maxApplyLag = 10_000
+
+/** A disk has stalled once a write has taken this long. A disk that is only busy takes much less. */
+const maxWriteMs = 5_000
+
+/** For how long the disk of a replica has stalled. Undefined if it works. A server also writes while its group is idle. */
+export function stalledMsOf({ writingMs = 0, server }: StatusReport): number | undefined {
+  const longestMs = Math.max(writingMs, server?.writingMs ?? 0)
+  return longestMs < maxWriteMs ? undefined : longestMs
+}
 
 /** State of the process. Only a replica that serves has a status: the store of a stopping one may be closed. */
 export type ProcessState =
@@ -49,7 +59,7 @@ export function serveHealth(observe: () => ProcessState): Server {
  * Answers a request to a health endpoint.
  * `/livez` fails if the process should be restarted: it succeeds as long as the process runs, and does not depend on a leader, which a restart would
  * not bring back.
- * `/readyz` succeeds if the replica takes part: it has a vote, knows a leader, has applied what was committed a second ago, and has its NATS
+ * `/readyz` succeeds if the replica takes part: it has a vote, knows a leader, has applied what was committed a second ago, and has a working disk and its NATS
  * permissions. Rolling updates and node drains wait for it before they stop the next replica: one without a vote or without the log cannot replace
  * another.
  * `?verbose` lists all checks, and the servers that this one does not hear. They do not fail it, because the other servers would then be unready too.
@@ -90,9 +100,13 @@ function readiness(state: ProcessState): Check[] {
   const report = state.coordinator.status()
   const { replica, leader, term, commitIndex, appliedIndex, catchingUpTo, voters } = report
   const lacking = state.bus.lacking()
+  const stalledMs = stalledMsOf(report)
   const trouble = state.bus.trouble?.(Number.POSITIVE_INFINITY) // the present problem, not earlier ones
   return [
     { name: 'process', ok: true, found: phase },
+    ...(stalledMs
+      ? [{ name: 'disk', ok: false, found: `a write has not finished for ${describeAge(stalledMs)}` }]
+      : []),
     ...(state.unready === undefined ? [] : [{ name: 'group', ok: false, found: state.unready }]),
     ...(voters?.includes(replica) === false ? [{ name: 'member', ok: false, found: describeStanding(report) }] : []),
     {

@@ -76,7 +76,7 @@ export async function runServer(settings: ServerSettings, context: ReplicaContex
   const scheduled =
     backups && new ScheduledBackups(backups, { ...volume.location, name: self.name, state }, log, stopping.signal)
   const describeServer = (): ServerReport | undefined =>
-    server && { ...server.links, ...(scheduled && { backups: scheduled.report }) }
+    server && { ...server.condition, ...(scheduled && { backups: scheduled.report }) }
 
   const serve = async (): Promise<void> => {
     const bus = await connectNats({

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { makeManifest } from '@verdict/coordinator'
 import { type GroupId, type GroupName, type MemberChange, parseGroupId } from '@verdict/protocol'
-import type { ServerLinks } from '@verdict/protocol/internal'
+import type { ServerReport } from '@verdict/protocol/internal'
 import { StoreError } from '@verdict/raft'
 import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Log } from '@verdict/telemetry'
@@ -15,6 +15,7 @@ import { reconfigure, requestMembers, waitForLog } from '../requests/members.ts'
 import { joinGroup } from '../store/join-group.ts'
 import { type Card, mergeCounts } from './core/card.ts'
 import { type Facts, type Leadership, nextStep, type Step } from './core/next-step.ts'
+import { PacketLoss } from './packet-loss.ts'
 import { PeerWatch } from './peer-watch.ts'
 import { describeAwaited, describeProblem, describeVoting } from './step-messages.ts'
 import type { Volume } from './volume.ts'
@@ -52,6 +53,8 @@ export class Server {
   readonly #ports: ServerPorts
   readonly #watch: PeerWatch
   readonly #stopping = new AbortController()
+  readonly #loss = new PacketLoss()
+  #writingSinceMs: number | undefined
   #card: Card
   /** Changes of the card and of the volume happen one after another. */
   #turn: Promise<unknown> = Promise.resolve()
@@ -76,9 +79,14 @@ export class Server {
     this.#listedAtMs = this.#nowMs
   }
 
-  /** How well this server hears the others, for the status of its replica. */
-  get links(): ServerLinks {
-    return this.#watch.links
+  /** How well this server's network and volume work, for the status of its replica. */
+  get condition(): ServerReport {
+    const resentPercent = this.#loss.percent
+    return {
+      ...this.#watch.links,
+      ...(this.#writingSinceMs !== undefined && { writingMs: Math.round(this.#nowMs - this.#writingSinceMs) }),
+      ...(resentPercent !== undefined && { resentPercent }),
+    }
   }
 
   /** The state for the health endpoints. */
@@ -154,12 +162,15 @@ export class Server {
     if (replica !== undefined && (isRunning || changes.isRunning)) counts[replica] = (counts[replica] ?? 0) + 1
     const restoreEpoch = this.#card.restoreEpoch ?? this.#replica?.restoreEpoch
     const card = { ...this.#card, voters, learners, restoreEpoch, counts, wanted: this.#watch.wanted, ...changes }
+    this.#writingSinceMs = this.#nowMs
     await volume.write(card)
+    this.#writingSinceMs = undefined
     this.#card = card
     this.#watch.send(card)
   }
 
   async #step(): Promise<void> {
+    this.#loss.sample(this.#nowMs)
     const error = this.#replicaError
     if (error !== undefined) return await this.#inTurn(() => this.#replicaFailed(error))
     const leadership = await this.#findLeadership()
