@@ -283,6 +283,12 @@ test('`verdict status` names a permission that keeps the replicas from electing 
   })
 })
 
+test('`verdict status` prints the warning of a finding', async () => {
+  const reports = { n2: { voters: ['n1', 'n2', 'n3'], lacking: 'main-n2 may not publish' } }
+  const { out } = await new FakeGroup({ reports }).run('status')
+  expect(out).toContain('\n  Do not commit or roll back prepared transactions manually')
+})
+
 test('`verdict status` prints the most severe finding first', async () => {
   const { code, out } = await new FakeGroup({ leader: 'n2', silent: ['n3'] }).run('status')
   expect({ code, out }).toEqual({

@@ -78,7 +78,7 @@ describe('R16: an outcome that the resource refuses to apply', () => {
     env.outcome('committed', list, token)
     await env.advance(60_000)
     const latest = () => env.sent('trouble').at(-1)?.branches
-    const note = 'The resource could not apply committed: No space left on device.'
+    const note = 'The resource could not apply the outcome (committed): No space left on device.'
     expect(latest()).toMatchObject([{ id, kind: 'failing', code: 'disk-full', note }])
     expect(env.count('retrying')).toBe(0)
     env.store.busyError = undefined

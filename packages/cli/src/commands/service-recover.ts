@@ -25,7 +25,7 @@ export async function recover(context: CommandContext, name: string, options: Re
     if ((await world.bus.refusalOf?.([ownSubject])) !== undefined)
       throw new CommandError(
         'unavailable',
-        `This login may not act as ${participant}. Set VERDICT_NATS_URL to the service's own token, which \`verdict token ${participant}\` prints.`,
+        `This login may not act as ${participant}. Check the name with \`verdict status\`, and set VERDICT_NATS_URL to the service's own token, which \`verdict token ${participant}\` prints.`,
       )
     const facts = await resource.start({ participant, isRecoveryOnly: true })
     const ports = { participant, resource, world, group, namespace: namespace(options.namespace) }

@@ -141,7 +141,7 @@ export class PhaseTwo {
     if (ageMs < settings.stuckAfterMs) return false
     const error = result === 'again' ? undefined : 'busy' in result ? result.busy : result.failed
     const why = result === 'again' ? 'it is busy, or cannot be reached' : messageOf(error)
-    const note = `The resource could not apply ${answer.kind}: ${why.replace(/\.$/, '')}.`
+    const note = `The resource could not apply the outcome (${answer.kind}): ${why.replace(/\.$/, '')}.`
     stuckBranches.begin(id, 'failing', note, ageMs, error === undefined ? undefined : resource.troubleCode?.(error))
     return true
   }

@@ -47,7 +47,7 @@ export async function recoverBranches(
   if (!(await isStoreRemembered(ports, identity, options)))
     throw new ParticipantError(
       'other-store',
-      `The group ${group} has not confirmed that ${participant} uses ${store.text}. Nothing was changed. Check the name of the service and the address of its database.`,
+      `The group ${group} has not confirmed that ${participant} uses ${store.text}. Nothing was changed. Check the name of the service and the address of its database. With \`verdict dev\`, which records no databases, start the service instead.`,
     )
   const check = await StoreCheck.start(ports)
   check.stop()
