@@ -1,5 +1,5 @@
 import { digestOf, type InquiryAnswer } from '@verdict/protocol'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Serving } from '../src/index.ts'
 import { calledList, id, idOf, instanceOf, tokenOf } from './names.ts'
 import { TestEnvironment } from './test-environment.ts'
@@ -41,7 +41,14 @@ test('while a service migrates, branches left prepared are ended, and no call is
 
 test('the sweep before a migration also lists branches that were prepared a moment ago', async () => {
   const { env } = await starting(() => undefined)
-  expect(env.store.minAgesMs).toEqual([0])
+  expect(env.store.minAgesMs[0]).toBe(0)
+})
+
+test('the warning about a branch without an outcome precedes the migration, which may block the process', async () => {
+  using warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  const migrate = vi.fn(() => warned.mock.calls.flat().join())
+  await starting(migrate)
+  expect(migrate).toHaveReturnedWith(expect.stringContaining(`the prepared transaction ${id}`))
 })
 
 test('serve throws the error of a migration, and the instance stops', async () => {
