@@ -13,7 +13,11 @@ import { restoreReplica, saveGroup } from '../src/commands/backup.ts'
 
 const patience = { timeout: 20_000 }
 
-describe.each(['n1', 'n1,n2,n3'])('in the new group %s', (names) => {
+describe.each([
+  ['n1', 'raft'],
+  ['n1,n2,n3', 'raft'],
+  ['n1,n2,n3', 'paxos'],
+] as const)('in the new group %s on %s', (names, consensus) => {
   test('a restored backup has every decision that its replica had applied', async () => {
     await using stack = new AsyncDisposableStack()
     const home = stack.use(await mkdtempDisposable(join(tmpdir(), 'verdict-save-'))).path
@@ -25,7 +29,7 @@ describe.each(['n1', 'n1,n2,n3'])('in the new group %s', (names) => {
     const replicas = await Promise.all(
       manifest.replicas.map(async (name) => {
         const options = { path: join(home, name), group, replica: name, members: manifest.replicas }
-        await initLmdbStore(options)
+        await initLmdbStore({ ...options, consensus })
         const running = await startReplica({
           store: await openLmdbStore(options),
           machine: currentVersion.machine,
