@@ -18,6 +18,13 @@ export const changedStoreMutants: readonly Mutant[] = [
     caughtBy: [recovery('the command neither records nor uses a store that the group does not accept')],
   },
   {
+    fault: 'service recover uses a left store if the group replies late',
+    package: 'participant',
+    code: 'await requireAcceptance(check, options).finally(() => check.stop())',
+    replacement: 'check.stop()',
+    caughtBy: [recovery('the command neither records nor uses a store that the group does not accept')],
+  },
+  {
     fault: 'service recover acknowledges from a promoted copy',
     package: 'participant',
     code: "if (history === 'changed')",

@@ -2,11 +2,12 @@ import { connect } from '@verdict/client'
 import { mysql } from '@verdict/mysql'
 import { defineParticipant, type Resource, refuse } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
-import { participantName } from '@verdict/protocol'
+import { decodePacket, participantName } from '@verdict/protocol'
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource } from '@verdict/testing'
 import { createConnection } from 'mysql2/promise'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, assert, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../../packages/cli/src/requests/connection.ts'
@@ -39,6 +40,21 @@ async function prepared(url: string, name: string): Promise<number> {
   return rows.filter(({ data }) => String(data).startsWith(`verdict_${name}_`)).length
 }
 
+/** Loses the first `count` requests to which the group would reply that a store was left, as a change of leader can. */
+const losingStoreChecks =
+  (count: number): typeof withGroupClient =>
+  (options, use) =>
+    withGroupClient(options, (client) => {
+      let lost = 0
+      const { bus } = client.world
+      const publish = bus.publish.bind(bus)
+      vi.spyOn(bus, 'publish').mockImplementation((subject, payload, how) => {
+        const { message } = decodePacket(payload)
+        if (message.type !== 'recall' || message.onlyAsks || ++lost > count) publish(subject, payload, how)
+      })
+      return use(client)
+    })
+
 /**
  * Tests `verdict service recover` with a real `verdict server`.
  * @param promoteCopy returns a server with the same data and prepared branches, and another history
@@ -63,14 +79,15 @@ export function describeRecover<S extends Server>(
   }
 
   /** Runs a command in this process, and returns its exit code followed by its output. */
-  async function run(as: string, ...args: string[]): Promise<string> {
+  async function runWith(open: typeof withGroupClient, as: string, ...args: string[]): Promise<string> {
     const output: string[] = []
     const write = (text: string): void => void output.push(text)
     const terminal = { ...processTerminal, out: write, err: write }
-    const context = { terminal, wallMs: Date.now, random: systemRandom, withGroupClient }
+    const context = { terminal, wallMs: Date.now, random: systemRandom, withGroupClient: open }
     return `${await runProgram([...args, '--servers', token(as), '--timeout', '30'], '0.0.0', context)} ${output.join('')}`
   }
 
+  const run = (as: string, ...args: string[]) => runWith(withGroupClient, as, ...args)
   const recover = (name: string, url: string, ...more: string[]) =>
     run(name, 'service', 'recover', name, '--database', url, ...more)
   const unsettled = () => run('alice', 'txn', 'list', '--in-doubt', '--json')
@@ -150,6 +167,21 @@ export function describeRecover<S extends Server>(
     expect(await prepared(url, 'open')).toBe(1)
   })
 
+  test('a migration warns of an undecided branch, and completes after its outcome', async () => {
+    const { url, serving, prepare } = await stuckService('altered')
+    const vote = await prepare(1)
+    await serving.stop()
+    using warned = vi.spyOn(process, 'emitWarning')
+    const migrate = vi.fn(() => sql(url, 'alter table item add column name text'))
+    const next = defineParticipant({ name: 'altered', resource: resourceAt(url), operations: { ping() {} } })
+    const starting = next.serve({ servers: token('altered'), migrate })
+    await expect.poll(() => warned.mock.calls.flat().join()).toContain('its migration may be waiting')
+    await expect.poll(() => migrate).toHaveBeenCalled()
+    vote.resolve()
+    await (await starting).stop()
+    await expect.poll(() => sql(url, 'select * from item')).toEqual([{ id: 1, name: null }])
+  })
+
   test('a running instance keeps working beside the command', async () => {
     const { url, serving, commit, unblock } = await stuckService('running')
     await commit(1)
@@ -158,6 +190,74 @@ export function describeRecover<S extends Server>(
     await Promise.all([commit(2), expect(recover('running', url)).resolves.toMatch(/^0 /)])
     await expect.poll(() => sql(url, 'select id from item order by id')).toEqual([{ id: 1 }, { id: 2 }])
     expect(serving).toMatchObject({ isReady: true, counters: { hazards: 0 } })
+  })
+
+  test('two commands at once apply a commit once, and print JSON', async () => {
+    const { url, serving, commit } = await stuckService('twice')
+    await commit(1)
+    await serving.stop()
+    const outputs = await Promise.all([recover('twice', url, '--json'), recover('twice', url, '--json')])
+    expect(outputs.map((output) => output[0])).toEqual(['0', '0'])
+    expect(outputs.map((output): unknown => JSON.parse(output.slice(2)))).toContainEqual({
+      group: expect.stringMatching(/^main_/),
+      participant: 'twice',
+      store: expect.stringContaining('twice'),
+      branches: [{ id: expect.any(String), result: 'committed' }],
+    })
+    expect(await sql(url, 'select id from item')).toEqual([{ id: 1 }])
+  })
+
+  /** Commits a transaction, and replaces its prepared branch by one that differs in the given field. */
+  async function replaceBranch(name: string, field: 'token' | 'digest'): Promise<string> {
+    const { url, serving, commit } = await stuckService(name)
+    await commit(1)
+    await expect.poll(unsettled).toContain(`"${name}"`)
+    await serving.stop()
+    const resource = resourceAt(url)
+    await resource.start({ participant: participantName(name) })
+    const [row] = await resource.inDoubt(0, 1)
+    assert(row)
+    expect(await resource.finish(row, 'discarded')).toBe('done')
+    const branch = await resource.open({ lockTimeoutMs: 10_000 })
+    await branch.session.sql.query('insert into item values (7)')
+    await branch.prepare({ id: row.id, digest: row.digest, token: row.token, [field]: makeNote()[field] })
+    await resource.stop()
+    return url
+  }
+
+  test('the command leaves a branch that contradicts the outcome', async () => {
+    const url = await replaceBranch('hazard', 'token')
+    expect(await recover('hazard', url)).toMatch(/^1 .*\nleft .*other-branch-prepared/)
+    expect(await prepared(url, 'hazard')).toBe(1)
+    expect(await unsettled()).toContain('"hazard"')
+  })
+
+  test('the command accepts weak durability only with --durability', async () => {
+    const { url, serving, commit } = await stuckService('weak')
+    await commit(1)
+    await serving.stop()
+    async function setFlushing(value: 0 | 1): Promise<void> {
+      if (isMysql(url)) return void (await sql(url, `set global innodb_flush_log_at_trx_commit = ${value}`))
+      await sql(url, `alter system set fsync = ${value}`)
+      await sql(url, 'select pg_reload_conf()')
+      await expect.poll(() => sql(url, 'show fsync')).toEqual([{ fsync: value ? 'on' : 'off' }])
+    }
+    await using cleanup = new AsyncDisposableStack()
+    cleanup.defer(() => setFlushing(1))
+    await setFlushing(0)
+    expect(await recover('weak', url)).toMatch(/^1 .*durability/s)
+    expect(await recover('weak', url, '--durability', 'weak')).toMatch(/^0 .*\ncommitted /)
+  })
+
+  test('the command accepts PgBouncer only with --proxy', async ({ skip }) => {
+    const program = isMysql(server.url) ? undefined : pgBouncerProgram()
+    if (program === undefined) return skip()
+    const { serving, commit } = await stuckService('proxied')
+    await commit(1)
+    await serving.stop()
+    await using proxy = await startPgBouncer(program, { server: server.url, mode: 'session' })
+    expect(await recover('proxied', urlOf(proxy, 'proxied'))).toMatch(/^1 .*proxy/s)
+    expect(await recover('proxied', urlOf(proxy, 'proxied'), '--proxy', 'session')).toMatch(/^0 .*\ncommitted /)
   })
 
   test('the command creates no table in a wrong database', async () => {
@@ -181,6 +281,11 @@ export function describeRecover<S extends Server>(
     expect(await run('alice', 'store', 'moved', 'moving', '--by', 'alice', '--because', 'test', '--yes')).toMatch(/^0/)
     expect(await recover('moving', wrong)).toMatch(/^1 .*has not confirmed/)
     expect(await recover('moving', url)).toMatch(/^1 .*declared as left/)
+    const args = ['service', 'recover', 'moving', '--database', url]
+    expect(await runWith(losingStoreChecks(1), 'moving', ...args)).toMatch(/^1 .*declared as left/)
+    expect(await runWith(losingStoreChecks(Infinity), 'moving', ...args, '--wait', '1')).toMatch(
+      /^1 .*has not confirmed/,
+    )
     expect(await prepared(url, 'moving')).toBe(1)
     await expect.poll(unsettled).toContain('"moving"')
   })
@@ -191,6 +296,10 @@ export function describeRecover<S extends Server>(
         /^4 .*service's own token/,
       )
     expect(await recover('stock', 'user:s3cret@db')).toMatch(/^2 (?!.*s3cret).*needs a postgres/s)
+    for (const password of ['s3cret#x', 's3cret/x', 's3cret%zz'])
+      expect(await recover('stock', urlOf(server, 'missing').replace(/\/\/.*@/, `//localhost:${password}@`))).toMatch(
+        /^1 (?!.*s3cret)/s,
+      )
     const unknown = Object.assign(new URL(urlOf(server, 'missing')), { password: 's3cret' })
     expect(await recover('stock', unknown.href)).toMatch(/^1 (?!.*s3cret)/s)
   })
@@ -203,5 +312,12 @@ export function describeRecover<S extends Server>(
     expect(await recover('copied', url)).toMatch(/^0 .*\ncommitted .*Not acknowledged/)
     expect(await sql(url, 'select id from item')).toEqual([{ id: 1 }])
     expect(await unsettled()).toContain('"copied"')
+  })
+
+  test('the command leaves a branch without an outcome in quarantine after a failover', async () => {
+    await replaceBranch('unsure', 'digest')
+    const url = urlOf(stack.use(await promoteCopy(server)), 'unsure')
+    expect(await recover('unsure', url)).toMatch(/^1 .*\nleft .*quarantined/)
+    expect(await prepared(url, 'unsure')).toBe(1)
   })
 }

@@ -7,6 +7,7 @@ import { readGroup } from '../core/inbound.ts'
 import { makeInstanceId } from '../core/instance-id.ts'
 import { actionFor, type GroupAnswer, groupAnswerOf } from '../core/outcome-action.ts'
 import { defaultSettings } from '../core/settings.ts'
+import { errorOf } from '../core/store-differences.ts'
 import type { InstanceOptions } from './instance.ts'
 import { Publisher } from './publisher.ts'
 import { isStoreRemembered, StoreCheck } from './store-check.ts'
@@ -50,7 +51,7 @@ export async function recoverBranches(
       `The group ${group} has not confirmed that ${participant} uses ${store.text}. Nothing was changed. Check the name of the service and the address of its database. With \`verdict dev\`, which records no databases, start the service instead.`,
     )
   const check = await StoreCheck.start(ports)
-  check.stop()
+  await requireAcceptance(check, options).finally(() => check.stop())
 
   const rows = await resource.inDoubt(0, maxBranches)
   const results = new Map(rows.map(({ id }) => [id, beforeAnswer(id, group)]))
@@ -83,6 +84,21 @@ export async function recoverBranches(
   } finally {
     replies.unsubscribe()
   }
+}
+
+/** Waits for the reply that shows whether the store was left. An instance starts without it, but keeps checking. */
+async function requireAcceptance(check: StoreCheck, { world, group, waitMs }: RecoveryOptions): Promise<void> {
+  const replied = new Set<GroupId>()
+  check.onGroup((reply) => replied.add(reply.group))
+  for (const endMs = world.clock.nowMs() + waitMs; !replied.has(group); await sleep(world.clock, roundMs)) {
+    if (world.clock.nowMs() >= endMs)
+      throw new ParticipantError(
+        'other-store',
+        `The group ${group} has not confirmed the database in time. Nothing was changed. Run the command again.`,
+      )
+    check.queryGroups()
+  }
+  if (check.difference !== undefined) throw errorOf(check.difference)
 }
 
 function beforeAnswer(id: TransactionId, group: GroupId): RecoveredBranch {
