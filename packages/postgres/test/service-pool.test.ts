@@ -147,7 +147,10 @@ test('an address replaces only that of the pool', async () => {
     application_name: 'orders',
   })
   pool.on('connect', (client) => void client.query("set app.service = 'orders'"))
-  await expect(testDb.start({ pool })).rejects.toThrow('sslmode=disable if only your pool uses TLS')
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  await testDb.start({ pool })
+  expect(warn.mock.calls.map(([warning]) => String(warning)).join()).toContain('add sslmode=disable')
+  warn.mockRestore()
   const resource = await testDb.start({ pool, ssl: false })
   const branch = await resource.open({ lockTimeoutMs: 300 })
   const name = "select current_setting('application_name') as name, current_setting('app.service') as service"

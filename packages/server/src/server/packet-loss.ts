@@ -31,7 +31,8 @@ export class PacketLoss {
   get percent(): number | undefined {
     const growth = (name: 'sent' | 'lost'): number =>
       (this.#samples.at(-1)?.[name] ?? 0) - (this.#samples[0]?.[name] ?? 0)
-    const [lost, sent] = [growth('lost'), growth('sent')]
+    const lost = growth('lost')
+    const sent = growth('sent')
     return lost >= minLost && sent >= lost ? Math.round((100 * lost) / sent) : undefined
   }
 }
