@@ -184,3 +184,12 @@ test('R16: an operator sees which store is remembered, and lets the next store r
   expect(harness.events).toContainEqual({ kind: 'moved', participant: p, from: east.text, by: 'alice', as: ops })
   expect([await recall(harness, west), await recall(harness, east)]).toEqual([['nothing else'], [west]])
 })
+
+test('a question about a store does not make its sender a known service', async () => {
+  const harness = LeaderHarness.leading()
+  const services = () => harness.leader.instanceReports.look().survey.services
+  await recall(harness, east, { onlyAsks: true })
+  expect(services()).toEqual([])
+  await recall(harness, east)
+  expect(services()).toMatchObject([{ participant: p }])
+})

@@ -308,7 +308,8 @@ export class Leader {
     if (message === undefined) return
     if (participant !== undefined && message.type === 'recall') {
       this.#instances.noteContact(participant, message.instance)
-      this.instanceReports.noteContact(participant, message.instance)
+      // A question may come from `verdict service recover` with a mistyped name, which must not appear as a service.
+      if (!message.onlyAsks || message.onlyIfRefused) this.instanceReports.noteContact(participant, message.instance)
       recallStore(this.#context, participant, message, this.refusedStores)
     } else this.#unusable(subject, `a ${message.type} reports no store of a participant`)
   }
