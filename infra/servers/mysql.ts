@@ -15,6 +15,10 @@ export interface MysqlServer extends AsyncDisposable {
   /** The URL for the user `root`, without a password and a database. */
   readonly url: string
   readonly port: number
+  /** The path of its Unix socket. */
+  readonly socket: string
+  /** The data folder. */
+  readonly data: string
   /** The process id, while the server runs. */
   readonly pid: number | undefined
   /** Crashes the server by SIGKILL, and leaves it down. */
@@ -194,7 +198,7 @@ class Server implements MysqlServer {
   static async start(programs: MysqlPrograms, launcher: readonly string[], parent: string): Promise<Server> {
     const server = new Server(programs, launcher, parent)
     try {
-      await run('cp', ['-R', await originalData(programs), server.#data])
+      await run('cp', ['-R', await originalData(programs), server.data])
       server.#port = await freePort()
       const script = join(server.#folder, 'first.sql')
       writeFileSync(script, letEveryHostIn)
@@ -222,7 +226,7 @@ class Server implements MysqlServer {
     await this.kill()
     if (asReplica) {
       this.#serverId += 1
-      rmSync(join(this.#data, identity), { force: true })
+      rmSync(join(this.data, identity), { force: true })
     }
     const { server, environment: env } = this.#programs
     const [program = server, ...words] = [...this.#launcher, server, ...this.#settings, ...settings]
@@ -243,7 +247,11 @@ class Server implements MysqlServer {
     await this.stop()
   }
 
-  get #data(): string {
+  get socket(): string {
+    return join(this.#folder, 'socket')
+  }
+
+  get data(): string {
     return join(this.#folder, 'data')
   }
 
@@ -251,8 +259,8 @@ class Server implements MysqlServer {
     return [
       ...this.#programs.settings,
       ...(process.env['VITEST'] === undefined ? [] : testSettings),
-      ...folders(this.#data),
-      `--socket=${join(this.#folder, 'socket')}`,
+      ...folders(this.data),
+      `--socket=${this.socket}`,
       `--pid-file=${join(this.#folder, 'pid')}`,
       ...(this.#launcher.length === 0
         ? ['--bind-address=127.0.0.1']

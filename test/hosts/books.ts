@@ -30,13 +30,12 @@ export async function readBooks(site: Site): Promise<Books> {
 
 async function readOnce(site: Site): Promise<Books> {
   const [orders, stock] = [site.database('orders'), site.database('stock')]
-  const prepared = 'select 1 as n from pg_prepared_xacts'
   const [itemsTaken = Number.NaN] = await stock.numbers('select -sum(free) as n from items')
   return {
     orders: new Set(await orders.numbers('select id as n from book')),
     reservations: new Set(await stock.numbers('select id as n from book')),
     itemsTaken,
-    preparedBranches: (await orders.numbers(prepared)).length + (await stock.numbers(prepared)).length,
+    preparedBranches: (await orders.preparedBranches()) + (await stock.preparedBranches()),
   }
 }
 

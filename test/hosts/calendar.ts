@@ -1,16 +1,26 @@
 import type { Day, Days } from './day.ts'
+import { degradedDays } from './days/degraded.ts'
 import { layoutDays } from './days/layouts.ts'
 import { dayOfLinks, pairsOfCuts, singleFaults } from './days/links.ts'
+import { lockDays } from './days/locks.ts'
 import { machineDays } from './days/machines.ts'
 import { networkDays } from './days/network.ts'
 import { operationDays } from './days/operations.ts'
 
-export const namedDays: Days = { ...networkDays, ...machineDays, ...operationDays, ...layoutDays }
+export const namedDays: Days = {
+  ...networkDays,
+  ...machineDays,
+  ...operationDays,
+  ...lockDays,
+  ...degradedDays,
+  ...layoutDays,
+}
 
 /** Names that stand for several days. */
 const families = new Map<string, readonly string[]>([
   ['each-link', singleFaults],
   ['each-two-links', pairsOfCuts],
+  ['locks', ['kill-supervisor', 'blackhole-of-all', 'stock-c', ...Object.keys({ ...lockDays, ...degradedDays })]],
   ['all', [...singleFaults, ...pairsOfCuts, ...Object.keys(namedDays)]],
 ])
 

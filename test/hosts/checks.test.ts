@@ -3,8 +3,10 @@ import { describe, expect, test } from 'vitest'
 import { type Books, faultsOfBooks } from './books.ts'
 import { dayNamed, expandFamilies } from './calendar.ts'
 import { longestPauseMs } from './figures.ts'
+import { LockMeter } from './lock-meter.ts'
 import type { Order } from './order.ts'
 import { brokenConditions, brokenPromises, type DayReport } from './report.ts'
+import { until } from './until.ts'
 
 function order(id: number, endedMs: number, outcome = 'committed', stream = 'route'): Order {
   return { id, stream, sentMs: endedMs, endedMs, outcome }
@@ -48,11 +50,26 @@ describe('the longest pause', () => {
   })
 })
 
+test('the lock meter counts a lock that outlasts an outage of its database as one period', async () => {
+  const samples = [[7], new Error('down'), [7, 8]]
+  using meter = new LockMeter(() => {
+    const sample = samples.shift() ?? [8]
+    return sample instanceof Error ? Promise.reject(sample) : Promise.resolve(sample)
+  })
+  await until(() => samples.length === 0)
+  expect(await meter.nextSample()).toBe(1)
+  expect(meter.periods).toHaveLength(2)
+})
+
 describe('a day', () => {
   const good: DayReport = {
     orders: [order(1, 3_000)],
     beganMs: 0,
     endedMs: 4_000,
+    repairBeganMs: 35_000,
+    repairedMs: 36_000,
+    locks: { orders: [], stock: [{ fromMs: 0, toMs: 5_000 }] },
+    status: 'The disk of c has stalled.',
     flowed: true,
     positions: '',
     recoveryMs: 0,
@@ -67,6 +84,9 @@ describe('a day', () => {
 
   test.each<[string, string, Partial<DayReport>]>([
     ['a-b', 'commits paused', { orders: [order(1, 3_001)] }],
+    ['a-b', 'stayed locked', { locks: { orders: [{ fromMs: 0, toMs: 5_001 }], stock: [] } }],
+    ['postgres-down', '5.0 s after the repair', { locks: { orders: [], stock: [{ fromMs: 0, toMs: 41_001 }] } }],
+    ['stalled-disk', 'status does not match', { status: 'All is well.' }],
     ['a-b', 'did not resume', { flowed: false }],
     ['a-b', 'ran twice', { repeatedRuns: 1 }],
     ['a-b', 'after the repair', { remainingFaults: ['a is not ready'] }],
@@ -78,6 +98,16 @@ describe('a day', () => {
   ])('%s fails with "%s"', (name, problem, change) => {
     expect(problemsOf(name, good)).toEqual([])
     expect(problemsOf(name, { ...good, ...change })).toEqual([expect.stringContaining(problem)])
+  })
+
+  test('of overload fails unless orders are refused as overload', () => {
+    const problemsWith = (...codes: string[]): string[] => {
+      const refused = codes.map((code) => ({ ...order(2, 0, 'TransactionAborted'), code }))
+      return problemsOf('overload', { ...good, orders: [...good.orders, ...refused] })
+    }
+    expect(problemsWith('overloaded')).toEqual([])
+    expect(problemsWith()).toEqual([expect.stringContaining('no order was refused')])
+    expect(problemsWith('overloaded', 'client-aborted')).toEqual([expect.stringContaining('of the application')])
   })
 
   test('exists for each of the 27 single faults of a link, and for every other name of a family', () => {

@@ -1,3 +1,4 @@
+import type { LockPeriod } from './lock-meter.ts'
 import { isCommitted, type Order } from './order.ts'
 
 /** An order that takes longer has waited for a resend or a timeout. */
@@ -13,6 +14,11 @@ export function longestPauseMs(orders: readonly Order[], fromMs: number, toMs: n
     return times.slice(1).map((ms, index) => ms - (times[index] ?? ms))
   })
   return pauses.length === 0 ? toMs - fromMs : Math.max(...pauses)
+}
+
+/** The longest time for which one transaction had rows locked. With `sinceMs`, only the time from then on counts. */
+export function longestLockMs(periods: readonly LockPeriod[], sinceMs = 0): number {
+  return periods.reduce((longest, { fromMs, toMs }) => Math.max(longest, toMs - Math.max(fromMs, sinceMs)), 0)
 }
 
 /** Says how many of the orders that were sent in this period were slow, as in `3 of 75`. */

@@ -85,6 +85,17 @@ export class Host {
     return output
   }
 
+  /** Sends a signal to every program on this host. */
+  signalAll(signal: NodeJS.Signals): void {
+    for (const pid of this.namespace.pids()) {
+      try {
+        if (pid !== this.#holder.pid) process.kill(pid, signal)
+      } catch {
+        // The process has just ended.
+      }
+    }
+  }
+
   sockets(): Socket[] {
     return socketsOf(this.#holder.pid)
   }

@@ -19,7 +19,7 @@ const usage = `Usage: npm run hosts -- DAY... [options]
 Runs the README's two services against real servers in network namespaces, and causes the fault of each day. It needs root.
 
 A day is a name from --list, or links between a, b, c (the leader), orders and stock: a-b is cut, a:b loses what a sends
-to b, and a-b,stock-c are two cuts. each-link, each-two-links and all stand for several days.
+to b, and a-b,stock-c are two cuts. each-link, each-two-links, locks and all stand for several days.
 
   --list            prints the names of the days
   --show            prints verdict status, verdict doctor and /readyz at the end of each fault
@@ -109,7 +109,8 @@ async function runDays(args: Arguments): Promise<boolean> {
     console.log(`${hasPassed ? 'ok     ' : 'FAILED '} ${name}: ${summary}; load ${loadavg()[0]?.toFixed(1)}`)
     for (const problem of problems) console.log(`          ${problem}`)
     const next = args.days[index + 1]?.[1]
-    const suitsNext = next !== undefined && isDeepStrictEqual(next.layout, day.layout) && whyNotDay(next) === undefined
+    const suitsNext =
+      next !== undefined && isDeepStrictEqual(next.layout ?? {}, day.layout ?? {}) && whyNotDay(next) === undefined
     if (hasPassed && !day.changesSite && suitsNext) continue
     await site?.[Symbol.asyncDispose]()
     site = undefined

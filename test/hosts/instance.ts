@@ -3,6 +3,7 @@ import type { Environment, Program } from './program.ts'
 import type { Release } from './release.ts'
 import { clientPort } from './server.ts'
 import type { Socket } from './sockets.ts'
+import { until } from './until.ts'
 
 export type ServiceName = 'orders' | 'stock'
 
@@ -48,6 +49,12 @@ export class Instance {
     this.#programs.push(this.host.start(this.#release.program(this.service), { ...this.#release.env, ...this.#env() }))
     await this.program.line(/^listening$/)
     for (const { address } of hidden) this.host.namespace.ip(`route delete unreachable ${address}`)
+  }
+
+  /** Waits until an instance of `stock` is about to send this text, and leaves it frozen until SIGCONT. */
+  async freezeBefore(text: string): Promise<void> {
+    this.program.writeLine(text)
+    if (!(await until(() => this.program.isFrozen))) throw new Error(`${this.host.name} did not send "${text}".`)
   }
 
   /** Its connections to NATS. */

@@ -1,4 +1,5 @@
 import { commits, previousVersion, type ReleasedVersion } from '../processes/upgrade/released-sources.ts'
+import type { MysqlKind } from './database.ts'
 
 export type ServerName = 'a' | 'b' | 'c' | 'd' | 'e'
 
@@ -20,6 +21,14 @@ export interface Layout {
   readonly release?: ReleasedVersion
   /** The server whose volume is small enough to fill. */
   readonly smallVolume?: ServerName
+  /** The server whose flushes wait while the site's `stallFlag` exists. */
+  readonly stallingDisk?: ServerName
+  /** Whether servers and databases have disks that lose unflushed data in a power cut. */
+  readonly hasDisks?: boolean
+  /** The database of `stock`, if it is not PostgreSQL. */
+  readonly stockDatabase?: MysqlKind
+  /** Whether the database of `stock` has a synchronous standby. */
+  readonly hasStandby?: boolean
   /** Whether the group forms after the default 20 seconds, instead of one. */
   readonly hasDefaultFoundingWait?: boolean
 }

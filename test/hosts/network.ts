@@ -63,7 +63,7 @@ export class Network implements AsyncDisposable {
     this.#hosts.push(host)
     this.#hub.ip(`link add ${linkOf(host)} type veth peer name eth0 netns ${host.namespace.name}`)
     this.#hub.ip(`link set ${linkOf(host)} master bridge up`)
-    host.namespace.ip('link set eth0 up')
+    host.namespace.ip('link set eth0 up gso_max_segs 1') // packets have the size that they would have on a wire
     this.assignAddress(host)
     await host.booted()
     return host
@@ -75,7 +75,8 @@ export class Network implements AsyncDisposable {
     host.address = `${subnetPrefix}.${this.#lastAddress}`
     host.namespace.ip('-4 address flush dev eth0')
     host.namespace.ip(`address add ${host.address}/32 dev eth0`)
-    host.namespace.ip(`route replace default via ${hubAddress} dev eth0 onlink`)
+    // CUBIC is the default of Linux. Naming it makes the effect of lost packets the same on every machine.
+    host.namespace.ip(`route replace default via ${hubAddress} dev eth0 onlink congctl cubic`)
     this.#writeRecords()
   }
 
@@ -111,13 +112,14 @@ export class Network implements AsyncDisposable {
     this.#repairs.push(() => this.#hub.ip(`link set ${linkOf(located)} up`))
   }
 
-  /** Drops this share of all packets between hosts, at random. It needs nftables. */
-  losePackets(percent: number): void {
-    const nft = (script: string): string => runSync(this.#hub.enter([...networkTool('nft'), script]))
-    nft(`add table ip loss
-      add chain ip loss passing { type filter hook forward priority 0; }
-      add rule ip loss passing numgen random mod 100 < ${percent} drop`)
-    this.#repairs.push(() => nft('delete table ip loss'))
+  /** Drops this share of the packets of one host, or of all hosts, at random. It needs nftables. */
+  losePackets(percent: number, located?: Located): void {
+    this.#dropMatching(`numgen random mod 100 < ${percent}`, located)
+  }
+
+  /** Drops the full-sized packets of a host, as a link with a wrong MTU does. It needs nftables. */
+  loseLargePackets(located: Located): void {
+    this.#dropMatching('meta length > 1400', located)
   }
 
   /** Ends all faults of the network. */
@@ -138,6 +140,15 @@ export class Network implements AsyncDisposable {
   get #hub(): Namespace {
     if (this.#hubNamespace === undefined) throw new Error('The network has not been started.')
     return this.#hubNamespace
+  }
+
+  #dropMatching(match: string, located: Located | undefined): void {
+    const nft = (script: string): string => runSync(this.#hub.enter([...networkTool('nft'), script]))
+    const ends = located === undefined ? [''] : ['saddr', 'daddr'].map((end) => `ip ${end} ${hostOf(located).address}`)
+    nft(`add table ip loss
+      add chain ip loss passing { type filter hook forward priority 0; }
+      ${ends.map((end) => `add rule ip loss passing ${end} ${match} drop`).join('\n')}`)
+    this.#repairs.push(() => nft('delete table ip loss'))
   }
 
   /** Replaces the file that the DNS server reads for each query, and returns its path. */

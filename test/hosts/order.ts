@@ -1,5 +1,5 @@
-/** How `orders` reaches `stock`: by its HTTP route, or by a typed operation. */
-export type OrderKind = 'route' | 'operation'
+/** How `orders` reaches `stock`: by its HTTP route, by that route with a body of several packets, or by a typed operation. */
+export type OrderKind = 'route' | 'large-route' | 'operation'
 
 /** What `programs/customers.ts` is to send. */
 export interface Demand {
@@ -20,6 +20,8 @@ export interface Order {
   readonly endedMs: number
   /** `committed`, `no answer`, or the name of the error. */
   readonly outcome: string
+  /** The code of the reason for an abort. */
+  readonly code?: string
   readonly message?: string
 }
 

@@ -1,4 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { cleanEnvironment } from '../../infra/servers/process.ts'
 import type { Command } from './run-sync.ts'
@@ -40,6 +41,10 @@ export class Program {
     return this.#child.exitCode === null && this.#child.signalCode === null
   }
 
+  get isFrozen(): boolean {
+    return /^State:\s+T/m.test(readFileSync(`/proc/${this.pid}/status`, 'utf8'))
+  }
+
   get lastLines(): string {
     return this.lines.slice(-shownLines).join('\n')
   }
@@ -52,6 +57,10 @@ export class Program {
     if (found === undefined)
       throw new Error(`${this.#child.spawnargs.join(' ')} did not print ${pattern}. Its last lines:\n${this.lastLines}`)
     return found
+  }
+
+  writeLine(line: string): void {
+    this.#child.stdin.write(`${line}\n`)
   }
 
   endInput(): void {

@@ -1,8 +1,14 @@
 import { type Day, promisedPauseMs } from './day.ts'
-import { longestPauseMs, seconds, slowMs, slowShare } from './figures.ts'
+import { longestLockMs, longestPauseMs, seconds, slowMs, slowShare } from './figures.ts'
+import type { ServiceName } from './instance.ts'
+import type { LockPeriod } from './lock-meter.ts'
 import { isCommitted, type Order } from './order.ts'
 
 const shownHolders = 3
+/** A transaction that was caught by a pause may still have to wait for a message to be sent again. */
+const resendMs = 2_000
+/** After a long fault, TCP and the reconnections have backed off. */
+const reconnectMs = 15_000
 
 /** What happened on a day. Times are those of `Date.now()`. */
 export interface DayReport {
@@ -11,6 +17,12 @@ export interface DayReport {
   readonly beganMs: number
   /** When the last order was sent. */
   readonly endedMs: number
+  readonly repairBeganMs: number
+  /** When the repair was complete, for example because the database accepted connections again. */
+  readonly repairedMs: number
+  readonly locks: Readonly<Record<ServiceName, readonly LockPeriod[]>>
+  /** The output of `verdict status`, on a day that checks it. */
+  readonly status: string
   /** Whether commits flowed while the fault lasted. */
   readonly flowed: boolean
   /** The leader and the services' servers at the end of the fault. */
@@ -37,7 +49,9 @@ export function brokenConditions(day: Day, report: DayReport): string[] {
 export function brokenPromises(day: Day, report: DayReport): string[] {
   const { mayPause = promisedPauseMs, failsNoOrder, replacesNoConnection } = day
   const { orders, beganMs, endedMs, replacedConnections, faultsOfHolders } = report
-  const broken: string[] = []
+  const broken = [...brokenLockLimit(day, report), ...(day.isOverloaded ? faultsOfRefusals(orders) : [])]
+  if (day.statusSays?.test(report.status) === false)
+    broken.push(`verdict status does not match ${day.statusSays}:\n${report.status}`)
   if (mayPause !== 'until repaired' && longestPauseMs(orders, beganMs, endedMs) > mayPause)
     broken.push(`commits paused for more than ${seconds(mayPause)}`)
   const failed = orders.find((order) => !isCommitted(order))
@@ -50,13 +64,42 @@ export function brokenPromises(day: Day, report: DayReport): string[] {
   return broken
 }
 
+function lockLimitOf({ mayLock, mayPause = promisedPauseMs }: Day): NonNullable<Day['mayLock']> {
+  return mayLock ?? (mayPause === 'until repaired' ? { afterRepairMs: reconnectMs } : mayPause + resendMs)
+}
+
+function brokenLockLimit(day: Day, { locks, repairedMs }: DayReport): string[] {
+  const limit = lockLimitOf(day)
+  const periods = [...locks.orders, ...locks.stock]
+  if (typeof limit === 'number')
+    return longestLockMs(periods) > limit ? [`rows stayed locked for more than ${seconds(limit)}`] : []
+  if (longestLockMs(periods, repairedMs) <= limit.afterRepairMs) return []
+  return [`rows stayed locked for more than ${seconds(limit.afterRepairMs)} after the repair`]
+}
+
+function faultsOfRefusals(orders: readonly Order[]): string[] {
+  const blamed = orders.find(({ code }) => code === 'client-aborted')
+  if (blamed) return [`overload was reported as a failure of the application: ${blamed.message}`]
+  return orders.some(({ code }) => code === 'overloaded') ? [] : ['no order was refused as overload']
+}
+
+function describeLocks(day: Day, { locks: { orders, stock }, repairBeganMs, repairedMs }: DayReport): string {
+  const longest = `rows locked for ${seconds(longestLockMs(orders))} at orders and ${seconds(longestLockMs(stock))} at stock`
+  if (typeof lockLimitOf(day) === 'number') return longest
+  const [ofOrders, ofStock] = [orders, stock].map((periods) => seconds(longestLockMs(periods, repairBeganMs)))
+  return `${longest} (${ofOrders} and ${ofStock} after the start of the repair, which took ${seconds(repairedMs - repairBeganMs)})`
+}
+
 /** The figures of a day, in one line. */
 export function summaryOf(day: Day, report: DayReport): string {
   const { orders, beganMs, endedMs } = report
   const failed = orders.filter((order) => !isCommitted(order))
-  const causes = [...Map.groupBy(failed, ({ outcome }) => outcome)].map(([name, all]) => ` (${all.length} ${name})`)
+  const causes = [...Map.groupBy(failed, ({ code, outcome }) => code ?? outcome)].map(
+    ([name, all]) => ` (${all.length} ${name})`,
+  )
   const parts = [
     `longest pause ${seconds(longestPauseMs(orders, beganMs, endedMs))}`,
+    describeLocks(day, report),
     `${failed.length} of ${orders.length} orders failed${causes.join('')}`,
   ]
   if (day.countsSlowOrders && day.lastsMs !== undefined) {

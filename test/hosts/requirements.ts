@@ -1,8 +1,11 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { whyNoNatsServer } from '../../infra/servers/nats.ts'
 import { type NetworkTool, networkTool } from '../../infra/servers/network-tools.ts'
 import { postgresPrograms } from '../../infra/servers/postgres.ts'
 import { installedProgram } from '../../infra/servers/programs.ts'
 import { hasCommit } from '../processes/upgrade/released-sources.ts'
+import { programsOf } from './database.ts'
 import type { Day } from './day.ts'
 import { previousCommitOf, usesPreviousRelease } from './layout.ts'
 import { runSync } from './run-sync.ts'
@@ -28,9 +31,15 @@ export function whyNotDay({ layout = {}, tools = [] }: Pick<Day, 'layout' | 'too
   const previousCommit = previousCommitOf(layout)
   if (usesPreviousRelease(layout) && !hasCommit(previousCommit))
     return `This clone lacks the commit ${previousCommit} of the previous release.`
+  if (layout.stallingDisk && !installedProgram('cc')) return 'A stalling disk needs cc on PATH.'
+  if (layout.hasDisks && !(installedProgram('mkfs.ext4') && existsSync('/dev/loop-control')))
+    return 'A power cut needs mkfs.ext4 on PATH, and loop devices.'
+  if (layout.hasStandby && !existsSync(join(postgresPrograms(), 'pg_basebackup')))
+    return 'A standby needs pg_basebackup.'
   const hasDelay = layout.delayMs !== undefined
   const needed: readonly NetworkTool[] = hasDelay ? [...tools, 'vde_switch', 'wirefilter'] : tools
-  return whyNot('A network tool is missing.', () => {
+  return whyNot('A program is missing.', () => {
+    if (layout.stockDatabase) programsOf(layout.stockDatabase)
     for (const tool of needed) networkTool(tool)
     if (hasDelay) tryInNamespaces('"$@" tuntap add mode tap')
   })

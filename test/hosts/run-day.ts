@@ -5,6 +5,7 @@ import type { Day } from './day.ts'
 import { slowMs } from './figures.ts'
 import { checkHolders, startHolders } from './holders.ts'
 import { Load } from './load.ts'
+import { LockMeter } from './lock-meter.ts'
 import type { DayReport } from './report.ts'
 import type { Site } from './site.ts'
 import { patienceMs, until } from './until.ts'
@@ -12,6 +13,9 @@ import { patienceMs, until } from './until.ts'
 const defaultPositions: Positions = { leader: 'c', orders: 'a', stock: 'b' }
 /** How long a day on which commits may stop looks for commits. */
 const stoppedMs = 12_000
+/** How long `verdict status` may need to report a fault, after the fault has lasted its time. */
+const diagnosisMs = 30_000
+const betweenStatusesMs = 5_000
 
 export interface RunOptions {
   /** A service that has just started is slow. A day waits so long for fast orders, and then begins anyway. */
@@ -37,17 +41,21 @@ export async function runDay(site: Site, day: Day, options: RunOptions): Promise
   await load.flows(options.warmUpMs, slowMs)
   const connectionsBefore = connectionsOf(site).filter((each) => earlier.includes(each))
   const repeatedBefore = repeatedRunsOf(site)
+  using orders = new LockMeter(() => site.database('orders').lockHolders())
+  using stock = new LockMeter(() => site.database('stock').lockHolders())
 
   note(`the fault begins: ${await describePositions(site)}`)
   const beganMs = Date.now()
-  await day.begin(site)
+  await day.begin(site, { orders, stock })
   const flowed = await load.flows(day.mayPause === 'until repaired' ? stoppedMs : options.flowsWithinMs)
   await sleep(Math.max(0, beganMs + Math.max(options.lastsMs, day.lastsMs ?? 0) - Date.now()))
   const connectionsAfter = connectionsOf(site)
   const positions = await describePositions(site)
+  const status = day.statusSays === undefined ? '' : await awaitStatus(site, day.statusSays)
   await options.duringFault?.(site)
 
   note(`the fault ends: ${positions}`)
+  const repairBeganMs = Date.now()
   await day.end?.(site)
   site.network.heal()
   const repairedMs = Date.now()
@@ -60,20 +68,40 @@ export async function runDay(site: Site, day: Day, options: RunOptions): Promise
   if (!(await load.flows(options.flowsWithinMs))) remainingFaults.push('nothing commits')
   const endedMs = Date.now()
   await load.stop()
+  const faultsOfHolders = await checkHolders(holders)
+  const books = await readBooks(site)
+  await Promise.all([orders.nextSample(), stock.nextSample()])
 
   return {
     orders: load.orders.filter((order) => order.endedMs >= beganMs),
     beganMs,
     endedMs,
+    repairBeganMs,
+    repairedMs,
+    locks: { orders: orders.periods, stock: stock.periods },
+    status,
     flowed,
     positions,
     recoveryMs,
     remainingFaults,
     replacedConnections: connectionsBefore.filter((each) => !connectionsAfter.includes(each)).length,
     repeatedRuns: repeatedRunsOf(site) - repeatedBefore,
-    faultsOfHolders: await checkHolders(holders),
-    faultsOfBooks: faultsOfBooks(await readBooks(site), site.history),
+    faultsOfHolders,
+    faultsOfBooks: faultsOfBooks(books, site.history),
   }
+}
+
+/** Returns the first output of `verdict status` that matches, or else the last one. */
+async function awaitStatus(site: Site, pattern: RegExp): Promise<string> {
+  let status = ''
+  const matches = async (): Promise<boolean> => {
+    const { output } = await site.verdict(['status'])
+    site.network.log('desk', output)
+    status = output.replaceAll(/\s+/g, ' ') // long sentences are wrapped
+    return pattern.test(status)
+  }
+  await until(matches, diagnosisMs, betweenStatusesMs)
+  return status
 }
 
 /** The local ends of the services' connections to NATS. A connection that was replaced has another one. */

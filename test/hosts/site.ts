@@ -1,7 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Database, startDatabase } from './database.ts'
+import { type Database, startDatabase, startStandby } from './database.ts'
+import { Disk, stallingEnvironment } from './disk.ts'
 import type { CommandResult, Host } from './host.ts'
 import { Instance, type ServiceName } from './instance.ts'
 import { type Layout, previousCommitOf, type ServerName, serverNamesOf, usesPreviousRelease } from './layout.ts'
@@ -13,6 +14,8 @@ import { Server } from './server.ts'
 import { launcherOf, type ServerLauncher } from './server-launcher.ts'
 
 const serviceNames = ['orders', 'stock'] as const
+/** The name in DNS that a failover moves to the standby. */
+const primaryName = 'primary.verdict.test'
 
 export interface SiteOptions {
   /** How the servers of this checkout are started. Default: from the sources. */
@@ -25,7 +28,7 @@ export interface SiteOptions {
 
 /**
  * The README's shop as the manual deploys it: servers `a`, `b`, `c`, the services `orders` and `stock` with a database each, and a `desk` for the operator
- * and the customers. Second instances run on the hosts `orders2` and `stock2`.
+ * and the customers. Second instances run on the hosts `orders2` and `stock2`, and the databases on `ordersdb` and `stockdb`.
  */
 export class Site implements AsyncDisposable {
   readonly layout: Layout
@@ -34,6 +37,9 @@ export class Site implements AsyncDisposable {
   readonly launcher: ServerLauncher
   readonly servers: Server[] = []
   readonly instances: Instance[] = []
+  readonly disks: Disk[] = []
+  /** While this file exists, the layout's `stallingDisk` stalls. */
+  readonly stallFlag: string
   /** Every order that has ended on this site. */
   readonly history: Order[] = []
   /** The servers' list of revoked tokens. */
@@ -46,12 +52,14 @@ export class Site implements AsyncDisposable {
   readonly #end = new AsyncDisposableStack()
   /** The oldest release on this site. It makes the secret and the tokens, as it would have before an upgrade. */
   #oldest: Release = currentRelease
+  #standby: Database | undefined
 
   private constructor(layout: Layout, options: SiteOptions) {
     this.layout = layout
     this.launcher = options.launcher ?? launcherOf(currentRelease)
     this.network = this.#end.use(new Network(options.parentFolder ?? tmpdir(), options.logs))
     this.revokedFile = join(this.network.folder, 'revoked')
+    this.stallFlag = join(this.network.folder, 'stalled')
   }
 
   /** Starts the hosts, servers and databases. `arrange` starts the services. */
@@ -90,6 +98,10 @@ export class Site implements AsyncDisposable {
     return this.host('desk')
   }
 
+  get databases(): Database[] {
+    return [...this.#databases.values()]
+  }
+
   host(name: string): Host {
     return this.#hosts.get(name) ?? missing(`host ${name}`)
   }
@@ -104,6 +116,20 @@ export class Site implements AsyncDisposable {
 
   database(service: ServiceName): Database {
     return this.#databases.get(service) ?? missing(`database of ${service}`)
+  }
+
+  databaseUrl(service: ServiceName): string {
+    const database = this.database(service)
+    return database.urlAt(database.host.aliases.has(primaryName) ? primaryName : database.host.address)
+  }
+
+  /** Makes the standby the database of `stock`, under the same URL. */
+  async promoteStandby(): Promise<void> {
+    const standby = this.#standby ?? missing('standby')
+    await standby.numbers('select pg_promote()')
+    this.database('stock').host.aliases.delete(primaryName)
+    standby.host.addAlias(primaryName)
+    this.#databases.set('stock', standby)
   }
 
   token(service: ServiceName): string {
@@ -169,7 +195,7 @@ export class Site implements AsyncDisposable {
     writeFileSync(this.revokedFile, '')
     for (const name of serverNamesOf(layout)) await this.#startServer(name)
     for (const service of serviceNames) {
-      this.#databases.set(service, this.#end.use(await startDatabase(this.host(service), network.folder)))
+      await this.#startDatabase(service)
       for (const name of this.#hostNamesOf(service)) this.#addInstance(service, this.host(name))
     }
     if (layout.hasBalancer) {
@@ -197,19 +223,46 @@ export class Site implements AsyncDisposable {
       for (const name of members) await network.delay(this.host(name), layout.delayMs / 2)
   }
 
+  async #startDatabase(service: ServiceName): Promise<void> {
+    const { layout, network } = this
+    // A delay stands for the distance between regions, and a database is in the region of its service.
+    const host = layout.delayMs === undefined ? await network.addHost(`${service}db`) : this.host(service)
+    const kind = service === 'stock' ? layout.stockDatabase : undefined
+    const database = this.#end.use(await startDatabase(host, network.folder, kind))
+    this.#databases.set(service, database)
+    if (layout.hasDisks) {
+      await database.kill()
+      await this.#addDisk(database)
+      await database.restart()
+    }
+    if (layout.hasStandby && service === 'stock') {
+      host.addAlias(primaryName)
+      this.#standby = this.#end.use(await startStandby(await network.addHost('standby'), network.folder, database))
+    }
+  }
+
+  async #addDisk({ host, data }: Server | Database): Promise<void> {
+    mkdirSync(data, { recursive: true })
+    const disk = new Disk(host, data)
+    await disk.create()
+    this.disks.push(disk)
+  }
+
   async #startServer(name: ServerName): Promise<void> {
-    const { previousServers = [], previousNats, hasDefaultFoundingWait, smallVolume } = this.layout
+    const { previousServers = [], previousNats, hasDefaultFoundingWait, smallVolume, stallingDisk } = this.layout
+    const stalling = name === stallingDisk ? stallingEnvironment(this.network.folder, this.stallFlag) : {}
     const server = new Server(this.host(name), {
       launcher: previousServers.includes(name) ? launcherOf(this.#oldest, previousNats) : this.launcher,
       folder: this.network.folder,
       args: ['--revoked', this.revokedFile, ...(hasDefaultFoundingWait ? [] : ['--founding-wait', '1'])],
-      env: () => this.#settings(),
+      env: () => ({ ...this.#settings(), ...stalling }),
     })
     this.servers.push(this.#end.use(server))
     if (name === smallVolume) {
       mkdirSync(server.data)
       await server.host.output(['mount', '-t', 'tmpfs', '-o', 'size=32m', 'volume', server.data])
     }
+    if (this.layout.hasDisks) await this.#addDisk(server)
     server.start()
   }
 
@@ -217,7 +270,7 @@ export class Site implements AsyncDisposable {
     const release = this.layout.hasPreviousServices ? this.#oldest : currentRelease
     const env = (): Environment => ({
       VERDICT_NATS_URL: this.token(service),
-      DATABASE_URL: this.database(service).urlFrom(host),
+      DATABASE_URL: this.databaseUrl(service),
       STOCK_URL: `http://${this.host('stock').fullName}:3000`,
     })
     this.instances.push(new Instance(host, service, release, env))

@@ -29,7 +29,7 @@ export interface Part {
 const mutantShares = 6
 const slowShares = 8
 const versionShares = 2
-/** Each share has about 24 days, which take less than a minute each. */
+/** Each share has about 28 days, which take about a minute each. */
 const hostShares = 6
 const natsVersions = ['2.9.10', '2.15']
 /** Most clients use the short path, and meet others that do not. */

@@ -11,7 +11,7 @@ const { firstId, shops, kinds, pace }: Demand = JSON.parse(process.argv[2] ?? ''
 const streams = shops.flatMap((shop) => kinds.map((kind) => `http://${shop}:3000/orders/${kind}`))
 let nextId = firstId
 
-type Answer = Pick<Order, 'outcome' | 'message'>
+type Answer = Pick<Order, 'outcome' | 'code' | 'message'>
 
 async function post(url: string): Promise<Answer> {
   try {

@@ -6,22 +6,24 @@ import { blockOnSignal } from './block-on-signal.ts'
 import type { Stock } from './stock.ts'
 
 const pool = new pg.Pool({ connectionString: process.env['DATABASE_URL'] })
+pool.on('error', (error) => console.log(error.message))
 const stockUrl = process.env['STOCK_URL'] ?? ''
 const verdict = await startService<{ stock: Stock }>({ name: 'orders', database: pool, calls: { stock: stockUrl } })
 
 const app = express()
 app.post('/orders/:kind/:id', async (request, response) => {
   const id = Number(request.params.id)
+  const body = request.params.kind === 'large-route' ? 'x'.repeat(4_000) : null
   await verdict.transaction(async (tx) => {
     await pool.query('insert into book values ($1)', [id])
     if (request.params.kind === 'operation') await tx.on('stock').reserve({ id })
-    else await fetch(`${stockUrl}/reservations/${id}`, { method: 'POST' })
+    else await fetch(`${stockUrl}/reservations/${id}`, { method: 'POST', body })
   })
   response.sendStatus(201)
 })
 
 const handleError: ErrorRequestHandler = (error, _request, response, _next) => {
-  response.status(error.status ?? 500).json({ outcome: error.name, message: error.message })
+  response.status(error.status ?? 500).json({ outcome: error.name, code: error.reason?.code, message: error.message })
 }
 app.use(handleError)
 
