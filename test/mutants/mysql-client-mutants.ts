@@ -22,6 +22,13 @@ function skipped(what: string, code: string, replacement: string, name: string):
 
 /** The rules for TLS, repeated statements, the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
 export const mysqlClientMutants: readonly Mutant[] = [
+  {
+    fault: 'a MySQL branch outlives its budget while the server sends a result',
+    package: 'mysql',
+    code: ", 'net_write_timeout']",
+    replacement: ']',
+    caughtBy: [test('mysql/branches', 'on MariaDB > a branch whose result is not read ends with its budget')],
+  },
   mutant(
     'strict ignores an inner READ COMMITTED on MySQL',
     'if (lowers) ',

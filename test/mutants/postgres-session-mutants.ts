@@ -17,6 +17,12 @@ function customCallRule(fault: string, code: string, replacement: string, name: 
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
   rule(
+    'the branch of a vanished host outlives its budget on PostgreSQL',
+    'silenceMs !== undefined && hasTcpTimeout',
+    'false',
+    'keeps the TCP timeouts of the branch after reset all',
+  ),
+  rule(
     'a lowered branch loses an update after a sum',
     'if (!isLocked && rows[0]',
     'if (false && rows[0]',

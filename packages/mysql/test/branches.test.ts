@@ -190,6 +190,27 @@ describe.each([
     }
   })
 
+  test('a branch whose result is not read ends with its budget', async () => {
+    await using own = await Started.on()
+    await using wire = await Wire.to(server.port)
+    const resource = mysql({ pool: own.pool, uri: `mysql://root@127.0.0.1:${new URL(wire.url).port}/own_${databases}` })
+    await resource.start(payments)
+    const branch = await resource.open({ lockTimeoutMs, budgetMs: 1_000 })
+    await branch.session.sql.query(insert)
+    wire.stall()
+    const large = `select repeat('x', 500000) from information_schema.collations`
+    const result = branch.session.sql.query(large).catch(() => undefined)
+    try {
+      await own.pool.query({ sql: `insert into entry values ('a', 'later')`, timeout: 20_000 }) // waits for the lock
+    } finally {
+      wire.reset()
+      await result
+      await branch.rollback()
+      await resource.stop()
+    }
+    expect(await own.value('a')).toBe('later')
+  })
+
   test('a reader ends without the slow counters, and leaves no lock on its tables', async () => {
     await using own = await Started.on()
     await using wire = await Wire.to(Number(new URL(server.url).port))

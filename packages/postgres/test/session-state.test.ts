@@ -743,6 +743,16 @@ describe('a client that sets up its session', () => {
     },
   )
 
+  test.runIf(process.platform === 'linux')('keeps the TCP timeouts of the branch after reset all', async () => {
+    const branch = await resources.strict.open({ lockTimeoutMs: 5_000, budgetMs: 59_000 })
+    onTestFinished(() => branch.rollback())
+    const client = await branch.session.db.connect()
+    for (const text of ["set app.tenant = 'ann'", 'reset all']) await client.query(text)
+    const { rows } = await client.query(`select current_setting('tcp_user_timeout') as timeout,
+      current_setting('tcp_keepalives_idle') as idle, current_setting('tcp_keepalives_interval') as pause`)
+    expect(rows).toEqual([{ timeout: '60000', idle: '30', pause: '1' }])
+  })
+
   test('does not reset the settings of another client', async () => {
     const { pool, run, commit } = await open()
     await run("set app.tenant = 'ann'")

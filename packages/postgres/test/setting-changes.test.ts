@@ -4,6 +4,7 @@ import { callKey } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import type { PostgresSession } from '../src/resource.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { Wire } from './wire.ts'
 
 const commitNote = () => ({ ...makeNote(), rowAlways: false })
 
@@ -118,4 +119,27 @@ test('the server releases the locks of a silent instance after the time limit of
   expect(performance.now() - begun).toBeGreaterThan(500)
   expect(await branch.prepare(makeNote())).toMatchObject({ kind: 'refused', reason: { retryable: true } })
   expect(await testDb.cents('a1')).toBe(50)
+})
+
+test.runIf(process.platform === 'linux')('a branch whose result is not read ends with its own budget', async () => {
+  await using testDb = await TestDatabase.make()
+  await using wire = await Wire.to(testDb.server.port)
+  const resource = await testDb.start({ connectionString: wire.url })
+  const long = await resource.open({ lockTimeoutMs: 300, budgetMs: 600_000 })
+  await long.session.sql.query("update account set cents = 0 where id = 'a2'")
+  const short = await resource.open({ lockTimeoutMs: 300, budgetMs: 500 })
+  await short.session.sql.query("update account set cents = 0 where id = 'a1'")
+  wire.stall()
+  const large = "select repeat('x', 100000) from generate_series(1, 1000)"
+  const results = Promise.allSettled([long, short].map(({ session }) => session.sql.query(large)))
+  try {
+    await testDb.sql("set lock_timeout = '20s'; update account set cents = 50 where id = 'a1'")
+    await expect(testDb.sql("select from account where id = 'a2' for update nowait")).rejects.toThrow(
+      'could not obtain',
+    )
+  } finally {
+    wire.reset()
+    await results
+    await Promise.all([long.rollback(), short.rollback()])
+  }
 })

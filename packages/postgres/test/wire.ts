@@ -11,6 +11,7 @@ export class Wire implements AsyncDisposable {
   #redirected: readonly [string, string] | undefined
   #endedWith: string | undefined
   #isSilent = false
+  #isStalled = false
   #turns = 0
   #isServersTurn = false
   readonly #clients = new Set<Socket>()
@@ -45,6 +46,7 @@ export class Wire implements AsyncDisposable {
       })
       server.on('data', (bytes) => {
         this.#isServersTurn = false
+        if (this.#isStalled) server.pause()
         if (this.#isSilent) return
         if (isCut) client.destroy()
         else if (isEnded) client.end(Buffer.concat([bytes, farewell]))
@@ -93,6 +95,17 @@ export class Wire implements AsyncDisposable {
   /** Forwards nothing that the server sends from now on, as if its host had vanished. */
   silence(): void {
     this.#isSilent = true
+  }
+
+  /** Stops reading from each connection after its next bytes, so that the server cannot finish a large result. */
+  stall(): void {
+    this.#isStalled = true
+  }
+
+  /** Ends all connections, and lets new ones work. */
+  reset(): void {
+    this.#isStalled = false
+    for (const client of this.#clients) client.destroy()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

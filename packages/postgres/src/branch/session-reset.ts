@@ -10,7 +10,14 @@ export function resetCommand(text: string): ResetCommand | undefined {
 }
 
 /** The settings that `beginBranch` makes, and that the branch needs until its end. */
-const branchSettings = ['verdict.branch', 'lock_timeout', 'idle_in_transaction_session_timeout']
+const branchSettings = [
+  'verdict.branch',
+  'lock_timeout',
+  'idle_in_transaction_session_timeout',
+  'tcp_user_timeout',
+  'tcp_keepalives_idle',
+  'tcp_keepalives_interval',
+]
 
 /** The settings behind SET SESSION CHARACTERISTICS. */
 const characteristics = ['default_transaction_read_only', 'default_transaction_isolation']

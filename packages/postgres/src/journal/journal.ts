@@ -26,7 +26,7 @@ export interface BranchStart {
  * operation ended the transaction, or changed the role, unnoticed.
  */
 export function beginBranch(
-  { role, isolation }: Pick<Connection, 'role' | 'isolation'>,
+  { role, isolation, hasTcpTimeout }: Pick<Connection, 'role' | 'isolation' | 'hasTcpTimeout'>,
   { lockTimeoutMs, silenceMs, readOnly }: BranchStart,
 ): readonly string[] {
   const tag = `'${role.replaceAll("'", "''")}'`
@@ -36,9 +36,25 @@ export function beginBranch(
     `begin isolation level ${isolation} ${readOnly ? 'read only' : 'read write'}`,
     `set local lock_timeout = ${lockTimeoutMs}`,
     ...(silenceMs === undefined ? [] : [`set local idle_in_transaction_session_timeout = ${silenceMs}`]),
+    ...(silenceMs !== undefined && hasTcpTimeout ? tcpTimeouts(silenceMs) : []),
     `set local verdict.branch = ${tag}`,
     // Between branches it is on. Inside one, that value shows that the application has asked for a read-only session.
     'set local default_transaction_read_only = off',
+  ]
+}
+
+const maxKeepAliveS = 32_767 // the limit of Linux
+
+/**
+ * A session is not idle while it receives a statement or sends a result, so only TCP can end it if the instance's host
+ * vanishes then (rule R7). The timeout is set for each branch, because it also ends the session of a live process that
+ * does not read its result. It applies only while a packet is unanswered, which the keepalive probes ensure.
+ */
+function tcpTimeouts(silenceMs: number): readonly string[] {
+  return [
+    `set local tcp_user_timeout = ${silenceMs}`,
+    `set local tcp_keepalives_idle = ${Math.min(maxKeepAliveS, Math.ceil(silenceMs / 2_000))}`,
+    'set local tcp_keepalives_interval = 1',
   ]
 }
 

@@ -112,13 +112,16 @@ export class PostgresSnapshot implements BranchSnapshot {
   async pin(): Promise<void> {
     const connection = this.#use()
     const { lockTimeoutMs } = this.#start
-    const { role } = connection
+    const { role, hasTcpTimeout } = connection
     const [position] = await Promise.all([
       // Some servers, such as Aurora, refuse this. The error then fails only the transaction that is rolled back next.
       attempt(connection.query<{ lsn: string }>({ text: 'select pg_current_wal_insert_lsn()::text as lsn' })),
       connection.script([
         'rollback',
-        ...beginBranch({ role, isolation: 'repeatable read' }, { lockTimeoutMs, silenceMs: undefined, readOnly: true }),
+        ...beginBranch(
+          { role, hasTcpTimeout, isolation: 'repeatable read' },
+          { lockTimeoutMs, silenceMs: undefined, readOnly: true },
+        ),
         'select', // the first query takes the snapshot
       ]),
     ]).catch(this.#explainTimeout)
