@@ -119,7 +119,7 @@ function databaseDays(prefix: string, layout: Layout): Days {
   }
 }
 
-export const lockDays: Days = {
+const days: Days = {
   'caller-killed': { ...instanceDown, mayLock: 5_000, begin: whileOpen(({ orders }) => kill(orders)) },
   'caller-vanishes': { ...untilBudget, begin: whileOpen((site) => vanish(site, site.orders)) },
   'service-killed-open': { ...untilBudget, begin: whileOpen(({ stock }) => kill(stock)) },
@@ -155,3 +155,8 @@ export const lockDays: Days = {
     end: restorePower,
   },
 }
+
+/** The breakpoint catches a branch at any rate, so a light load is enough. */
+const load = { pace: { perSecond: 2 } }
+
+export const lockDays: Days = Object.fromEntries(Object.entries(days).map(([name, day]) => [name, { ...day, load }]))
