@@ -11,7 +11,7 @@ export const httpMutants: readonly Mutant[] = [
     package: 'protocol',
     code: '  watchUndiciCopies(holdUndiciRequests)\n',
     replacement: '',
-    caughtBy: held('a request of a copy of undici that was loaded'),
+    caughtBy: held('a request of a copy of undici that was loaded before the start is held'),
   },
   {
     fault: 'C7: an empty list of callers accepts every caller, as a mocked service does',

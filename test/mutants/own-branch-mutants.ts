@@ -33,7 +33,11 @@ export const ownBranchMutants: readonly Mutant[] = [
     code: 'startups.set(modules, all)',
     replacement: '',
     caughtBy: [
-      { kind: 'test', file: 'test/processes/libraries/several-databases.test.ts', name: 'covers all databases' },
+      {
+        kind: 'test',
+        file: 'test/processes/libraries/several-databases.test.ts',
+        name: 'a transaction in onModuleInit covers all databases (0)',
+      },
     ],
   },
   {

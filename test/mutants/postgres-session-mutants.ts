@@ -26,7 +26,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a lowered branch loses an update after a sum',
     'if (!isLocked && rows[0]',
     'if (false && rows[0]',
-    'loses no update after a read that cannot lock',
+    'the option strict, on a pool at REPEATABLE READ > loses no update after a read that cannot lock: select sum(cents) from account',
   ),
   rule(
     'strict ignores an inner READ COMMITTED',
@@ -44,7 +44,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a statement commits after its query_timeout',
     'this.#shared.refuse(new BranchMisuseError(message), true)',
     '',
-    'gets the error of pg after query_timeout',
+    'a client that sets up its session > gets the error of pg after query_timeout, and the statement never commits',
   ),
   rule(
     "RESET ALL removes another client's tenant",
@@ -62,13 +62,13 @@ export const postgresSessionMutants: readonly Mutant[] = [
     "RESET ALL removes the operation's tenant",
     'this.#kept?.add(name)',
     'void 0',
-    'removes its settings with reset all',
+    'a client that sets up its session > removes its settings with reset all, and keeps those of the branch',
   ),
   rule(
     "a function's local setting lasts without a warning",
     'checkFunctionSettings(this.#connection, facts)',
     'undefined',
-    'lasts, and causes a warning',
+    "a local setting outside of inner transactions > lasts, and causes a warning: select enter('ann')",
   ),
   rule(
     'an inner transaction runs at a higher isolation level than it asks for',

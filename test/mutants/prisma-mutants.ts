@@ -71,14 +71,14 @@ export const prismaMutants: readonly Mutant[] = [
     package: 'postgres',
     code: '? checkSignature() : prepare()',
     replacement: '? checkSignature() : checkSignature()',
-    caughtBy: [prisma8('connects in onModuleInit')],
+    caughtBy: [prisma8('a client that connects in onModuleInit of NestJS joins a transaction there')],
   },
   {
     fault: 'a transaction of Prisma 8 stays open after its timeout',
     package: 'postgres',
     code: 'acquireConnection.call(this).then(rollBackOnDestroy)',
     replacement: 'acquireConnection.call(this)',
-    caughtBy: [prisma8("a write after Prisma's timeout")],
+    caughtBy: [prisma8("on a pool > a write after Prisma's timeout commits or aborts with the transaction")],
   },
   {
     fault: 'a transaction inside one of Prisma 8 is accepted',

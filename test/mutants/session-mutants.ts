@@ -248,7 +248,9 @@ export const sessionMutants: readonly Mutant[] = [
     package: 'nestjs',
     code: 'warnInTransaction(name, args[0])',
     replacement: '',
-    caughtBy: [test('nestjs/messages', 'the messages of the callback are delivered')],
+    caughtBy: [
+      test('nestjs/messages', 'the messages of the callback are delivered, with one warning for each pattern'),
+    ],
   },
   {
     fault: 'VerdictModule ignores callers for a participant from defineParticipant',

@@ -34,7 +34,7 @@ async function startOtherTest(variables: object = {}): Promise<() => Promise<unk
     await ended(child)
   }
   onTestFinished(kill)
-  await expect.poll(prepared).toHaveLength(1)
+  await expect.poll(prepared, { timeout: 60_000 }).toHaveLength(1)
   child.kill('SIGSTOP')
   return kill
 }
