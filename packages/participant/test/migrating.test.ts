@@ -46,7 +46,7 @@ test('the sweep before a migration also lists branches that were prepared a mome
 
 test('the warning about a branch without an outcome precedes the migration, which may block the process', async () => {
   using warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  const migrate = vi.fn(() => warned.mock.calls.flat().join())
+  const migrate = vi.fn(() => warned.mock.calls.map(([warning]) => String(warning)).join())
   await starting(migrate)
   expect(migrate).toHaveReturnedWith(expect.stringContaining(`the prepared transaction ${id}`))
 })

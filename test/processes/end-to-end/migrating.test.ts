@@ -73,7 +73,10 @@ test.each(['an asynchronous', 'a synchronous'])('%s migration gets a table that 
   const migrate = () => {
     migrating.resolve()
     // On a slow machine the warning comes before the outcome.
-    const isLate = warned.mock.calls.flat().join().includes('its migration may be waiting')
+    const isLate = warned.mock.calls
+      .map(([warning]) => String(warning))
+      .join()
+      .includes('its migration may be waiting')
     return kind === 'a synchronous' && !isLate ? migrateSync(database.url) : query(database, alterTable)
   }
   resources.use(await payments.serve({ settings: { ...settings, sweepMs: 60_000 }, migrate }))
@@ -95,7 +98,9 @@ test.each(['running', 'down'])('a blocked migration names the prepared branch wh
     database: postgres({ connectionString: testDb.server.url, strict: true }),
     migrate: () => testDb.sql('alter table account add column name text'),
   })
-  await expect.poll(() => warned.mock.calls.flat().join()).toContain(`the prepared transaction ${note.id}`)
+  await expect
+    .poll(() => warned.mock.calls.map(([warning]) => String(warning)).join())
+    .toContain(`the prepared transaction ${note.id}`)
   await earlier.finish(note, 'aborted')
   await (await starting).stop()
 })

@@ -1,5 +1,6 @@
 // A worker with two databases. It sends `working`, and continues its work at its parent's next message.
 import { once } from 'node:events'
+import { Readable } from 'node:stream'
 import { createPool } from 'mysql2/promise'
 import pg from 'pg'
 import { PgBoss } from 'pg-boss'
@@ -39,7 +40,7 @@ else if (LISTENER === 'leads' || LISTENER === 'watches') {
   if (LISTENER === 'leads') await election.lead(lead).catch(() => undefined)
   else {
     const watch = await election.watch()
-    await Promise.all([Array.fromAsync(watch), awaitParent()])
+    await Promise.all([Readable.from(watch).toArray(), awaitParent()])
   }
 } else {
   const boss = await new PgBoss(SHOP_URL).start()

@@ -30,7 +30,8 @@ const urlOf = (server: Server, database: string): string => new URL(`/${database
 async function sql(url: string, text: string): Promise<unknown> {
   if (!isMysql(url)) return await query({ url }, text)
   const connection = await createConnection({ uri: url })
-  return (await connection.query(text).finally(() => connection.end()))[0]
+  await using _open = { [Symbol.asyncDispose]: () => connection.end() }
+  return (await connection.query(text))[0]
 }
 
 async function prepared(url: string, name: string): Promise<number> {
@@ -175,7 +176,9 @@ export function describeRecover<S extends Server>(
     const migrate = vi.fn(() => sql(url, 'alter table item add column name text'))
     const next = defineParticipant({ name: 'altered', resource: resourceAt(url), operations: { ping() {} } })
     const starting = next.serve({ servers: token('altered'), migrate })
-    await expect.poll(() => warned.mock.calls.flat().join()).toContain('its migration may be waiting')
+    await expect
+      .poll(() => warned.mock.calls.map(([warning]) => String(warning)).join())
+      .toContain('its migration may be waiting')
     await expect.poll(() => migrate).toHaveBeenCalled()
     vote.resolve()
     await (await starting).stop()

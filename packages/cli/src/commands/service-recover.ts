@@ -19,6 +19,7 @@ export interface RecoverOptions extends GroupOptions {
 export async function recover(context: CommandContext, name: string, options: RecoverOptions): Promise<void> {
   const participant = participantName(typedName(name))
   const resource = await resourceOf(options)
+  await using _started = { [Symbol.asyncDispose]: () => resource.stop() }
   const result = await withGroup(context, options, async ({ world, subjects }, group) => {
     const ownSubject = subjects.standingInstance(participant, makeToken<InstanceId>(world.random.bytes(12)))
     world.bus.subscribe(ownSubject, () => {}, { onRefused() {} })
@@ -31,7 +32,7 @@ export async function recover(context: CommandContext, name: string, options: Re
     const ports = { participant, resource, world, group, namespace: namespace(options.namespace) }
     const branches = await recoverBranches({ ...ports, waitMs: options.wait * 1_000 }, facts)
     return { group, participant, store: facts.store?.text, branches }
-  }).finally(() => resource.stop())
+  })
   print(context, options.json, result, ({ store, branches }) => {
     const heading = `Found ${count(branches.length, 'prepared transaction')} of ${participant} in ${store}.\n`
     return heading + branches.map(describeBranch).join('')

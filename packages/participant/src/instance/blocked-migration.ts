@@ -13,7 +13,7 @@ const pollMs = 200
  */
 export async function watchMigration(
   participant: string,
-  clock: Clock,
+  clock: Pick<Clock, 'after'>,
   migrate: () => unknown,
   findPrepared: (minAgeMs: number) => Promise<readonly HeldRow[]>,
 ): Promise<void> {
