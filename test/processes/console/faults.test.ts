@@ -119,7 +119,7 @@ const faults: readonly Fault[] = [
       shop.rush('counters')
     },
     problem: /have failed in counters \(lock-timeout\)/,
-    action: /holds the lock in the database of counters, and end it/,
+    action: /holder of the lock in the database of counters.*Never end a prepared transaction.*end that session/,
     repair: () =>
       query(
         shop.serverOf('counters'),

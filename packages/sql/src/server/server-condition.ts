@@ -31,7 +31,7 @@ export async function examineOn<Connection extends { end(): Promise<void> }>(
     const cure =
       error instanceof ResourceUnfitError
         ? 'The server is running, but is not suitable. Make the change that this message describes.'
-        : 'Fix the cause that this message names. If the database did not answer, check that it is running and reachable.'
+        : 'Fix the cause that this message names. Check that the server is running and reachable if it gave no answer.'
     return { findings: [{ severity: 'error', what: reasonOf(error).message, cure }] }
   } finally {
     await connection?.end()
