@@ -27,7 +27,8 @@ export const degradedDays: Days = {
   },
   'leader-loses-large-packets': {
     ...lossy,
-    statusSays: /network of the server c\S* (may drop large|seems to lose) packets/,
+    // If the others have elected a new leader, status reports the links of c as broken, and names the MTU as a cause.
+    statusSays: /(network of the server c|and c cannot reach each other).* MTU/,
     load: { kinds: ['route', 'large-route'], pace: { perSecond: 5 } },
     begin: ({ network, c }) => network.loseLargePackets(c),
   },
