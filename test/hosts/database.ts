@@ -124,7 +124,8 @@ async function mysqlOn(host: Host, folder: string, kind: MysqlKind): Promise<Dat
     kill: () => server.kill(),
     restart: () => server.restart(),
     async [Symbol.asyncDispose]() {
-      await pool.end().finally(() => server.stop())
+      await Promise.allSettled([pool.end()])
+      await server.stop()
     },
   }
 }

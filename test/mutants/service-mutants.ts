@@ -26,7 +26,7 @@ export const serviceMutants: readonly Mutant[] = [
       {
         kind: 'test',
         file: 'test/processes/mistakes/interrupted-test.test.ts',
-        name: 'rolls back the branch of a killed test',
+        name: 'startService rolls back the branch of a killed test, and leaves those of a running test and of a real group',
       },
     ],
   },
