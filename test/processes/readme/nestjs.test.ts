@@ -44,5 +44,6 @@ test('the services of the NestJS guide sell what is in stock, and keep no order 
 test('the programs of the NestJS guide and of its example have no type errors', async () => {
   using folder = newProject()
   cpSync(join(root, 'examples/nestjs/services'), join(folder.path, 'example'), { recursive: true })
+  symlinkSync(join(root, 'examples/nestjs/node_modules'), join(folder.path, 'example/node_modules'))
   expect(await typeErrorsIn(folder.path, ['*/*.ts', 'example/*/*.ts'])).toEqual([])
 })
