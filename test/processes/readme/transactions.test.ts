@@ -25,7 +25,7 @@ test.each([
   ['transactions', 'stock'],
   ['transactions', 'orders'],
   ['transactions', 'inventory'],
-  ['errors-and-retries', 'refused'],
+  ['typed-operations', 'refused'],
   ['isolation', 'concurrent'],
 ])('the guide %s shows the program %s that is type-checked and run here', (guide, name) => {
   expect(page(`guides/${guide}`)).toContain(`\`\`\`ts\n// ${name}.ts\n${readFileSync(program(name), 'utf8')}\`\`\``)
