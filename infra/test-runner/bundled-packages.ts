@@ -85,9 +85,11 @@ function exportedSources(): string[] {
   const manifests = globSync(['package.json', 'packages/*/package.json'], { cwd: root })
   const sources = manifests.flatMap((manifest) => {
     const { exports = {} } = JSON.parse(readFileSync(join(root, manifest), 'utf8')) as {
-      readonly exports?: Readonly<Record<string, { readonly [condition]?: string }>>
+      readonly exports?: Readonly<Record<string, string | { readonly [condition]: string }>>
     }
-    return Object.values(exports).flatMap(({ [condition]: file }) => (file ? join(root, dirname(manifest), file) : []))
+    return Object.values(exports)
+      .map((target) => join(root, dirname(manifest), typeof target === 'string' ? target : target[condition]))
+      .filter((file) => file.endsWith('.ts'))
   })
   return [...new Set(sources)]
 }

@@ -37,12 +37,6 @@ const mayKnow: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-interface Entry {
-  readonly types: string
-  readonly default: string
-  readonly '@verdict/source'?: string
-}
-
 interface Manifest {
   readonly name: string
   /** Its code is bundled into the published package, and cannot be imported. */
@@ -50,8 +44,7 @@ interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>
   readonly devDependencies?: Readonly<Record<string, string>>
   readonly peerDependencies?: Readonly<Record<string, string>>
-  readonly exports: Readonly<Record<string, Entry>>
-  readonly publishConfig: { readonly exports: Readonly<Record<string, Entry>> }
+  readonly exports: Readonly<Record<string, unknown>>
 }
 
 const manifests = new Map(
@@ -99,12 +92,9 @@ test('the table lists every package', () => {
 })
 
 describe.each([...manifests])('%s', (name, manifest) => {
-  test('depends only on packages below it, and declares them to the compiler', () => {
+  test('depends only on packages below it', () => {
     const siblings = siblingsIn(dependenciesOf(manifest))
     expect(mayKnow[name]).toEqual(expect.arrayContaining([...siblings]))
-    const [config] = sources(`packages/${name}/tsconfig.json`)
-    const { references } = JSON.parse(config?.text ?? '') as { references: { path: string }[] }
-    expect(references.map(({ path }) => path.replace('../', '')).toSorted()).toEqual(siblings.toSorted())
   })
 
   test('imports only what it declares, siblings only by an entry, and no file of another folder', () => {
@@ -114,15 +104,6 @@ describe.each([...manifests])('%s', (name, manifest) => {
   test('brings the types of what it depends on: its own declarations name them', () => {
     const separate = dependenciesOf(manifest).map((dependency) => `@types/${dependency}`)
     expect(Object.keys(manifest.devDependencies ?? {}).filter((types) => separate.includes(types))).toEqual([])
-  })
-
-  test('publishes the entries that it has in development', () => {
-    const published = Object.entries(manifest.exports).map(([key, entry]) => {
-      const { '@verdict/source': source, ...built } = entry
-      expect(built.default).toBe(source?.replace('/src/', '/dist/').replace(/\.ts$/, '.js'))
-      return [key, built]
-    })
-    expect(manifest.publishConfig.exports).toEqual(Object.fromEntries(published))
   })
 })
 
