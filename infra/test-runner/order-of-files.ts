@@ -2,7 +2,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /** Files that compute for 10 to 60 seconds each, and wait for nothing. */
 const computing =
-  /(?:simulation\/histories|protocol\/(?:interactive|overlapping)|search\/search|attacks\/(?:crashes|trouble)|test\/floods)\.test\.ts$/
+  /(?:simulation\/histories|protocol\/(?:interactive|overlapping)|search\/search|attacks\/(?:crashes|trouble)|test\/floods)(?:\.integration)?\.test\.ts$/
 /** Parts whose tests mostly wait for servers or timeouts. */
 const waiting = ['conformance', 'released']
 /** One computing file is started for each so many files of those parts. */

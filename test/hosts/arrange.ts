@@ -17,8 +17,8 @@ export interface Positions {
 }
 
 /**
- * Makes a server the leader, and has all instances run. An instance that follows the leader keeps running from day to day. Any other is started again at its
- * first server, so that a day hits the same connections in every run.
+ * Makes a server the leader, and has all instances run. An instance that follows the leader keeps running from scenario to scenario. Any other is started again at its
+ * first server, so that a scenario hits the same connections in every run.
  */
 export async function arrange(site: Site, positions: Positions): Promise<void> {
   const leader = site.server(positions.leader)

@@ -1,11 +1,11 @@
-/** The checks of a day must be able to fail. */
+/** The checks of a scenario must be able to fail. */
 import { describe, expect, test } from 'vitest'
+import { expandFamilies, scenarioNamed } from './all-scenarios.ts'
 import { type Books, faultsOfBooks } from './books.ts'
-import { dayNamed, expandFamilies } from './calendar.ts'
 import { longestPauseMs } from './figures.ts'
 import { LockMeter } from './lock-meter.ts'
 import type { Order } from './order.ts'
-import { brokenConditions, brokenPromises, type DayReport } from './report.ts'
+import { brokenConditions, brokenPromises, type ScenarioReport } from './report.ts'
 import { until } from './until.ts'
 
 function order(id: number, endedMs: number, outcome = 'committed', stream = 'route'): Order {
@@ -61,8 +61,8 @@ test('the lock meter counts a lock that outlasts an outage of its database as on
   expect(meter.periods).toHaveLength(2)
 })
 
-describe('a day', () => {
-  const good: DayReport = {
+describe('a scenario', () => {
+  const good: ScenarioReport = {
     orders: [order(1, 3_000)],
     beganMs: 0,
     endedMs: 4_000,
@@ -79,10 +79,10 @@ describe('a day', () => {
     faultsOfHolders: [],
     faultsOfBooks: [],
   }
-  const problemsOf = (name: string, report: DayReport): string[] =>
-    [brokenConditions, brokenPromises].flatMap((check) => check(dayNamed(name), report))
+  const problemsOf = (name: string, report: ScenarioReport): string[] =>
+    [brokenConditions, brokenPromises].flatMap((check) => check(scenarioNamed(name), report))
 
-  test.each<[string, string, Partial<DayReport>]>([
+  test.each<[string, string, Partial<ScenarioReport>]>([
     ['a-b', 'commits paused', { orders: [order(1, 3_001)] }],
     ['a-b', 'stayed locked', { locks: { orders: [{ fromMs: 0, toMs: 5_001 }], stock: [] } }],
     ['postgres-down', '5.0 s after the repair', { locks: { orders: [], stock: [{ fromMs: 0, toMs: 41_001 }] } }],
@@ -112,7 +112,7 @@ describe('a day', () => {
 
   test('exists for each of the 27 single faults of a link, and for every other name of a family', () => {
     expect(new Set(expandFamilies(['each-link'])).size).toBe(27)
-    for (const name of expandFamilies(['all'])) expect(dayNamed(name)).toHaveProperty('begin')
-    expect(() => dayNamed('a-x')).toThrow('There is no day a-x.')
+    for (const name of expandFamilies(['all'])) expect(scenarioNamed(name)).toHaveProperty('begin')
+    expect(() => scenarioNamed('a-x')).toThrow('There is no scenario a-x.')
   })
 })

@@ -80,7 +80,7 @@ async function postgresOn(host: Host, folder: string, options: PostgresOptions =
     settings: { port: String(port), unix_socket_directories: sockets, dynamic_shared_memory_type: 'mmap' },
   })
   const pool = new pg.Pool({ host: sockets, port, user: 'postgres', database: 'postgres' })
-  pool.on('error', () => {}) // days kill the server
+  pool.on('error', () => {}) // scenarios kill the server
   const numbers = async (text: string): Promise<number[]> =>
     (await pool.query<{ n: unknown }>(text)).rows.map(({ n }) => Number(n))
   return {

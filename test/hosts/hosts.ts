@@ -1,39 +1,39 @@
-// `npm run hosts`: runs days on the test hosts, and prints a line for each.
+// `npm run hosts`: runs scenarios on the test hosts, and prints a line for each.
 import { loadavg } from 'node:os'
 import { join, resolve } from 'node:path'
 import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { natsProgram } from '../../infra/servers/nats.ts'
-import { dayNamed, expandFamilies, namedDays } from './calendar.ts'
+import { expandFamilies, namedScenarios, scenarioNamed } from './all-scenarios.ts'
 import { compareCosts, layoutOfPreviousRelease } from './costs.ts'
-import type { Day } from './day.ts'
 import { showDiagnoses } from './diagnoses.ts'
 import { brokenConditions, brokenPromises, summaryOf } from './report.ts'
-import { whyNoHosts, whyNotDay } from './requirements.ts'
-import { type RunOptions, runDay } from './run-day.ts'
+import { whyNoHosts, whyNotScenario } from './requirements.ts'
+import { type RunOptions, runScenario } from './run-scenario.ts'
 import { runSync } from './run-sync.ts'
+import type { Scenario } from './scenario.ts'
 import { Site, type SiteOptions } from './site.ts'
 import { measureSizing } from './sizing.ts'
 
 const usage = `Usage: npm run hosts -- DAY... [options]
 
-Runs the README's two services against real servers in network namespaces, and causes the fault of each day. It needs root.
+Runs the README's two services against real servers in network namespaces, and causes the fault of each scenario. It needs root.
 
-A day is a name from --list, or links between a, b, c (the leader), orders and stock: a-b is cut, a:b loses what a sends
-to b, and a-b,stock-c are two cuts. each-link, each-two-links, locks and all stand for several days.
+A scenario is a name from --list, or links between a, b, c (the leader), orders and stock: a-b is cut, a:b loses what a sends
+to b, and a-b,stock-c are two cuts. each-link, each-two-links, locks and all stand for several scenarios.
 
-  --list            prints the names of the days
+  --list            prints the names of the scenarios
   --show            prints verdict status, verdict doctor and /readyz at the end of each fault
   --hold SECONDS    how long a fault lasts at least (default: 6)
   --logs FOLDER     keeps the logs of the hosts, in a subfolder for each site
   --nats VERSION    2.9.10, 2.10.27 or 2.15 (default: the installed nats-server, or that of Debian)
-  --previous        runs the days with servers and services of the previous release
-  --share K/N       runs only the Kth of N equal parts of the days
-  --costs           runs no day, but compares idle CPU and throughput with the previous release
+  --previous        runs the scenarios with servers and services of the previous release
+  --share K/N       runs only the Kth of N equal parts of the scenarios
+  --costs           runs no scenario, but compares idle CPU and throughput with the previous release
   --rounds N        how often --costs measures each release (default: 4)
-  --sizing PROGRAM  runs no day, but measures the CPU time, memory and disk space of servers of this installed verdict`
+  --sizing PROGRAM  runs no scenario, but measures the CPU time, memory and disk space of servers of this installed verdict`
 
 const warmUpMs = 10_000
-/** Longer than any pause that a day allows. */
+/** Longer than any pause that a scenario allows. */
 const flowsWithinMs = 35_000
 
 function readArguments() {
@@ -61,13 +61,16 @@ function readArguments() {
     process.env['NATS_VERSION'] = values.nats
     natsProgram()
   }
-  const days = expandFamilies(positionals)
+  const scenarios = expandFamilies(positionals)
     .filter((_, index) => index % shares === share - 1)
-    .map((name): [string, Day] => {
-      const day = dayNamed(name)
-      return [name, values.previous ? { ...day, layout: { ...day.layout, ...layoutOfPreviousRelease } } : day]
+    .map((name): [string, Scenario] => {
+      const scenario = scenarioNamed(name)
+      return [
+        name,
+        values.previous ? { ...scenario, layout: { ...scenario.layout, ...layoutOfPreviousRelease } } : scenario,
+      ]
     })
-  return { ...values, days }
+  return { ...values, scenarios }
 }
 
 type Arguments = ReturnType<typeof readArguments>
@@ -76,8 +79,8 @@ function siteOptions({ logs }: Arguments, name: string): SiteOptions {
   return logs === undefined ? {} : { logs: join(resolve(process.env['INIT_CWD'] ?? '', logs), name) }
 }
 
-/** Runs the days, and returns whether none failed. Consecutive days of one layout share a site, until one of them fails. */
-async function runDays(args: Arguments): Promise<boolean> {
+/** Runs the scenarios, and returns whether none failed. Consecutive scenarios of one layout share a site, until one of them fails. */
+async function runScenarios(args: Arguments): Promise<boolean> {
   const options: RunOptions = {
     lastsMs: 1_000 * Number(args.hold),
     warmUpMs,
@@ -86,8 +89,8 @@ async function runDays(args: Arguments): Promise<boolean> {
   }
   const counts = { passed: 0, failed: 0, skipped: 0 }
   let site: Site | undefined
-  for (const [index, [name, day]] of args.days.entries()) {
-    const whyNot = whyNotDay(day)
+  for (const [index, [name, scenario]] of args.scenarios.entries()) {
+    const whyNot = whyNotScenario(scenario)
     if (whyNot !== undefined) {
       console.log(`skipped ${name}: ${whyNot}`)
       counts.skipped += 1
@@ -96,11 +99,11 @@ async function runDays(args: Arguments): Promise<boolean> {
     let summary = 'did not finish'
     let problems: string[]
     try {
-      site ??= await Site.start(day.layout, siteOptions(args, name))
-      site.network.log('days', name)
-      const report = await runDay(site, day, options)
-      summary = summaryOf(day, report)
-      problems = [...brokenConditions(day, report), ...brokenPromises(day, report)]
+      site ??= await Site.start(scenario.layout, siteOptions(args, name))
+      site.network.log('scenarios', name)
+      const report = await runScenario(site, scenario, options)
+      summary = summaryOf(scenario, report)
+      problems = [...brokenConditions(scenario, report), ...brokenPromises(scenario, report)]
     } catch (error) {
       problems = [messageOf(error)]
     }
@@ -108,10 +111,12 @@ async function runDays(args: Arguments): Promise<boolean> {
     counts[hasPassed ? 'passed' : 'failed'] += 1
     console.log(`${hasPassed ? 'ok     ' : 'FAILED '} ${name}: ${summary}; load ${loadavg()[0]?.toFixed(1)}`)
     for (const problem of problems) console.log(`          ${problem}`)
-    const next = args.days[index + 1]?.[1]
+    const next = args.scenarios[index + 1]?.[1]
     const suitsNext =
-      next !== undefined && isDeepStrictEqual(next.layout ?? {}, day.layout ?? {}) && whyNotDay(next) === undefined
-    if (hasPassed && !day.changesSite && suitsNext) continue
+      next !== undefined &&
+      isDeepStrictEqual(next.layout ?? {}, scenario.layout ?? {}) &&
+      whyNotScenario(next) === undefined
+    if (hasPassed && !scenario.changesSite && suitsNext) continue
     await site?.[Symbol.asyncDispose]()
     site = undefined
   }
@@ -124,15 +129,15 @@ function messageOf(error: unknown): string {
 }
 
 async function main(args: Arguments): Promise<void> {
-  if (args.list) return console.log(Object.keys(namedDays).join('\n'))
-  if (args.help || (args.days.length === 0 && !args.costs && !args.sizing)) return console.log(usage)
-  const whyNot = whyNoHosts() ?? (args.costs ? whyNotDay({ layout: layoutOfPreviousRelease }) : undefined)
-  if (whyNot !== undefined) return console.log(`${whyNot}\n0 passed, 0 failed, ${args.days.length || 1} skipped`)
+  if (args.list) return console.log(Object.keys(namedScenarios).join('\n'))
+  if (args.help || (args.scenarios.length === 0 && !args.costs && !args.sizing)) return console.log(usage)
+  const whyNot = whyNoHosts() ?? (args.costs ? whyNotScenario({ layout: layoutOfPreviousRelease }) : undefined)
+  if (whyNot !== undefined) return console.log(`${whyNot}\n0 passed, 0 failed, ${args.scenarios.length || 1} skipped`)
   console.log(runSync([natsProgram(), '--version']).trim())
   if (args.costs) await compareCosts(Number(args.rounds), siteOptions(args, 'costs'))
   else if (args.sizing)
     await measureSizing(resolve(process.env['INIT_CWD'] ?? '', args.sizing), siteOptions(args, 'sizing'))
-  else if (!(await runDays(args))) process.exitCode = 1
+  else if (!(await runScenarios(args))) process.exitCode = 1
 }
 
 try {

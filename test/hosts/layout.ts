@@ -1,4 +1,4 @@
-import { commits, previousVersion, type ReleasedVersion } from '../processes/upgrade/released-sources.ts'
+import { commits, previousVersion, type ReleasedVersion } from '../compatibility/data/released-sources.ts'
 import type { MysqlKind } from './database.ts'
 
 export type ServerName = 'a' | 'b' | 'c' | 'd' | 'e'

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startOptions } from '../../infra/servers/process.ts'
-import { checkOutSources } from '../processes/upgrade/released-sources.ts'
+import { checkOutSources } from '../compatibility/data/released-sources.ts'
 import type { Environment } from './program.ts'
 import type { Command } from './run-sync.ts'
 

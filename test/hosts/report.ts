@@ -1,8 +1,8 @@
-import { type Day, promisedPauseMs } from './day.ts'
 import { longestLockMs, longestPauseMs, seconds, slowMs, slowShare } from './figures.ts'
 import type { ServiceName } from './instance.ts'
 import type { LockPeriod } from './lock-meter.ts'
 import { isCommitted, type Order } from './order.ts'
+import { promisedPauseMs, type Scenario } from './scenario.ts'
 
 const shownHolders = 3
 /** A transaction that was caught by a pause may still have to wait for a message to be sent again. */
@@ -10,8 +10,8 @@ const resendMs = 2_000
 /** After a long fault, TCP and the reconnections have backed off. */
 const reconnectMs = 15_000
 
-/** What happened on a day. Times are those of `Date.now()`. */
-export interface DayReport {
+/** What happened on a scenario. Times are those of `Date.now()`. */
+export interface ScenarioReport {
   /** The orders that ended after the fault began. */
   readonly orders: readonly Order[]
   readonly beganMs: number
@@ -21,7 +21,7 @@ export interface DayReport {
   /** When the repair was complete, for example because the database accepted connections again. */
   readonly repairedMs: number
   readonly locks: Readonly<Record<ServiceName, readonly LockPeriod[]>>
-  /** The output of `verdict status`, on a day that checks it. */
+  /** The output of `verdict status`, on a scenario that checks it. */
   readonly status: string
   /** Whether commits flowed while the fault lasted. */
   readonly flowed: boolean
@@ -38,20 +38,21 @@ export interface DayReport {
 }
 
 /** The broken rules that hold however slow the machine is. */
-export function brokenConditions(day: Day, report: DayReport): string[] {
+export function brokenConditions(scenario: Scenario, report: ScenarioReport): string[] {
   const broken = [...report.faultsOfBooks, ...report.remainingFaults.map((fault) => `after the repair, ${fault}`)]
   if (report.repeatedRuns > 0) broken.push(`routes or operations that ran twice at an instance: ${report.repeatedRuns}`)
-  if (!report.flowed && day.mayPause !== 'until repaired') broken.push('commits did not resume while the fault lasted')
+  if (!report.flowed && scenario.mayPause !== 'until repaired')
+    broken.push('commits did not resume while the fault lasted')
   return broken
 }
 
 /** The broken rules that hold only on a machine that is not overloaded. */
-export function brokenPromises(day: Day, report: DayReport): string[] {
-  const { mayPause = promisedPauseMs, failsNoOrder, replacesNoConnection } = day
+export function brokenPromises(scenario: Scenario, report: ScenarioReport): string[] {
+  const { mayPause = promisedPauseMs, failsNoOrder, replacesNoConnection } = scenario
   const { orders, beganMs, endedMs, replacedConnections, faultsOfHolders } = report
-  const broken = [...brokenLockLimit(day, report), ...(day.isOverloaded ? faultsOfRefusals(orders) : [])]
-  if (day.statusSays?.test(report.status) === false)
-    broken.push(`verdict status does not match ${day.statusSays}:\n${report.status}`)
+  const broken = [...brokenLockLimit(scenario, report), ...(scenario.isOverloaded ? faultsOfRefusals(orders) : [])]
+  if (scenario.statusSays?.test(report.status) === false)
+    broken.push(`verdict status does not match ${scenario.statusSays}:\n${report.status}`)
   if (mayPause !== 'until repaired' && longestPauseMs(orders, beganMs, endedMs) > mayPause)
     broken.push(`commits paused for more than ${seconds(mayPause)}`)
   const failed = orders.find((order) => !isCommitted(order))
@@ -64,12 +65,12 @@ export function brokenPromises(day: Day, report: DayReport): string[] {
   return broken
 }
 
-function lockLimitOf({ mayLock, mayPause = promisedPauseMs }: Day): NonNullable<Day['mayLock']> {
+function lockLimitOf({ mayLock, mayPause = promisedPauseMs }: Scenario): NonNullable<Scenario['mayLock']> {
   return mayLock ?? (mayPause === 'until repaired' ? { afterRepairMs: reconnectMs } : mayPause + resendMs)
 }
 
-function brokenLockLimit(day: Day, { locks, repairedMs }: DayReport): string[] {
-  const limit = lockLimitOf(day)
+function brokenLockLimit(scenario: Scenario, { locks, repairedMs }: ScenarioReport): string[] {
+  const limit = lockLimitOf(scenario)
   const periods = [...locks.orders, ...locks.stock]
   if (typeof limit === 'number')
     return longestLockMs(periods) > limit ? [`rows stayed locked for more than ${seconds(limit)}`] : []
@@ -83,15 +84,18 @@ function faultsOfRefusals(orders: readonly Order[]): string[] {
   return orders.some(({ code }) => code === 'overloaded') ? [] : ['no order was refused as overload']
 }
 
-function describeLocks(day: Day, { locks: { orders, stock }, repairBeganMs, repairedMs }: DayReport): string {
+function describeLocks(
+  scenario: Scenario,
+  { locks: { orders, stock }, repairBeganMs, repairedMs }: ScenarioReport,
+): string {
   const longest = `rows locked for ${seconds(longestLockMs(orders))} at orders and ${seconds(longestLockMs(stock))} at stock`
-  if (typeof lockLimitOf(day) === 'number') return longest
+  if (typeof lockLimitOf(scenario) === 'number') return longest
   const [ofOrders, ofStock] = [orders, stock].map((periods) => seconds(longestLockMs(periods, repairBeganMs)))
   return `${longest} (${ofOrders} and ${ofStock} after the start of the repair, which took ${seconds(repairedMs - repairBeganMs)})`
 }
 
-/** The figures of a day, in one line. */
-export function summaryOf(day: Day, report: DayReport): string {
+/** The figures of a scenario, in one line. */
+export function summaryOf(scenario: Scenario, report: ScenarioReport): string {
   const { orders, beganMs, endedMs } = report
   const failed = orders.filter((order) => !isCommitted(order))
   const causes = [...Map.groupBy(failed, ({ code, outcome }) => code ?? outcome)].map(
@@ -99,14 +103,14 @@ export function summaryOf(day: Day, report: DayReport): string {
   )
   const parts = [
     `longest pause ${seconds(longestPauseMs(orders, beganMs, endedMs))}`,
-    describeLocks(day, report),
+    describeLocks(scenario, report),
     `${failed.length} of ${orders.length} orders failed${causes.join('')}`,
   ]
-  if (day.countsSlowOrders && day.lastsMs !== undefined) {
-    const all = slowShare(orders, beganMs, beganMs + day.lastsMs)
-    const late = slowShare(orders, beganMs + promisedPauseMs, beganMs + day.lastsMs)
+  if (scenario.countsSlowOrders && scenario.lastsMs !== undefined) {
+    const all = slowShare(orders, beganMs, beganMs + scenario.lastsMs)
+    const late = slowShare(orders, beganMs + promisedPauseMs, beganMs + scenario.lastsMs)
     parts.push(
-      `in the first ${seconds(day.lastsMs)}, ${all} took over ${seconds(slowMs)} (${late} sent after ${seconds(promisedPauseMs)})`,
+      `in the first ${seconds(scenario.lastsMs)}, ${all} took over ${seconds(slowMs)} (${late} sent after ${seconds(promisedPauseMs)})`,
     )
   }
   if (report.remainingFaults.length === 0) parts.push(`whole again ${seconds(report.recoveryMs)} after the repair`)

@@ -4,11 +4,11 @@ import { whyNoNatsServer } from '../../infra/servers/nats.ts'
 import { type NetworkTool, networkTool } from '../../infra/servers/network-tools.ts'
 import { postgresPrograms } from '../../infra/servers/postgres.ts'
 import { installedProgram } from '../../infra/servers/programs.ts'
-import { hasCommit } from '../processes/upgrade/released-sources.ts'
+import { hasCommit } from '../compatibility/data/released-sources.ts'
 import { programsOf } from './database.ts'
-import type { Day } from './day.ts'
 import { previousCommitOf, usesPreviousRelease } from './layout.ts'
 import { runSync } from './run-sync.ts'
+import type { Scenario } from './scenario.ts'
 
 /** Returns a message that explains why this machine cannot run the test hosts, or undefined if it can. It may download programs. */
 export function whyNoHosts(): string | undefined {
@@ -26,8 +26,8 @@ export function whyNoHosts(): string | undefined {
   )
 }
 
-/** Returns a message that explains why a machine with test hosts cannot run this day, or undefined if it can. */
-export function whyNotDay({ layout = {}, tools = [] }: Pick<Day, 'layout' | 'tools'>): string | undefined {
+/** Returns a message that explains why a machine with test hosts cannot run this scenario, or undefined if it can. */
+export function whyNotScenario({ layout = {}, tools = [] }: Pick<Scenario, 'layout' | 'tools'>): string | undefined {
   const previousCommit = previousCommitOf(layout)
   if (usesPreviousRelease(layout) && !hasCommit(previousCommit))
     return `This clone lacks the commit ${previousCommit} of the previous release.`

@@ -1,7 +1,7 @@
-import type { Mutant } from './mutant.ts'
+import { inFile, type Mutant } from './mutant.ts'
 
 const caught = (file: string, name: string): Mutant['caughtBy'] => [
-  { kind: 'test', file: `packages/testing/test/chains/${file}.test.ts`, name },
+  inFile(`packages/testing/test/chains/${file}`, name),
 ]
 
 /** The rules C4 to C7 of call chains, and those of `callers`, `around` and `verdict.join`. */

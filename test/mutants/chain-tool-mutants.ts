@@ -1,6 +1,5 @@
-import { type Catcher, type Mutant, test } from './mutant.ts'
+import { inFile, type Mutant, test } from './mutant.ts'
 
-const inFile = (file: string, name: string): Catcher => ({ kind: 'test', file: `${file}.test.ts`, name })
 const kit = (name: string) => inFile('packages/testing/test/crash-kit/delegated-calls', name)
 const traced = (name: string) => inFile('test/processes/telemetry/chain', name)
 

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { fastStart } from '../../infra/servers/fast-start.ts'
 import { compiledSources } from '../../infra/servers/process.ts'
-import { needsTransform } from '../../infra/test-runner/quick-tests.ts'
+import { needsTransform } from '../../infra/test-runner/isolation.ts'
 import { type Mutant, takeOut } from './mutant.ts'
 import { type TestRequest, type TestRun, VitestProcess } from './vitest-process.ts'
 

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 import { biases } from '../simulation/biases.ts'
@@ -35,10 +35,17 @@ export interface Mutant {
   readonly caughtBy: readonly Catcher[]
 }
 
+/** A test, by the path of its file without the ending that names its set, and the end of its own name. */
+export function inFile(path: string, name: string): Catcher {
+  const files = [`${path}.test.ts`, `${path}.integration.test.ts`, `${path}.slow.test.ts`] as const
+  const file = files.find((candidate) => existsSync(join(import.meta.dirname, '..', '..', candidate))) ?? files[0]
+  return { kind: 'test', file, name }
+}
+
 /** A test of a package, by package and name of its file, without `.test.ts`, and the end of its own name. */
 export function test(file: string, name: string): Catcher {
   const [home = '', ...path] = file.split('/')
-  return { kind: 'test', file: `packages/${home}/test/${path.join('/')}.test.ts`, name }
+  return inFile(`packages/${home}/test/${path.join('/')}`, name)
 }
 
 /** An attack on the whole system, by the name of its file and the end of its own name. */
@@ -48,7 +55,7 @@ export function attack(file: string, name: string): Catcher {
 
 /** What the contract with a store asks of one. */
 export function conformance(store: string, title: string): Catcher {
-  return { kind: 'test', file: `packages/testing/test/conformance/${store}.test.ts`, name: title }
+  return inFile(`packages/testing/test/conformance/${store}`, title)
 }
 
 /** Histories of the whole system that have something all the time. */

@@ -4,7 +4,7 @@ function onMariaDb(name: string): readonly Catcher[] {
   return [
     {
       kind: 'test',
-      file: 'packages/mysql/test/branches.test.ts',
+      file: 'packages/mysql/test/branches.integration.test.ts',
       name: `on MariaDB > queues of deferred calls > ${name}`,
     },
   ]

@@ -24,7 +24,7 @@ export const ownBranchMutants: readonly Mutant[] = [
     code: '=> service.closeClient?.()',
     replacement: '=> service.stop()',
     caughtBy: [
-      { kind: 'test', file: 'test/processes/releases/worker.test.ts', name: 'can use a second database after SIGTERM' },
+      { kind: 'test', file: 'test/processes/rollouts/worker.test.ts', name: 'can use a second database after SIGTERM' },
     ],
   },
   {

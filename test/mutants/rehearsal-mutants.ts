@@ -2,10 +2,10 @@ import { type Mutant, test } from './mutant.ts'
 
 const rehearsal = (name: string): Mutant['caughtBy'] => [test('testing/rehearsal', name)]
 const withDatabases = (name: string): Mutant['caughtBy'] => [
-  { kind: 'test', file: 'test/processes/rehearsal/faults.test.ts', name },
+  { kind: 'test', file: 'test/processes/rehearsal/faults.slow.test.ts', name },
 ]
 const withWrappers = (name: string): Mutant['caughtBy'] => [
-  { kind: 'test', file: 'test/processes/rehearsal/wrapped-pools.test.ts', name },
+  { kind: 'test', file: 'test/processes/rehearsal/wrapped-pools.slow.test.ts', name },
 ]
 const allScenes = rehearsal('the scenes commit and abort a transaction that the log decides')
 

@@ -1,10 +1,6 @@
-import { attack, type Catcher, type Mutant, test } from './mutant.ts'
+import { attack, type Catcher, inFile, type Mutant, test } from './mutant.ts'
 
-const processes = (file: string, name: string): Catcher => ({
-  kind: 'test',
-  file: `test/processes/releases/${file}.test.ts`,
-  name,
-})
+const processes = (file: string, name: string): Catcher => inFile(`test/processes/rollouts/${file}`, name)
 const paused = attack('pauses', 'a paused instance takes no call, one-shot, deferred call or schedule until it resumes')
 const ownTransactions = test(
   'service/start-service',

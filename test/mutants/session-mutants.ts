@@ -7,7 +7,7 @@ function shared(server: 'PostgreSQL' | 'MariaDB', name: string): readonly Catche
 
 /** A test of routes in a real database. */
 function routes(name: string): readonly Catcher[] {
-  return [{ kind: 'test', file: 'test/processes/libraries/routes.test.ts', name: `on postgres > ${name}` }]
+  return [{ kind: 'test', file: 'test/processes/libraries/routes.slow.test.ts', name: `on postgres > ${name}` }]
 }
 
 /** The rules that make the one connection of a branch behave like a pool. */

@@ -165,13 +165,13 @@ export const snapshotMutants: readonly Mutant[] = [
     '',
     {
       kind: 'test',
-      file: 'test/processes/snapshots/backup.test.ts',
+      file: 'test/processes/snapshots/backup.slow.test.ts',
       name: 'fails if a migration precedes the dump: truncate mailed',
     },
   ),
   mutant('mysql', 'a snapshot misses a changed table on MySQL', 'this.#partitions.noteStatement(text)', '', {
     kind: 'test',
-    file: 'test/processes/snapshots/mysql.test.ts',
+    file: 'test/processes/snapshots/mysql.slow.test.ts',
     name: 'a snapshot notices a table that was reduced, but only if it reads that table',
   }),
   mutant(

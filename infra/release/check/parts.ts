@@ -4,7 +4,7 @@ import { serverNames } from '../../../test/processes/differential/database.ts'
 import { diagnoses } from '../../../test/processes/differential/releases/regressions.ts'
 import { biases } from '../../../test/simulation/biases.ts'
 import type { Overrides } from '../../../test/simulation/history-config.ts'
-import { slowTests } from '../../test-runner/slow-tests.ts'
+import { testFiles } from '../../test-runner/test-sets.ts'
 import { type Counts, countChaos, countLockedWrites, countPrograms, countRuns, countTests } from './results.ts'
 
 /** A script of package.json. */
@@ -46,7 +46,7 @@ function testMode(name: string, mode: string, files: () => readonly string[], en
 
 /** The test files of `npm test`, or the slow ones, whose path or text matches. */
 function testsMatching(pattern: RegExp, isSlow = false): string[] {
-  const slow = slowTests()
+  const slow = testFiles('slow')
   return globSync(['packages/*/test/**/*.test.ts', 'test/processes/*/*.test.ts']).filter(
     (file) => slow.includes(file) === isSlow && pattern.test(`${file}\n${readFileSync(file, 'utf8')}`),
   )
@@ -123,11 +123,11 @@ function seededTest(file: string, variable: string): (from: number, seeds: numbe
 /** The parts of the release check. Paths are relative to the root of the repository, where npm runs scripts. */
 export const parts: readonly Part[] = [
   ...['npm', 'pnpm'].map((installer) => tests(`previous-${installer}`, 'test:previous', () => [installer])),
-  ...testShares('versions', versionShares, () => globSync('test/versions/**/*.test.ts')),
+  ...testShares('versions', versionShares, () => globSync('test/compatibility/dependencies/**/*.test.ts')),
   testMode('image', 'image', () => []),
-  ...testShares('slow', slowShares, () => slowTests().filter((file) => slowFolderOf(file) === undefined)),
+  ...testShares('slow', slowShares, () => testFiles('slow').filter((file) => slowFolderOf(file) === undefined)),
   ...slowFolders.map((folder) =>
-    testMode(folder, 'slow', () => slowTests().filter((file) => slowFolderOf(file) === folder)),
+    testMode(folder, 'slow', () => testFiles('slow').filter((file) => slowFolderOf(file) === folder)),
   ),
   ...natsVersions.flatMap((version) => [
     tests(`nats-${version}`, 'test', () => testsMatching(dependsOnNats), { NATS_VERSION: version }),

@@ -2,7 +2,7 @@ import { type Context, INVALID_SPAN_CONTEXT, ROOT_CONTEXT } from '@opentelemetry
 import { afterEach, expect, test, vi } from 'vitest'
 import { context, logs, metrics, trace } from '../src/registered-api.ts'
 
-// test/versions has the same cases with real SDKs.
+// test/compatibility/dependencies has the same cases with real SDKs.
 
 /** Registers providers as version 1.3 of the API does. */
 const register = (providers: object) =>

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path'
 import { natsProgram } from '../../../infra/servers/nats.ts'
 import { condaForgeCommands, debianRootFolder } from '../../../infra/servers/programs.ts'
-import { deployed } from '../../processes/deploy/files.ts'
+import { deployed } from '../files/files.ts'
 import type { Buildah } from './buildah.ts'
 
 /** If the Dockerfile moves to another Node or Debian, its build fails until these follow. */

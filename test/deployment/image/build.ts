@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { pack } from '../../../infra/release/pack.ts'
 import type { Environment } from '../../hosts/program.ts'
 import type { Command } from '../../hosts/run-sync.ts'
-import { deployed } from '../../processes/deploy/files.ts'
+import { deployed } from '../files/files.ts'
 import { addNatsImage, addNodeImage } from './base-images.ts'
 import { Buildah } from './buildah.ts'
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { runSync } from '../../hosts/run-sync.ts'
-import { type ComposeService, compose, replicas } from '../../processes/deploy/files.ts'
+import { type ComposeService, compose, replicas } from '../files/files.ts'
 import type { Image } from './build.ts'
 import type { Mount } from './container.ts'
 import { type Platform, refuseOtherKeys, type Workload } from './platform.ts'

@@ -1,7 +1,7 @@
 import { chmodSync, chownSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Host } from '../../hosts/host.ts'
-import { type Container as ChartContainer, chart, environmentOf, type Probe } from '../../processes/deploy/chart.ts'
+import { type Container as ChartContainer, chart, environmentOf, type Probe } from '../files/chart.ts'
 import type { Mount } from './container.ts'
 import { type Platform, refuseOtherKeys } from './platform.ts'
 

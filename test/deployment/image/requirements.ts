@@ -1,6 +1,6 @@
 import { installedProgram } from '../../../infra/servers/programs.ts'
 import { whyNoHosts } from '../../hosts/requirements.ts'
-import { hasHelm } from '../../processes/deploy/chart.ts'
+import { hasHelm } from '../files/chart.ts'
 
 /** Returns a message that explains why this machine cannot build and run the image, or undefined if it can. It may download programs. */
 export function whyNoImage(): string | undefined {

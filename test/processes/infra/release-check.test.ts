@@ -19,7 +19,7 @@ import {
 } from '../../../infra/release/check/results.ts'
 import { runCommand } from '../../../infra/release/check/run-command.ts'
 import { resultsFolder, testedCommit } from '../../../infra/release/check/tested-commit.ts'
-import { slowTests } from '../../../infra/test-runner/slow-tests.ts'
+import { testFiles } from '../../../infra/test-runner/test-sets.ts'
 
 const good: Result = { state: 'passed', counts: { passed: 5, failed: 0, skipped: 2 }, commit: 'abc', minutes: 11.23 }
 const row = (result?: Result): Row => ({ name: 'part', unit: 'tests', result })
@@ -122,7 +122,7 @@ test('the parts run every slow test once, and every kind of history', () => {
     .flatMap(argsOf)
     .map(String)
     .filter((arg) => arg !== '--mode=slow')
-  expect(files.toSorted()).toEqual(slowTests().toSorted())
+  expect(files.toSorted()).toEqual(testFiles('slow').toSorted())
   const kinds = readFileSync('test/simulation/simulate.ts', 'utf8').match(/(?<=--with )\w+=1/g)
   expect(argsOf('simulate-')).toEqual(expect.arrayContaining(kinds ?? ['no kinds']))
 })

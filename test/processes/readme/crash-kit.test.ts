@@ -8,7 +8,7 @@ const page = readFileSync(join(root, 'docs/guides/testing.md'), 'utf8')
 
 test("the crash kit's example is the test of the shop's payments", () => {
   const shown = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, program]) => program)
-  expect(shown).toContain(readFileSync(join(root, 'services/payments/test/crash.test.ts'), 'utf8'))
+  expect(shown).toContain(readFileSync(join(root, 'services/payments/test/crash.slow.test.ts'), 'utf8'))
 })
 
 test('the finding that is shown is one that the kit makes', () => {

@@ -1,4 +1,4 @@
-// A user's tests for `node:test`, of which the last one fails. `node-test.test.ts` runs them.
+// A user's tests for `node:test`, of which the last one fails. `node-test.slow.test.ts` runs them.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { afterCommit } from '@verdict/client'

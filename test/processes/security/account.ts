@@ -2,7 +2,7 @@ import { type LmdbSession, lmdb } from '@verdict/lmdb'
 import { defineParticipant } from '@verdict/participant'
 import { z } from 'zod'
 
-// A service that stores accounts, for `renewal.test.ts`. It reads its whole configuration from the environment.
+// A service that stores accounts, for `renewal.slow.test.ts`. It reads its whole configuration from the environment.
 const { ACCOUNTS_NAME: name = '', ACCOUNTS_FOLDER: path = '' } = process.env
 
 const accounts = defineParticipant({

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { previousCommit } from '../../../../infra/release/previous/differences.ts'
-import { hasCommit } from '../../upgrade/released-sources.ts'
+import { hasCommit } from '../../../compatibility/data/released-sources.ts'
 import { compareWithReleases, starts } from './comparison.ts'
 import { releaseCommits, releases, unpackedRelease } from './packed.ts'
 import { Runner } from './runner.ts'

@@ -9,7 +9,7 @@ import { clientOn, declined, installed, useBank } from './bank.ts'
 import { add, loadPrisma8, type Prisma8 } from './prisma-8-client.ts'
 import { testPrisma8 } from './prisma-8-hazards.ts'
 
-// test/versions/prisma.test.ts runs the hazards at full size, on the newest version.
+// test/compatibility/dependencies/prisma.test.ts runs the hazards at full size, on the newest version.
 
 const bank = useBank()
 const kit = loadPrisma8()

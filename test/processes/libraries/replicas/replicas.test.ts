@@ -21,7 +21,7 @@ import {
 } from './libraries.ts'
 import { type Servers, useMariaDbReplica, usePostgresStandby } from './servers.ts'
 
-// test/versions/replicas.test.ts runs older versions of the libraries.
+// test/compatibility/dependencies/replicas.test.ts runs older versions of the libraries.
 
 const load = createRequire(import.meta.url)
 

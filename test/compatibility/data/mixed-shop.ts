@@ -1,0 +1,83 @@
+// The README's services and three servers as real processes on loopback, each of this version or of an earlier release.
+import { join } from 'node:path'
+import type { Receipt } from '@verdict/client'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
+import { Program } from '../../hosts/program.ts'
+import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
+import { Fleet, type StartOptions } from '../../processes/server/servers.ts'
+
+export type Version = 'old' | 'new'
+export const versions: readonly Version[] = ['old', 'new']
+
+/** Each version of stock has a name and a database of its own, so that an order can choose it. */
+type ServiceName = 'orders' | `stock-${Version}`
+
+export class MixedShop {
+  readonly fleet: Fleet
+  readonly services: Program[] = []
+  readonly #postgres: PostgresServer
+  readonly #end: AsyncDisposableStack
+  readonly #releases: Record<Version, Release>
+  readonly #tokens = new Map<ServiceName, string>()
+  readonly #ports = new Map<Version, string>()
+  #lastId = 0
+
+  /** Makes the databases and the tokens. No server or service runs until it is started. */
+  static async create(oldCommit: string, end: AsyncDisposableStack): Promise<MixedShop> {
+    const fleet = end.use(await Fleet.create('a', 'b', 'c'))
+    const shop = new MixedShop(fleet, end.use(await startPostgres()), oldCommit, end)
+    for (const name of ['orders', 'stock-old', 'stock-new'] as const) {
+      await query(shop.#postgres, `create database "${name}"`)
+      await query({ url: shop.urlOf(name) }, 'create table book (id int primary key)')
+      shop.#tokens.set(name, await fleet.token(name))
+    }
+    return shop
+  }
+
+  private constructor(fleet: Fleet, postgres: PostgresServer, oldCommit: string, end: AsyncDisposableStack) {
+    this.fleet = fleet
+    this.#postgres = postgres
+    this.#end = end
+    this.#releases = { old: checkOutPreviousRelease(join(fleet.folder, 'old'), oldCommit), new: currentRelease }
+  }
+
+  urlOf(name: ServiceName): string {
+    return this.#postgres.url.replace(/[^/]*$/, name)
+  }
+
+  /** The options that start a server of this version. */
+  serverOf(version: Version): StartOptions {
+    const { verdict, env } = this.#releases[version]
+    return { program: verdict.slice(1), environment: env }
+  }
+
+  async startStock(version: Version): Promise<void> {
+    const name = `stock-${version}` as const
+    await this.#start(name, version, 'loopback-stock', [name]).line(/^listening/)
+  }
+
+  async startOrders(version: Version): Promise<void> {
+    const line = await this.#start('orders', version, 'loopback-orders', ['stock-old', 'stock-new']).line(/^listening/)
+    this.#ports.set(version, line.replace('listening on ', ''))
+  }
+
+  /** Places an order, and returns its number and its receipt. @throws Error if it does not commit */
+  async order(orders: Version, stock: Version): Promise<{ readonly id: number; readonly receipt: Receipt }> {
+    this.#lastId += 1
+    const id = this.#lastId
+    const url = `http://127.0.0.1:${this.#ports.get(orders)}/orders/stock-${stock}/${id}`
+    const response = await fetch(url, { method: 'POST' })
+    if (!response.ok) throw new Error(`Order ${id} failed: ${await response.text()}`)
+    return { id, receipt: (await response.json()) as Receipt }
+  }
+
+  #start(name: ServiceName, version: Version, file: string, args: readonly string[]): Program {
+    const release = this.#releases[version]
+    const env = { ...release.env, DATABASE_URL: this.urlOf(name), VERDICT_NATS_URL: this.#tokens.get(name) ?? '' }
+    const program = new Program([...release.program(file), ...args], env)
+    this.services.push(program)
+    this.#end.defer(() => program.stop('SIGKILL'))
+    return program
+  }
+}

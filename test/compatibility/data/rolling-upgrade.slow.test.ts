@@ -1,0 +1,136 @@
+/** An installation that an earlier release has created is upgraded under load, rolled back, and upgraded again. No order may fail. */
+import { mkdtempDisposableSync, readdirSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { GroupStatus } from 'verdict/cli'
+import { expect, test } from 'vitest'
+import { startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { version } from '../../../packages/cli/src/version.ts'
+import { replicaEnvironment } from '../../../packages/cli/test/replica/replica.ts'
+import { type Environment, Program } from '../../hosts/program.ts'
+import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
+import { Fleet, type StartOptions } from '../../processes/server/servers.ts'
+import { BusyShop } from './busy-shop.ts'
+import { commits, hasCommit, versionsWithServers } from './released-sources.ts'
+
+const options = { timeout: 900_000 }
+
+/** Runs a command of a release, and returns its output. */
+async function verdict(release: Release, env: Environment, ...args: string[]): Promise<string> {
+  const program = new Program([...release.verdict, ...args], { ...release.env, ...env })
+  await program.closed
+  expect(await program.exited, program.lastLines).toBe(0)
+  return program.lines.join('\n')
+}
+
+async function expectReplicas(operator: Environment, expected: object): Promise<void> {
+  const status = async (): Promise<GroupStatus> =>
+    JSON.parse(await verdict(currentRelease, operator, 'status', '--json'))
+  await expect.poll(status).toMatchObject({ replicas: [expected, expected, expected] })
+}
+
+async function upgradeAndRollBack(shop: BusyShop, old: Release, replaceGroup: (release: Release) => Promise<void>) {
+  await shop.startLoad()
+  await replaceGroup(currentRelease)
+  await shop.replaceServices(currentRelease)
+  // The group goes back first, so that new services also run with old coordinators.
+  await replaceGroup(old)
+  await shop.replaceServices(old)
+  await replaceGroup(currentRelease)
+  await shop.replaceServices(currentRelease)
+}
+
+test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).each(versionsWithServers)(
+  'servers and services of %s are upgraded and rolled back with their volumes, tokens and backups',
+  options,
+  async (oldVersion) => {
+    await using end = new AsyncDisposableStack()
+    const fleet = end.use(await Fleet.create('a', 'b', 'c'))
+    const old = checkOutPreviousRelease(join(fleet.folder, 'old'), commits[oldVersion])
+    const backupsOf = (release: Release) => join(fleet.folder, release === old ? 'old-backups' : 'new-backups')
+    const serverOf = (release: Release): StartOptions => ({
+      program: release.verdict.slice(1),
+      environment: release.env,
+      args: ['--backups', backupsOf(release), '--backup-every', '0.1'],
+    })
+    const firstLine = (text: string) => text.split('\n')[0] ?? ''
+    fleet.secret = firstLine(await verdict(old, {}, 'secret'))
+    const peers = fleet.servers.map(({ name, port }) => `${name}=127.0.0.1:${port}`).join()
+    const token = (...args: string[]) =>
+      verdict(old, { VERDICT_SECRET: fleet.secret }, 'token', ...args, '--peers', peers).then(firstLine)
+    const operator = { VERDICT_NATS_URL: await token('ops', '--role', 'operator') }
+    const addresses = { orders: await token('orders', '--calls', 'stock'), stock: await token('stock') }
+    await fleet.start(serverOf(old))
+    await verdict(old, operator, 'setting', 'set', 'rate', '4711')
+    const identities = async () =>
+      (await Promise.all(fleet.servers.map((server) => server.status()))).map(({ group, replica }) => [group, replica])
+    const founded = await identities()
+    const shop = await BusyShop.start(old, { programs: 'loopback', addresses }, end)
+
+    await upgradeAndRollBack(shop, old, async (release) => {
+      for (const server of fleet.servers) {
+        expect(await server.stop()).toBe(0)
+        server.start(serverOf(release))
+        await fleet.ready()
+        await shop.expectOrders()
+      }
+      await expectReplicas(operator, { version: release === old ? oldVersion : version })
+      // A server that could not use its store would have joined again under a new id.
+      expect(await identities()).toEqual(founded)
+    })
+    await shop.audit()
+
+    for (const [writer, reader] of [
+      [currentRelease, old],
+      [old, currentRelease],
+    ] as const) {
+      await Promise.all(fleet.servers.map((server) => server.kill()))
+      for (const server of fleet.servers) server.wipe()
+      const saved = readdirSync(backupsOf(writer)).filter((name) => /-a-\d+T\d+Z$/.test(name))
+      // 0.5.0 can leave an incomplete backup when it stops, so its last one is not used.
+      const newest = writer === old && oldVersion === '0.5.0' ? -2 : -1
+      const from = join(backupsOf(writer), saved.toSorted().at(newest) ?? 'no backup')
+      const target = ['--folder', fleet.server('a').data, '--yes']
+      await verdict(reader, {}, 'group', 'restore', 'a', '--from', from, ...target)
+      await fleet.start({ ...serverOf(reader), args: [] })
+      expect(await verdict(reader, operator, 'setting', 'get', 'rate')).toContain('4711')
+    }
+  },
+)
+
+test.skipIf(!hasCommit(commits['0.4.0']))(
+  'replicas and services of 0.4.0 are upgraded and rolled back before the format is raised',
+  options,
+  async () => {
+    await using end = new AsyncDisposableStack()
+    const { path } = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-upgrade-')))
+    const { url } = end.use(await startNats())
+    const [operator, folder, names] = [{ VERDICT_NATS_URL: url }, join(path, 'group'), ['n1', 'n2', 'n3']]
+    const old = checkOutPreviousRelease(join(path, 'old'), commits['0.4.0'])
+    await verdict(old, operator, 'group', 'init', '--name', 'main', '--folder', folder, '--replicas', names.join())
+    const replicas = new Map<string, Program>()
+    async function restart(name: string, release: Release): Promise<void> {
+      await replicas.get(name)?.stop()
+      const env = { ...release.env, ...operator, ...replicaEnvironment(folder, name), VERDICT_HTTP_PORT: '0' }
+      const replica = new Program([...release.verdict, 'replica'], env)
+      end.defer(() => replica.stop('SIGKILL'))
+      replicas.set(name, replica)
+      const { address } = JSON.parse(await replica.line(/"msg":"serving"/))
+      await expect.poll(async () => (await fetch(`http://127.0.0.1:${address.port}/readyz`)).status).toBe(200)
+    }
+    await Promise.all(names.map((name) => restart(name, old)))
+    const shop = await BusyShop.start(old, { programs: 'parts', addresses: { orders: url, stock: url } }, end)
+
+    await upgradeAndRollBack(shop, old, async (release) => {
+      for (const name of names) {
+        await restart(name, release)
+        await shop.expectOrders()
+      }
+      await expectReplicas(operator, { version: release === old ? '0.4.0' : version, format: 3 })
+    })
+    await verdict(currentRelease, operator, 'group', 'upgrade')
+    await expectReplicas(operator, { format: 4 })
+    await shop.expectOrders()
+    await shop.audit()
+  },
+)

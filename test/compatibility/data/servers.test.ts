@@ -1,0 +1,83 @@
+// Starts today's `verdict server` on the recorded volumes of each release, with the secret and the tokens of that release.
+
+import { existsSync, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { type Contract, connect } from 'verdict'
+import type { GroupStatus } from 'verdict/cli'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { Fleet, verdict } from '../../processes/server/servers.ts'
+import { Recording } from './recording.ts'
+import { type Bank, type RecordedServers, serveBank, serverNames, storeNames, transfer } from './served-bank.ts'
+
+const recordings = Recording.all().filter((each) => each.has('servers.json'))
+
+test('the servers of at least one release are recorded', () => {
+  expect(recordings).not.toEqual([])
+})
+
+describe.skipIf(whyNoNatsServer() !== undefined).each(recordings)('the servers of $version', (recording) => {
+  const recorded = recording.readJson<RecordedServers>('servers.json')
+  const fleet = new Fleet()
+  const store = (name: string): string => join(fleet.folder, name)
+
+  /** A recorded token with the ports of this run. The addresses are not signed. */
+  function token(role: keyof RecordedServers['tokens']): string {
+    const addresses = fleet.servers.map(({ port }) => `127.0.0.1:${port}`)
+    return recorded.tokens[role].replace(/@[\d.:,]+/, `@${addresses.join()}`)
+  }
+
+  beforeAll(async () => {
+    fleet.secret = recorded.secret
+    fleet.servers = await Promise.all(serverNames.map((name) => fleet.machine(name)))
+    for (const { name, data } of fleet.servers) recording.restoreFolder(`servers/${name}`, data)
+    for (const name of storeNames) {
+      mkdirSync(store(name))
+      recording.restoreStore(`servers/${name}`, store(name))
+    }
+    await fleet.start()
+  })
+  afterAll(() => fleet[Symbol.asyncDispose]())
+
+  test('run the same replicas of the same group, and set no store aside', async () => {
+    const statuses = await Promise.all(fleet.servers.map((server) => server.status()))
+    expect(statuses).toMatchObject(recorded.replicas.map((replica) => ({ group: recorded.group, replica })))
+    expect(fleet.servers.filter(({ data }) => existsSync(join(data, 'set-aside')))).toEqual([])
+  })
+
+  test('still refuse the store that a service has left', async () => {
+    await using end = new AsyncDisposableStack()
+    await expect(serveBank('north', store('north-left'), token('service'), end)).rejects.toMatchObject({
+      code: 'other-store',
+      message: expect.stringContaining('verdict store back'),
+    })
+  })
+
+  test('keep outcomes and settings, and commit with the tokens of a service, a participant and a client', async () => {
+    await using end = new AsyncDisposableStack()
+    const north = await serveBank('north', store('north'), token('service'), end)
+    const south = await serveBank('south', store('south'), token('participant'), end)
+    const client = end.use(await connect({ owner: 'shop', servers: token('client') }))
+    expect(await client.look(recorded.id)).toMatchObject({ outcome: 'committed' })
+    expect(await client.setting('rate').get()).toMatchObject({ value: recorded.rate })
+
+    await transfer(client, recorded.id) // does not run again
+    await transfer(client, client.newId())
+    await expect.poll(() => [north.read('cents'), south.read('cents')]).toEqual([-2, 2])
+  })
+
+  test('let a token that was made with --calls call only the listed service', async () => {
+    await using end = new AsyncDisposableStack()
+    await serveBank('north', store('north'), token('service'), end)
+    await serveBank('south', store('south'), token('participant'), end)
+    const kiosk = end.use(await connect({ owner: 'kiosk', servers: token('restricted') }))
+    const call = (name: string) => kiosk.transaction((tx) => tx.on<Contract<Bank>>(name).add(0))
+    await call('south')
+    await expect(call('north')).rejects.toThrow(/permission|token/i)
+  })
+
+  test.each(['tool', 'operator'] as const)('report their status to the token of the role %s', async (role) => {
+    const status = JSON.parse(await verdict({ VERDICT_NATS_URL: token(role) }, 'status', '--json')) as GroupStatus
+    expect(status).toMatchObject({ group: recorded.group })
+  })
+})

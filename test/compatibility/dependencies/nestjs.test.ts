@@ -1,0 +1,83 @@
+/** The programs of docs/guides/nestjs.md in each supported version of NestJS, with the real GraphQL and microservice packages. */
+import { execFile } from 'node:child_process'
+import { cpSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { freePort } from '../../../infra/servers/port.ts'
+import { newProject, packAll } from '../../processes/install/new-project.ts'
+import { order, startServers, writePrograms } from '../../processes/readme/nestjs-guide.ts'
+import { root, startProgram } from '../../processes/readme/program.ts'
+
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }) // each version installs hundreds of packages
+
+const express5 = ['@apollo/server@5', '@as-integrations/express5']
+const versions = [
+  { nest: 10, type: 'commonjs', graphQl: 12, others: ['@nestjs/config@3', 'typeorm@0.3', '@apollo/server@4'] },
+  { nest: 11, type: 'commonjs', graphQl: 13, others: ['@nestjs/config@4', 'typeorm@0.3', ...express5] },
+  { nest: 12, type: 'module', graphQl: 14, others: ['@nestjs/config@12', 'typeorm@1', ...express5] },
+]
+
+let packed: ReturnType<typeof packAll>
+beforeAll(() => {
+  packed = packAll()
+})
+afterAll(() => packed[Symbol.dispose]())
+
+describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
+  const resources = new AsyncDisposableStack()
+  let user: ReturnType<typeof newProject>
+  let servers: Awaited<ReturnType<typeof startServers>>
+  const built = (file: string): string => user.path(`guide/built/${file}`)
+
+  beforeAll(async () => {
+    user = resources.use(newProject())
+    const packages = [
+      ...['common', 'core', 'platform-express', 'microservices', 'typeorm'].map((name) => `@nestjs/${name}@${nest}`),
+      ...['graphql', 'apollo'].map((name) => `@nestjs/${name}@${graphQl}`),
+      ...['graphql@16', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@24', 'typescript@5.9', ...others],
+    ]
+    await user.run('npm', 'install', '--no-audit', '--no-fund', `${packed.tarballs.get('verdict')}`, ...packages)
+    writePrograms(user.path('guide'))
+    cpSync(join(root, 'test/examples/nestjs'), user.path('guide'), { recursive: true })
+    cpSync(join(root, 'examples/express-and-nestjs/tsconfig.json'), user.path('guide/tsconfig.json'))
+    writeFileSync(user.path('guide/package.json'), JSON.stringify({ type }))
+    await user.run('npx', 'tsc', '-p', 'guide').catch((error: { stdout: string }) => expect.fail(error.stdout))
+    servers = resources.use(await startServers(user.path('guide')))
+  })
+  afterAll(() => resources.disposeAsync())
+
+  async function outputOf(file: string, env: object = {}): Promise<unknown> {
+    const options = { env: { ...process.env, ...env }, timeout: 120_000 }
+    return JSON.parse((await promisify(execFile)(process.execPath, [built(file)], options)).stdout)
+  }
+
+  test('routes, resolvers and message handlers reply with the exception of another service', async () => {
+    await using running = new AsyncDisposableStack()
+    running.use(
+      await startProgram([built('stock/main.js')], /^Listening/, servers.environment('stock', await freePort())),
+    )
+    const port = await freePort()
+    const environment = { ...servers.environment('orders', port), TCP_PORT: `${await freePort()}` }
+    const { line } = running.use(await startProgram([built('handlers.js')], /^{.*}$/, environment))
+    const body = { statusCode: 404, code: 'NotFoundException', message: 'There is no item hat.' }
+    expect(JSON.parse(line)).toMatchObject({
+      graphQl: { errors: [{ message: body.message, extensions: { status: 404, originalError: body } }] },
+      message: body,
+      warning: { code: 'VERDICT_MESSAGE' },
+    })
+    expect([await order(port, 'hat'), await order(port, 'mug')]).toEqual([
+      [404, body],
+      [201, { sku: 'mug' }],
+    ])
+    expect(await servers.orders()).toEqual([{ sku: 'mug' }])
+  })
+
+  test('each call has its own request-scoped providers', async () => {
+    expect(await outputOf('tenants.js')).toEqual(['ann', 'bob', 400])
+  })
+
+  test('an application with migrationsRun restarts although a prepared branch locks its table', async () => {
+    expect(await outputOf('migration.js', servers.environment('stock', 0))).toEqual([{ free: 9, name: null }])
+  })
+})

@@ -1,5 +1,0 @@
-import { switchover } from './standby.ts'
-import { table } from './table.ts'
-
-// The other rows of docs/operate/changing-a-database.md are in the release tests of this folder.
-table('a switchover', switchover, [{ title: 'loses nothing, and needs no restart' }])
