@@ -16,7 +16,6 @@ const run = promisify(execFile)
 const tool = (name: string): string => join(root, 'infra/node_modules/.bin', name)
 const examples = join(root, 'examples/express-and-nestjs')
 const page = readFileSync(join(root, 'docs/start/existing-service.md'), 'utf8')
-const guide = readFileSync(join(root, 'docs/guides/typed-operations.md'), 'utf8')
 const readme = readFileSync(join(examples, 'README.md'), 'utf8')
 const readPatch = (name: string): string => readFileSync(join(examples, 'shop', `${name}.patch`), 'utf8')
 const httpPatches = ['stock', 'orders']
@@ -161,10 +160,7 @@ test('the services have no type errors: as they are, before the email patch, wit
   )
 })
 
-test('the guide shows the services of the other frameworks, which sell as the patched ones do', async () => {
-  for (const file of ['stock/stock.module.ts', 'orders/server.ts']) {
-    expect(guide).toContain(`\`\`\`ts\n// ${file}\n${readFileSync(join(examples, 'swapped', file), 'utf8')}\`\`\``)
-  }
+test('the services with swapped frameworks sell as the patched ones do', async () => {
   using folder = copyOf('swapped')
   await using dev = await startDev(folder.path)
   const refused = [409, { code: 'ConflictException', message: 'No mug is left.' }]
@@ -175,7 +171,6 @@ test('the guide shows the services of the other frameworks, which sell as the pa
 
 test('the pages show the patches as they are, and state how many lines change', () => {
   for (const name of httpPatches) expect(page).toContain(`\`\`\`diff\n${readPatch(name)}\`\`\``)
-  expect(guide).toContain(`\`\`\`diff\n${readPatch('operation-stock')}\`\`\``)
   const [stock = 99, orders = 99] = httpPatches.map(
     (name) => changedLines(name).filter((line) => !line.startsWith('import ')).length,
   )

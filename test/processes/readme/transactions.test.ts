@@ -22,9 +22,9 @@ const page = (name: string): string => readFileSync(join(root, 'docs', `${name}.
 const program = (name: string): string => join(import.meta.dirname, 'transactions', `${name}.ts`)
 
 test.each([
-  ['transactions', 'stock'],
-  ['transactions', 'orders'],
-  ['transactions', 'inventory'],
+  ['typed-operations', 'stock'],
+  ['typed-operations', 'orders'],
+  ['typed-operations', 'inventory'],
   ['typed-operations', 'refused'],
   ['isolation', 'concurrent'],
 ])('the guide %s shows the program %s that is type-checked and run here', (guide, name) => {
@@ -51,7 +51,7 @@ test('the programs of the guides print the documented output, and a refused orde
   await using dev = await startDev(folder.path)
   const database = (name: string) => ({ url: server.url.replace(/postgres$/, name) })
   for (const name of ['stock', 'orders']) await query(server, `create database ${name}`)
-  for (const [, statement = '', name = ''] of page('guides/transactions').matchAll(/^(.*); -- in (\w+)$/gm)) {
+  for (const [, statement = '', name = ''] of page('guides/typed-operations').matchAll(/^(.*); -- in (\w+)$/gm)) {
     await query(database(name), statement)
   }
 
