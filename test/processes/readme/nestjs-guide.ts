@@ -4,10 +4,11 @@ import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { root, startDev } from './program.ts'
 
-const parts = readFileSync(join(root, 'docs/guides/parts.md'), 'utf8')
+const guide = (name: string): string => readFileSync(join(root, `docs/guides/${name}.md`), 'utf8')
+const parts = guide('parts')
 const [participantFactory] = /^## NestJS with a participant factory\n[\s\S]*?(?=^## )/m.exec(parts) ?? []
 if (participantFactory === undefined) throw new Error('docs/guides/parts.md has no section about a participant factory')
-const page = readFileSync(join(root, 'docs/guides/nestjs.md'), 'utf8') + participantFactory
+const page = guide('nestjs') + guide('nestjs-operations') + participantFactory
 
 /** Writes every program of the NestJS guide into a folder, under the file names in its first line. */
 export function writePrograms(folder: string): void {
