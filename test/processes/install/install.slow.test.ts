@@ -75,7 +75,7 @@ test('only the code and the types of `verdict/http` refer to undici', () => {
   expect(importing.toSorted()).toEqual(['http.cjs', 'http.d.cts'])
 })
 
-test('the bundle contains only the libraries for which the installation page gives a reason', () => {
+test('the bundle contains only the libraries for which infra/release/README.md gives a reason', () => {
   const dist = user.path('node_modules/verdict/dist')
   const bundled = globSync('**/*.cjs.map', { cwd: dist }).flatMap((file) => {
     const { sources } = JSON.parse(readFileSync(join(dist, file), 'utf8')) as { readonly sources: readonly string[] }
