@@ -16,6 +16,29 @@ export const namedScenarios: Scenarios = {
   ...layoutScenarios,
 }
 
+/** What the check of a release candidate runs. Scenarios of one layout are adjacent, so that they share a site. */
+const candidateScenarios = [
+  // The followers a and b are interchangeable, so b is only needed for the link between them.
+  ...singleFaults.filter((fault) => !/\bb\b/.test(fault) || /^a[-:]b$/.test(fault)),
+  'link-down-leader',
+  'majority-without-leader',
+  'frozen-leader',
+  'kill-supervisor',
+  'wiped-volume',
+  'rotated-secret',
+  'busy-rolling-restart',
+  'caller-vanishes',
+  'service-killed-prepared',
+  'majority-lost',
+  'postgres-vanish-in-statement',
+  'mysql-down',
+  'power-cut',
+  'five-two-down',
+  'old-services-leader-down',
+  'rolling-upgrade',
+  'rolling-upgrade-with-nats',
+]
+
 /** Names that stand for several scenarios. */
 const families = new Map<string, readonly string[]>([
   ['each-link', singleFaults],
@@ -24,12 +47,19 @@ const families = new Map<string, readonly string[]>([
     'locks',
     ['kill-supervisor', 'blackhole-of-all', 'stock-c', ...Object.keys({ ...lockScenarios, ...degradedScenarios })],
   ],
+  ['candidate', candidateScenarios],
   ['all', [...singleFaults, ...pairsOfCuts, ...Object.keys(namedScenarios)]],
 ])
 
 /** Replaces each name of a family with the names of its scenarios. */
 export function expandFamilies(names: readonly string[]): string[] {
   return names.flatMap((name) => families.get(name) ?? name)
+}
+
+/** Returns one of several consecutive ranges, counted from 1. Neighbours stay together, to share a site. */
+export function shareOf(names: readonly string[], share: number, shares: number): string[] {
+  const endOf = (range: number): number => Math.ceil((names.length * range) / shares)
+  return names.slice(endOf(share - 1), endOf(share))
 }
 
 /** @throws Error if there is no such scenario. */
