@@ -128,7 +128,7 @@ export const ownBranchMutants: readonly Mutant[] = [
   },
   {
     fault: 'a transaction that an operation left behind writes into the branch of that operation',
-    package: 'protocol',
+    package: 'context',
     code: 'transactionScope.run(scope, () => outsideOperations(work))',
     replacement: 'transactionScope.run(scope, work)',
     caughtBy: caught('a transaction that an operation leaves running is independent if the operation was refused'),

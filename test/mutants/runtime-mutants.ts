@@ -4,17 +4,17 @@ import { attack, type Mutant, test } from './mutant.ts'
 export const runtimeMutants: readonly Mutant[] = [
   {
     fault: 'an untested runtime starts because it passes the probes',
-    package: 'protocol',
+    package: 'context',
     code: "fault = faultInOtherRuntime('Bun')",
     replacement: '',
-    caughtBy: [test('testing/runtime-check', 'Bun is refused even if it passes every probe')],
+    caughtBy: [test('context/runtime-check', 'Bun is refused even if it passes every probe')],
   },
   {
     fault: 'no probe of the runtime returns a query builder after await',
-    package: 'protocol',
+    package: 'context',
     code: 'return thenable(observe)\n',
     replacement: '\n',
-    caughtBy: [test('testing/runtime-check', 'only in a query builder that is returned after await')],
+    caughtBy: [test('context/runtime-check', 'only in a query builder that is returned after await')],
   },
   {
     fault: 'a service stays at a server that a broken link separates from other services',

@@ -229,7 +229,7 @@ export const serviceMutants: readonly Mutant[] = [
   },
   {
     fault: 'an operation that forgets an await in forEach ends the process',
-    package: 'protocol',
+    package: 'context',
     code: 'ended.add(operation)',
     replacement: 'ended.delete(operation)',
     caughtBy: [

@@ -136,7 +136,7 @@ export const sessionMutants: readonly Mutant[] = [
   },
   {
     fault: 'a rollback drops the afterCommit callbacks of parallel code',
-    package: 'protocol',
+    package: 'context',
     code: 'isInside() !== false && this.#callbacks.delete(callback)',
     replacement: 'this.#callbacks.delete(callback)',
     caughtBy: shared(
@@ -186,14 +186,14 @@ export const sessionMutants: readonly Mutant[] = [
   },
   {
     fault: 'a route enters a transaction of the owner that has not called it',
-    package: 'protocol',
+    package: 'context',
     code: ' && savepoint.calls.some(([isInside]) => isInside() === true)',
     replacement: '',
     caughtBy: routes('with pg in strict mode > a route waits for a transaction of the owner that does not wait for it'),
   },
   {
     fault: "a route's transaction that has made a request lets its parallel transactions in",
-    package: 'protocol',
+    package: 'context',
     code: 'callbacks !== this && ',
     replacement: '',
     caughtBy: routes(
@@ -202,7 +202,7 @@ export const sessionMutants: readonly Mutant[] = [
   },
   {
     fault: 'a direct call enters a parallel transaction of the owner',
-    package: 'protocol',
+    package: 'context',
     code: 'isInChain && callbacks',
     replacement: 'callbacks',
     caughtBy: routes(
@@ -211,7 +211,7 @@ export const sessionMutants: readonly Mutant[] = [
   },
   {
     fault: 'a call commits although its savepoint was rolled back',
-    package: 'protocol',
+    package: 'context',
     code: 'for (const [, onRollback] of calls) onRollback?.()',
     replacement: '',
     caughtBy: routes(

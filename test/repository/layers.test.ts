@@ -29,6 +29,7 @@ test.each(['raft', 'coordinator', 'participant', 'client'])('each file of %s kno
 test.each([
   ['core/raft/step.ts', '../../replica/replica.ts'],
   ['core/raft/step.ts', '../../telemetry/tracing.ts'],
+  ['core/raft/step.ts', '@verdict/context'],
   ['store/store.ts', '../core/leader/state.ts'],
   ['telemetry/tracing.ts', '../replica/replica.ts'],
   ['replica/replica.ts', '@opentelemetry/api'],

@@ -45,9 +45,9 @@ const rules: readonly Rule[] = [
     example: { text: 'setTimeout(resend, 100)' },
   },
   {
-    rule: 'only protocol/context reads the scopes of operations and transactions: other code calls currentContext()',
+    rule: 'only the package context reads the scopes of operations and transactions: other code calls currentContext()',
     files: 'packages/*/src/**/*.ts',
-    except: /^packages\/protocol\/src\/context\//,
+    except: /^packages\/context\/src\/(?!http\/)/,
     broken: ({ text }) => /\b(operation|transaction)Scope\s*\.getStore\b/.test(withoutComments(text)),
     example: { text: 'const operation = operationScope.getStore()' },
   },

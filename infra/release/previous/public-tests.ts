@@ -27,7 +27,7 @@ function findObstacle(file: string, seen: Set<string>): string | undefined {
   seen.add(file)
   if (/vi\.(?:mock|doMock|resetModules)\(/.test(read(file))) return 'mocks or reloads a module'
   for (const { path, names } of importsOf(file)) {
-    if (/^(?:@verdict|packages)\/(?:sql|broker)(?:$|\/src)/.test(path)) return 'imports an unpublished package'
+    if (/^(?:@verdict|packages)\/(?:sql|broker|context)(?:$|\/src)/.test(path)) return 'imports an unpublished package'
     const sources = /^packages\/\w+\/src\//.exec(path)?.[0]
     if (sources === undefined) {
       const obstacle = path.endsWith('.ts') ? findObstacle(path, seen) : undefined

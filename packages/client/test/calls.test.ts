@@ -1,5 +1,6 @@
 import { connect, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
-import { encodePacket, operationScope } from '@verdict/protocol'
+import { operationScope } from '@verdict/context'
+import { encodePacket } from '@verdict/protocol'
 import type { Bus } from '@verdict/runtime'
 import { describe, expect, test } from 'vitest'
 import { type Inventory, type Payments, ScriptedPeers, value } from './scripted-peers.ts'

@@ -1,4 +1,5 @@
-import { currentCalls, isStrictService, warnOnce } from '@verdict/protocol/internal'
+import { currentCalls, isStrictService } from '@verdict/context'
+import { warnOnce } from '@verdict/protocol/internal'
 
 /** Whether the requests of the running code are in the strict mode of `startService`, by this process or by a caller (rule H9). */
 export function isStrict(): boolean {

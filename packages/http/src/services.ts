@@ -1,5 +1,5 @@
+import { type DeclaredUrl, declarations } from '@verdict/context'
 import { kindOf, participantName } from '@verdict/protocol'
-import { type DeclaredUrl, declarations } from '@verdict/protocol/internal'
 
 /**
  * Reads a base URL. A message never shows it, because it may contain a password.

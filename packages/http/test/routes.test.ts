@@ -9,6 +9,7 @@ import { pipeline } from 'node:stream/promises'
 import { setImmediate } from 'node:timers/promises'
 import { createGzip, gzipSync } from 'node:zlib'
 import { connect } from '@verdict/client'
+import { currentCalls } from '@verdict/context'
 import {
   afterCommit,
   currentSession,
@@ -18,7 +19,7 @@ import {
   outside,
 } from '@verdict/participant'
 import { participantName } from '@verdict/protocol'
-import { currentCalls, httpOperation } from '@verdict/protocol/internal'
+import { httpOperation } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import express from 'express'
 import Fastify from 'fastify'

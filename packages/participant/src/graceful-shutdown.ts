@@ -1,6 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module'
 import { constants } from 'node:os'
-import { flushHeldRequests, sharedValue } from '@verdict/protocol/internal'
+import { flushHeldRequests } from '@verdict/context'
+import { sharedValue } from '@verdict/protocol/internal'
 import { systemClock, timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
 import { isInDevelopment } from './development.ts'

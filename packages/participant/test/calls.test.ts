@@ -1,4 +1,5 @@
-import { decodePayload, forbidNested, maxPayloadBytes, ownerName } from '@verdict/protocol'
+import { forbidNested } from '@verdict/context'
+import { decodePayload, maxPayloadBytes, ownerName } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
 import { calledList, id, idOf, me, nonceOf, payloadOf, tokenOf } from './names.ts'
 import { inbox, of, TestEnvironment } from './test-environment.ts'

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
-import { operationScope } from '@verdict/protocol'
+import { operationScope } from '@verdict/context'
 import { OperationRun } from '../src/context/operation-run.ts'
 import { SessionWork } from '../src/context/session-work.ts'
 import { id } from './names.ts'

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { operationScope } from '@verdict/protocol'
+import { operationScope } from '@verdict/context'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { OperationRun } from '../src/context/operation-run.ts'
 import { SessionWork } from '../src/context/session-work.ts'

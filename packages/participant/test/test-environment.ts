@@ -1,4 +1,5 @@
 import { trace } from '@opentelemetry/api'
+import { afterCommit } from '@verdict/context'
 import {
   type BranchList,
   type Call,
@@ -22,7 +23,6 @@ import {
   type TraceContext,
   type TransactionId,
 } from '@verdict/protocol'
-import { afterCommit } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 import { type SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import {

@@ -1,6 +1,5 @@
+import { afterCommit, CommitCallbacks, operationScope } from '@verdict/context'
 import type { OpenBranch, Resource } from '@verdict/participant'
-import { operationScope } from '@verdict/protocol'
-import { afterCommit, CommitCallbacks } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type PostgresSession, postgres } from '../src/resource.ts'

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import { ClientError } from '@verdict/client'
+import { type OptionalParts, optionalParts } from '@verdict/context'
 import { describeError } from '@verdict/protocol'
-import { type OptionalParts, optionalParts } from '@verdict/protocol/internal'
 
 /**
  * Returns a part of Verdict that needs another package, and loads it unless the service has imported it. A bundler cannot follow this, on purpose: otherwise

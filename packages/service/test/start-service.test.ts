@@ -1,4 +1,4 @@
-import { declarations } from '@verdict/protocol/internal'
+import { declarations } from '@verdict/context'
 import { memoryResource, SimulatedDatabase, simulatedResource, startInProcess } from '@verdict/testing'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { allowedByOperator } from '../src/allowed-origins.ts'

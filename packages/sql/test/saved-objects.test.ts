@@ -1,4 +1,4 @@
-import { runAsCallback, type TransactionScope, UnitOfWork } from '@verdict/protocol/internal'
+import { runAsCallback, type TransactionScope, UnitOfWork } from '@verdict/context'
 import { expect, test } from 'vitest'
 import { SavedObjects } from '../src/libraries/saved-objects.ts'
 

@@ -1,4 +1,4 @@
-import { type LocalInstance, localInstances } from '@verdict/protocol/internal'
+import { type LocalInstance, localInstances } from '@verdict/context'
 import { timers, type World } from '@verdict/runtime'
 
 /** The options of `idle`. */

@@ -1,7 +1,8 @@
 // nock 14 and MSW 2 replace the agent of every request of `node:http`, and keep the original in `customAgent`.
 import http, { type ClientRequest } from 'node:http'
 import https from 'node:https'
-import { inProcessWorlds, joinedAgents, returnToMock, sharedValue } from '@verdict/protocol/internal'
+import { inProcessWorlds, joinedAgents, returnToMock } from '@verdict/context'
+import { sharedValue } from '@verdict/protocol/internal'
 
 interface Agent extends http.Agent {
   addRequest: (this: Agent, request: ClientRequest, ...others: readonly unknown[]) => void

@@ -1,9 +1,9 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { buffer } from 'node:stream/consumers'
+import { declarations } from '@verdict/context'
 import { defineParticipant, outside, Refusal, type Serving } from '@verdict/participant'
 import { everyCaller } from '@verdict/participant/internal'
 import { describeError, kindOf, reasonCodes } from '@verdict/protocol'
-import { declarations } from '@verdict/protocol/internal'
 import { memoryResource } from './memory-resource.ts'
 
 /** Headers that describe one connection, and that `fetch` or the server sets itself. */

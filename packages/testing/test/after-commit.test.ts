@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterCommit, isInDoubt, isTransactionAborted, outside, type Transaction } from '@verdict/client'
+import { commitCallbackSavepoint } from '@verdict/context'
 import { defineParticipant, type ParticipantEvent, refuse } from '@verdict/participant'
-import { commitCallbackSavepoint } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { startInProcess } from '../src/in-process.ts'
 import { memoryResource } from '../src/index.ts'

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterCommit, connect, type Transaction, type Verdict } from '@verdict/client'
+import { leftBehindMs, maxHeldQueries } from '@verdict/context'
 import { defineParticipant, refuse } from '@verdict/participant'
-import { leftBehindMs, maxHeldQueries } from '@verdict/protocol/internal'
 import { systemClock } from '@verdict/runtime'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { InteractiveTransaction } from '../../client/src/interactive-transaction.ts'

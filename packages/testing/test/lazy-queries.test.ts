@@ -1,11 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterCommit, outside, type Transaction } from '@verdict/client'
+import { inDatabaseTransaction, runInDatabaseTransaction, surroundingDatabaseTransaction } from '@verdict/context'
 import { defineParticipant } from '@verdict/participant'
-import {
-  inDatabaseTransaction,
-  runInDatabaseTransaction,
-  surroundingDatabaseTransaction,
-} from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { startInProcess } from '../src/in-process.ts'
 import { AmbientStore } from './ambient-store.ts'

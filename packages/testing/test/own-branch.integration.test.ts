@@ -7,9 +7,9 @@ import {
   type Transaction,
   type TransactionAborted,
 } from '@verdict/client'
+import { runInDatabaseTransaction, transactionScope } from '@verdict/context'
 import { currentSession, defineParticipant, refuse } from '@verdict/participant'
 import { ambientSession, ambientSessionNow } from '@verdict/participant/internal'
-import { runInDatabaseTransaction, transactionScope } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { startInProcess } from '../src/in-process.ts'
 import { memoryResource, type SimulatedSession } from '../src/index.ts'

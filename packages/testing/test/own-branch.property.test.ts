@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { isInDoubt, isTransactionAborted, type Transaction } from '@verdict/client'
+import { runInDatabaseTransaction } from '@verdict/context'
 import { defineParticipant, refuse } from '@verdict/participant'
-import { runInDatabaseTransaction } from '@verdict/protocol/internal'
 import { SeededRandom } from '@verdict/runtime/simulated'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { startInProcess } from '../src/in-process.ts'

@@ -36,7 +36,7 @@ test('connect and serve refuse to start on Bun', async () => {
 
 test('the probes find where Bun loses the context, even if it hides its name', async () => {
   const output = await runOnBun(`
-    import { faultInRuntime } from ${JSON.stringify(join(root, 'packages/protocol/src/context/runtime-check.ts'))}
+    import { faultInRuntime } from ${JSON.stringify(join(root, 'packages/context/src/runtime-check.ts'))}
     delete process.versions.bun
     faultInRuntime(globalThis)
     await new Promise(setImmediate)

@@ -30,7 +30,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R29',
     fault: 'a transaction commits without a call that may belong to a savepoint',
-    package: 'protocol',
+    package: 'context',
     code: 'this.ambiguous ??= savepoint.deferred\n        return',
     replacement: 'this.deferred.length = 0\n        return',
     caughtBy: [test('testing/deferred-calls', 'if the call may belong to a nested transaction that was rolled back')],

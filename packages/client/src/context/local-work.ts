@@ -1,3 +1,4 @@
+import { currentContext, type LocalBranch } from '@verdict/context'
 import {
   kindOf,
   type LocalParticipant,
@@ -6,7 +7,6 @@ import {
   participantName,
   withHandledRejection,
 } from '@verdict/protocol'
-import { currentContext, type LocalBranch } from '@verdict/protocol/internal'
 import type { CallQueue } from '../call-queue.ts'
 import { ClientError } from '../core/errors.ts'
 import type { TransactionState } from '../transaction-state.ts'

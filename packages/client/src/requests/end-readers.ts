@@ -1,3 +1,4 @@
+import type { LocalBranch } from '@verdict/context'
 import {
   type ParticipantName,
   type ReadOnlyEnded,
@@ -5,7 +6,6 @@ import {
   reasonCodes,
   type TransactionId,
 } from '@verdict/protocol'
-import type { LocalBranch } from '@verdict/protocol/internal'
 import { methods } from '@verdict/protocol/telemetry'
 import { anySignal } from '../abort-signal.ts'
 import type { CostCounter } from '../core/cost.ts'

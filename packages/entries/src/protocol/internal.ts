@@ -1,1 +1,2 @@
+export * from '@verdict/context'
 export * from '@verdict/protocol/internal'

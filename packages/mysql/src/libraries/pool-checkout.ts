@@ -1,7 +1,8 @@
 // A subclass, a wrapper or a bound copy of `getConnection` ends in the driver's own method, which has no hook. That method passes its callback on in only one
 // place: it puts the callback into a queue if the pool is full. So the pool appears full to a request that may belong to a branch, and the queue diverts it.
 import { AsyncResource } from 'node:async_hooks'
-import { expectInClass, expectMembers, outside } from '@verdict/protocol/internal'
+import { outside } from '@verdict/context'
+import { expectInClass, expectMembers } from '@verdict/protocol/internal'
 import { type CallerBranch, takeClient } from '../branch/branch-pool.ts'
 import { firstOwnerOf, isUnchanged, type Method } from '../branch/driver-methods.ts'
 import type { BranchSession } from '../branch/session.ts'

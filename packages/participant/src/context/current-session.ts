@@ -1,4 +1,5 @@
-import { currentContext, sharedSymbol } from '@verdict/protocol/internal'
+import { currentContext } from '@verdict/context'
+import { sharedSymbol } from '@verdict/protocol/internal'
 import type { Resource } from '../contract/resource.ts'
 import { NoSessionError, OperationRun } from './operation-run.ts'
 

@@ -1,11 +1,11 @@
-import type { TransactionId } from '@verdict/protocol'
 import {
   currentContext,
   hasAmbientDatabase,
   surviveRejectionsOf,
   type TransactionScope,
   type UnitOfWork,
-} from '@verdict/protocol/internal'
+} from '@verdict/context'
+import type { TransactionId } from '@verdict/protocol'
 import { OperationRun } from './operation-run.ts'
 
 interface Work {

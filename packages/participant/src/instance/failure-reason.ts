@@ -1,9 +1,9 @@
+import { NestedCallError } from '@verdict/context'
 import {
   cutReason,
   describeError,
   errorsWithin,
   maxLabelLength,
-  NestedCallError,
   ProtocolError,
   type Reason,
   reasonCodes,

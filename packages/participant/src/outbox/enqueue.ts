@@ -1,3 +1,4 @@
+import type { CommitCallbacks } from '@verdict/context'
 import {
   type CallKey,
   type DeferredCall,
@@ -17,7 +18,6 @@ import {
 import {
   type After,
   bytesOfCall,
-  type CommitCallbacks,
   callKey,
   callsTo,
   checkOneArgument,

@@ -1,4 +1,4 @@
-import { currentContext, outside } from '@verdict/protocol/internal'
+import { currentContext, outside } from '@verdict/context'
 import {
   behindProxy,
   type DatabaseLibrary,

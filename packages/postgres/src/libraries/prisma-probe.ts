@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { outside } from '@verdict/protocol/internal'
+import { outside } from '@verdict/context'
 import { findDefiningPrototype, unseen } from '@verdict/sql'
 import { inOwnBatches } from './prisma-batches.ts'
 import { type Adapter, type AdapterFactory, type PrismaParts, unknownPrisma } from './prisma-client.ts'

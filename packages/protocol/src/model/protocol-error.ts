@@ -1,4 +1,4 @@
-import { shareInstanceOf } from '../context/copies.ts'
+import { shareInstanceOf } from '../copies.ts'
 /** Every code of `ProtocolError`, with `retryable`: whether the same request may succeed later without any change by the caller. */
 export const protocolErrors = {
   /**

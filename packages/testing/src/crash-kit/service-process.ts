@@ -1,6 +1,6 @@
+import { localInstances } from '@verdict/context'
 import type { ParticipantSettings, Serving } from '@verdict/participant'
 import { type InstanceId, maxDelayMs } from '@verdict/protocol'
-import { localInstances } from '@verdict/protocol/internal'
 import { type Bus, systemClock, systemRandom } from '@verdict/runtime'
 import type { TestedParticipant } from './example.ts'
 import { type Plan, Probe } from './probe.ts'

@@ -1,11 +1,7 @@
+import { readRequestHead } from '@verdict/context'
 import { Refusal } from '@verdict/participant'
 import { cutReason, decodePayload, describeError, encodePayload, type Payload, reasonCodes } from '@verdict/protocol'
-import {
-  type DelegationRequest,
-  type DelegationResult,
-  httpOperation,
-  readRequestHead,
-} from '@verdict/protocol/internal'
+import { type DelegationRequest, type DelegationResult, httpOperation } from '@verdict/protocol/internal'
 import type { Example } from './example.ts'
 
 /** Returns the result of a delegated call from its stand-in. Never rejects. */

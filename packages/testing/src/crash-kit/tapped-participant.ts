@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { subscribe } from 'node:diagnostics_channel'
+import { isJoined } from '@verdict/context'
 import {
   type AnyOperation,
   type DeferredCallStore,
@@ -10,7 +11,6 @@ import {
   type Resource,
 } from '@verdict/participant'
 import { accessOptionsOf } from '@verdict/participant/internal'
-import { isJoined } from '@verdict/protocol/internal'
 import type { TestedParticipant } from './example.ts'
 import { newRun, type OperationRun } from './operation-run.ts'
 import type { Probe } from './probe.ts'

@@ -1,7 +1,7 @@
 import type { Transaction } from '@verdict/client'
+import { currentCallbacks } from '@verdict/context'
 import { afterCommit, refuse } from '@verdict/participant'
 import { maxBranches, type ParticipantContract } from '@verdict/protocol'
-import { currentCallbacks } from '@verdict/protocol/internal'
 import { describe, expect, test, vi } from 'vitest'
 import { AmbientStore } from '../ambient-store.ts'
 import { skippingClock } from '../skipping-clock.ts'

@@ -1,0 +1,1 @@
+export * from '../src/protocol/internal.ts'
