@@ -9,7 +9,7 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'C4: a delegated call that the owner cannot send is blamed on the callback',
     package: 'client',
-    code: 'if (call.caller !== undefined) this.#state.setRollbackOnly(notDelegated(call, error))',
+    code: 'if (call.caller !== undefined) this.#state.setRollbackOnly(delegationFailure(call, error))',
     replacement: '',
     caughtBy: caught('nested-calls', 'names its caller if it exceeds a limit of the transaction'),
   },

@@ -52,15 +52,15 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'the callback goes on alone after its transaction has given up',
     package: 'client',
-    code: 'return this.#state.context.world.clock.nowMs() >= this.#leftUntilMs',
+    code: 'return this.#state.context.world.clock.nowMs() >= this.#refuseUntilMs',
     replacement: 'return this.#state.branches.rollbackReason !== undefined',
     caughtBy: caught('if the budget is spent, and later queries of the callback are refused'),
   },
   {
     fault: 'what an aborted function left behind commits by itself',
     package: 'client',
-    code: '#leftUntilMs = Math.max(context.world.clock.nowMs(), plan.endsAtMs) + leftBehindMs',
-    replacement: '#leftUntilMs = context.world.clock.nowMs()',
+    code: '#refuseUntilMs = Math.max(context.world.clock.nowMs(), plan.endsAtMs) + leftBehindMs',
+    replacement: '#refuseUntilMs = context.world.clock.nowMs()',
     caughtBy: caught('is refused after an abort, and continues after a commit'),
   },
   {
@@ -113,7 +113,7 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a lock that the callback waited for in vain is not retried',
     package: 'client',
-    code: 'thrown?.reason ?? this.#calls.own.explain(error) ?? this.#reasonOfOwn(error)',
+    code: 'thrown?.reason ?? this.#calls.own.explain(error) ?? this.#reasonOfCallbackError(error)',
     replacement: 'thrown?.reason ?? reasonOf(error)',
     caughtBy: caught('a lock timeout in the transaction callback is reported as in an operation, and retried'),
   },
@@ -143,7 +143,7 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a silent service takes the whole database of its callers',
     package: 'client',
-    code: 'if (nth > most) giveUp(',
+    code: 'if (nth > limit) giveUp(',
     replacement: 'if (nth > capacity) giveUp(',
     caughtBy: [test('client/silent-participant-limit', 'keeps a quarter of the branches, and the youngest give up')],
   },

@@ -10,7 +10,7 @@ const otherRead = (name: string): Catcher => ({
   file: 'test/processes/snapshots/other-reads.test.ts',
   name,
 })
-const pinAll = "await everywhere(attempt, 'pin', endsAtMs)"
+const pinAll = "await runStep(attempt, 'pin', endsAtMs)"
 
 /** The twelve rules of docs/internals/snapshots.md, and what keeps snapshots fair and honest. */
 export const snapshotMutants: readonly Mutant[] = [
@@ -69,7 +69,7 @@ export const snapshotMutants: readonly Mutant[] = [
   mutant(
     'client',
     'S8: a snapshot may have rows of another group',
-    '...(facts[at]?.groups ?? [])',
+    '...(reopened[at]?.groups ?? [])',
     '',
     rule('a commit of another group between two pins refuses the snapshot, unless that group is ignored'),
   ),
@@ -97,7 +97,7 @@ export const snapshotMutants: readonly Mutant[] = [
   mutant(
     'client',
     'S11: a participant pins before all gates are closed',
-    `await everywhere<readonly TransactionId[]>(attempt, 'close', endsAtMs)\n    ${pinAll}`,
+    `await runStep<readonly TransactionId[]>(attempt, 'close', endsAtMs)\n    ${pinAll}`,
     `await Promise.all(plan.participants.map(async (participant) => {
       const list = await attempt.call(participant, 'close')
       await attempt.call(participant, 'pin')

@@ -1,43 +1,46 @@
 import type { Clock } from '@verdict/runtime'
 
-/** An abort signal that follows several others until it is disposed of. */
+/** A signal that aborts when any of its source signals does. `dispose` detaches it from them. */
 export interface CombinedSignal {
   readonly signal: AbortSignal
   readonly dispose: () => void
 }
 
-/** All followers of a signal share one listener on it, which is never removed: adding a listener compares it with all that are there. */
-const followers = new WeakMap<AbortSignal, Set<() => void>>()
+/**
+ * The callbacks of each source signal. They share one event listener, which is never removed, because
+ * `addEventListener` compares each new listener with all existing ones.
+ */
+const abortCallbacks = new WeakMap<AbortSignal, Set<() => void>>()
 
-function follow(signal: AbortSignal, end: () => void): void {
-  const here = followers.get(signal)
-  if (here !== undefined) {
-    here.add(end)
+function onAbort(signal: AbortSignal, end: () => void): void {
+  const existing = abortCallbacks.get(signal)
+  if (existing !== undefined) {
+    existing.add(end)
     return
   }
-  const ends = new Set([end])
-  followers.set(signal, ends)
+  const callbacks = new Set([end])
+  abortCallbacks.set(signal, callbacks)
   signal.addEventListener('abort', () => {
-    for (const one of ends) one()
+    for (const callback of callbacks) callback()
   })
 }
 
 /**
- * Returns a signal that is aborted as soon as one of the given ones is, with its reason. `AbortSignal.any` does the same, but leaves memory behind at each
- * signal until the next full garbage collection. One signal lives as long as the client and is followed thousands of times a second, so that was
- * hundreds of megabytes.
+ * Returns a signal that aborts when any of the given signals does, with the same reason. `AbortSignal.any` does this
+ * too, but retains memory on each source signal until the next full garbage collection. That adds up to hundreds of
+ * megabytes for a signal that lives as long as the client and is combined thousands of times a second.
  */
 export function anySignal(...given: readonly (AbortSignal | undefined)[]): CombinedSignal {
   const signals = given.filter((signal) => signal !== undefined)
   const controller = new AbortController()
   const dispose = (): void => {
-    for (const signal of signals) followers.get(signal)?.delete(end)
+    for (const signal of signals) abortCallbacks.get(signal)?.delete(end)
   }
   const end = (): void => {
     dispose()
     controller.abort(signals.find(({ aborted }) => aborted)?.reason)
   }
-  for (const signal of signals) follow(signal, end)
+  for (const signal of signals) onAbort(signal, end)
   if (signals.some(({ aborted }) => aborted)) end()
   return { signal: controller.signal, dispose }
 }

@@ -5,7 +5,10 @@ import type { LocalBranches } from './context/local-work.ts'
 import { openings } from './core/enlisted-branches.ts'
 import type { TransactionState } from './transaction-state.ts'
 
-/** How long after the first failure the caller's code and running calls may finish what they have begun, such as a statement in a `catch` block. */
+/**
+ * How long the caller's code and running calls may keep using their branches after the first failure, for example for a
+ * statement in a `catch` block.
+ */
 const maxErrorHandlingMs = 1_000
 
 /** The pause before branches that were in use are examined again. */
@@ -28,7 +31,7 @@ export class EarlyRelease {
     this.#local = local
   }
 
-  /** The transaction has failed. Most callbacks throw at once, and the timer is then cancelled before it fires. */
+  /** Called at the first failure. Most callbacks throw immediately, which cancels the timer before it fires. */
   start(): void {
     const { clock } = this.#state.context.world
     const untilMs = clock.nowMs() + maxErrorHandlingMs
@@ -42,7 +45,7 @@ export class EarlyRelease {
     this.#timer = clock.after(0, check)
   }
 
-  /** The transaction is given up. Releases the branches that are left. */
+  /** Releases all remaining branches when the transaction aborts. */
   finish(): void {
     this.#timer?.cancel()
     this.#release(() => true)

@@ -21,16 +21,18 @@ export interface OutcomeRequest {
 /** Pause between reads of the record of a transaction that may still run. */
 const pauseMs = 500
 
-const givenUp: Reason = {
+const abortedByClient: Reason = {
   code: reasonCodes.clientAborted,
   message: 'Its client did not know the outcome and requested an abort. Nothing had been decided.',
   retryable: true,
 }
 
 /**
- * Requests the outcome of a transaction in doubt from the group, or from the participant of a one-phase commit. Both make sure that it never commits if it has not.
- * The group aborts it only when the budget of this request is nearly spent, so that it can be decided by itself.
- * @throws InDoubt when the outcome is still not known; CommittedWithHazards; ClientError `bad-option` for an inconsistent doubt
+ * Requests the outcome of a transaction in doubt from the group, or from the participant of a one-phase commit. Both
+ * guarantee that a transaction that has not committed yet never will. The group is asked to abort only near the end of
+ * this request's budget, to give the transaction time to finish normally.
+ * @throws InDoubt when the outcome is still not known; CommittedWithHazards; ClientError `bad-option` for an
+ * inconsistent doubt
  */
 export async function findOutcome(
   context: ClientContext,
@@ -58,11 +60,14 @@ export async function findOutcome(
   )
 }
 
-/** Returns a list of the doubt, and refuses one of another transaction, whose outcome would be reported for this one. */
-function listOf(doubt: Doubt, decides: 'lone' | 'logged'): BranchList | undefined {
-  const { id, [decides]: bound } = doubt
+/**
+ * Returns the doubt's branch list. It throws if the list belongs to another transaction, because the wrong outcome
+ * would be reported.
+ */
+function listOf(doubt: Doubt, path: 'lone' | 'logged'): BranchList | undefined {
+  const { id, [path]: bound } = doubt
   if (bound === undefined) return undefined
-  const list = unboundList(id, bound, decides)
+  const list = unboundList(id, bound, path)
   if (list !== undefined) return list
   throw new ClientError(
     'bad-option',
@@ -84,12 +89,15 @@ async function findRecorded(
     if (found.replayed) return found
     if (list === undefined || signal?.aborted) return undefined
     if (clock.nowMs() + pauseMs >= deadlineMs - graceMs)
-      return await requestOutcome(context, group, { id, list, abort: givenUp }, request)
+      return await requestOutcome(context, group, { id, list, abort: abortedByClient }, request)
     await pause(clock, pauseMs, signal)
   }
 }
 
-/** Requests the outcome. Without operations a participant runs no part of a one-shot transaction, and replies with what it has recorded. */
+/**
+ * The request carries no operations, so the participant of a one-shot transaction runs nothing and only reports what it
+ * has recorded.
+ */
 function requestOutcome(
   context: ClientContext,
   group: Group,

@@ -80,10 +80,10 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     package: 'client',
     code: `from: (by) => by.kind === 'participant' && by.participant === participant,
     read: (answer) => {
-      const taken = readAnswer(`,
+      const meaning = readAnswer(`,
     replacement: `from: (by) => by.kind === 'participant' || by.kind === 'replica',
     read: (answer) => {
-      const taken = readAnswer(`,
+      const meaning = readAnswer(`,
     caughtBy: [
       attack('lone', 'R15: a client accepts a one-phase outcome only from the participant of that transaction'),
     ],
@@ -347,7 +347,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     rule: 'R15',
     fault: 'an id that another group has made is taken for one of this group',
     package: 'client',
-    code: `throw foreign(id, \`it belongs to group \${group}_\${incarnation}, not to \${this.id}\`)`,
+    code: `throw foreignIdError(id, \`it belongs to group \${group}_\${incarnation}, not to \${this.id}\`)`,
     replacement: 'return id',
     caughtBy: [
       test(

@@ -33,9 +33,9 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     fault: 'a client counts a request without a reply',
     package: 'client',
     code: `if (response.kind !== 'answered') return undefined
-    this.#last = n`,
+    this.#lastAnsweredRequest = n`,
     replacement: `if (response.kind !== 'answered') return undefined
-    this.#last = n + 1`,
+    this.#lastAnsweredRequest = n + 1`,
     caughtBy: [test('testing/coordination', 'instances are found as long as they are registered')],
   },
   {
@@ -225,7 +225,7 @@ export const coordinationMutants: readonly ProtocolMutant[] = [
     rule: 'R22',
     fault: 'a client believes in a lease for longer than its group',
     package: 'client',
-    code: 'this.#ageMs >= trustedShare * this.#ttlMs',
+    code: 'this.#ageMs >= trustedTtlFraction * this.#ttlMs',
     replacement: 'this.#ageMs >= 2 * this.#ttlMs',
     caughtBy: [attack('coordination', 'R22: a client no longer considers a lease valid once another client has it')],
   },

@@ -193,7 +193,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     rule: 'R11',
     fault: 'a client goes on with an epoch that was refused as old',
     package: 'client',
-    code: 'this.#learntAtMs = Number.NEGATIVE_INFINITY',
+    code: 'this.#epochUpdatedAtMs = Number.NEGATIVE_INFINITY',
     replacement: '',
     caughtBy: [
       test(

@@ -108,8 +108,8 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R9',
     fault: 'another instance buries what the slow one still runs',
     package: 'client',
-    code: 'const others = this.#deliveredAttempts >= attemptsAtHolder && this.#deliveredAttempts % 2 === 0',
-    replacement: 'const others = this.#deliveredAttempts > 0',
+    code: 'const triesAnyInstance = this.#deliveredAttempts >= attemptsAtHolder && this.#deliveredAttempts % 2 === 0',
+    replacement: 'const triesAnyInstance = this.#deliveredAttempts > 0',
     caughtBy: [
       test(
         'client/one-phase-commit',

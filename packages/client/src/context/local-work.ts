@@ -37,8 +37,9 @@ export class LocalBranches {
   }
 
   /**
-   * Returns the branch for a query of the transaction callback, and opens it on first use. After the callback has returned, a query still joins until
-   * the transaction has ended its own branches. A later query of a pool waits for the outcome instead of coming here, and any other is rejected.
+   * Returns the branch for a query of the transaction callback, and opens it on first use. After the callback has
+   * returned, queries can still join until the transaction ends its own branches. From then on this method rejects.
+   * Late queries through a pool do not get here, because they wait for the outcome.
    */
   join(participant: LocalParticipant<object>): LocalBranch | Promise<LocalBranch> {
     try {
@@ -102,7 +103,7 @@ export class LocalBranches {
         here: accepted.instance,
       })
     } catch (error) {
-      // The code has outlived its branch, and its caller still gets its result.
+      // If the branch was released while the callback was running, the caller still gets the callback's result.
       if (this.#isReleased) await Promise.race([ended?.promise, this.#state.interrupted.promise])
       if (this.#isReleased && returned !== undefined) return returned.value
       throw thrown === undefined ? error : thrown.error // `tx.local` rethrows the error of its callback

@@ -44,7 +44,7 @@ export interface ClaimOptions {
   readonly startWhen?: 'settled' | 'granted'
 }
 
-/** A claim to be made, with all defaults filled in. */
+/** A request for a lock, a leadership or an entry in an instance list, with all defaults filled in. */
 export interface ClaimRequest {
   readonly key: Key
   readonly permits: number
@@ -62,12 +62,13 @@ export function readClaimOptions(
   { signal, waitMs, releaseWhen = 'expired', startWhen = 'settled' }: ClaimOptions,
   defaultWaitMs: number,
 ): Pick<ClaimRequest, 'waitMs' | 'signal' | 'isQuick' | 'isEarly'> {
-  if (signal !== undefined && !(signal instanceof AbortSignal)) throw bad('signal', signal, 'an AbortSignal')
-  const isTime = waitMs === undefined || (typeof waitMs === 'number' && waitMs >= 0)
-  if (!isTime) throw bad('waitMs', waitMs, 'milliseconds from 0 on')
+  if (signal !== undefined && !(signal instanceof AbortSignal)) throw badOption('signal', signal, 'an AbortSignal')
+  const isValidWait = waitMs === undefined || (typeof waitMs === 'number' && waitMs >= 0)
+  if (!isValidWait) throw badOption('waitMs', waitMs, 'milliseconds from 0 on')
   if (releaseWhen !== 'expired' && releaseWhen !== 'disconnected')
-    throw bad('releaseWhen', releaseWhen, "'expired' or 'disconnected'")
-  if (startWhen !== 'settled' && startWhen !== 'granted') throw bad('startWhen', startWhen, "'settled' or 'granted'")
+    throw badOption('releaseWhen', releaseWhen, "'expired' or 'disconnected'")
+  if (startWhen !== 'settled' && startWhen !== 'granted')
+    throw badOption('startWhen', startWhen, "'settled' or 'granted'")
   const isQuick = releaseWhen === 'disconnected'
   const isEarly = startWhen === 'granted'
   return { waitMs: waitMs ?? defaultWaitMs, signal, isQuick, isEarly }
@@ -76,10 +77,10 @@ export function readClaimOptions(
 /** @throws ClientError `bad-option` */
 export function checkPermits(permits: unknown): number {
   if (typeof permits === 'number' && Number.isInteger(permits) && permits >= 1 && permits <= maxPermits) return permits
-  throw bad('permits', permits, `a whole number from 1 to ${maxPermits}`)
+  throw badOption('permits', permits, `a whole number from 1 to ${maxPermits}`)
 }
 
-function bad(name: string, found: unknown, expected: string): ClientError {
+function badOption(name: string, found: unknown, expected: string): ClientError {
   return new ClientError('bad-option', `${name} is ${describeValue(found)}: expected ${expected}.`)
 }
 
@@ -87,26 +88,26 @@ function bad(name: string, found: unknown, expected: string): ClientError {
 const minRequestMs = 2_000
 
 /**
- * Claims a key and waits until the claim holds it. `onLost` is called if the lease is lost later.
- * @throws LeaseUnavailable when others held the key until the time was over, the reason of the signal, ClientError
+ * Claims a key and waits until the claim is granted. `onLost` is called if the lease is lost later.
+ * @throws LeaseUnavailable if other processes held the key for all of `waitMs`; the signal's reason; ClientError
  */
 export async function claim(
   sessions: SessionManager,
-  wanted: ClaimRequest,
+  request: ClaimRequest,
   onLost: (why: string) => void,
 ): Promise<HeldClaim> {
-  const { key, permits, value, waitMs, signal, isQuick } = wanted
+  const { key, permits, value, waitMs, signal, isQuick } = request
   const { clock } = sessions.context.world
   signal?.throwIfAborted()
-  const late = new AbortController()
-  const silent = new AbortController()
+  const waitTimeout = new AbortController()
+  const replyTimeout = new AbortController()
   const timers = [
-    clock.after(waitMs, () => late.abort()),
-    clock.after(Math.max(waitMs, minRequestMs), () => silent.abort()),
+    clock.after(waitMs, () => waitTimeout.abort()),
+    clock.after(Math.max(waitMs, minRequestMs), () => replyTimeout.abort()),
   ]
-  const given = [sessions.closing, ...(signal === undefined ? [] : [signal])]
-  const ended = anySignal(silent.signal, ...given)
-  const outOfTime = anySignal(late.signal, ...given)
+  const cancelSignals = [sessions.closing, ...(signal === undefined ? [] : [signal])]
+  const ended = anySignal(replyTimeout.signal, ...cancelSignals)
+  const waitEnded = anySignal(waitTimeout.signal, ...cancelSignals)
   const operation: SessionOperation = {
     kind: 'claim',
     place: key,
@@ -118,27 +119,27 @@ export async function claim(
   try {
     do {
       const session = sessions.live ?? (await raceAbort(ended.signal, sessions.current()))
-      const acting = session?.request(operation, ended.signal)
-      const done = acting && (await raceAbort(ended.signal, acting))
+      const pendingClaim = session?.request(operation, ended.signal)
+      const done = pendingClaim && (await raceAbort(ended.signal, pendingClaim))
       if (done === undefined || typeof done === 'string') {
-        // The group may make the claim all the same: it is released then.
-        if (session !== undefined && acting !== undefined)
-          runInBackground(sessions, async () => await release(sessions, { session, key }, await acting))
+        // The group may still create the claim. If it does, release the claim.
+        if (session !== undefined && pendingClaim !== undefined)
+          runInBackground(sessions, async () => await release(sessions, { session, key }, await pendingClaim))
         continue
       }
       const { token, refused, holds } = done
       if (token === undefined || session === undefined) throw refusal(refused)
       const queued = new QueuedClaim(onLost)
       session.addClaim(token, { key, lost: (why) => queued.lost(why) })
-      const waited = holds ? held : await waitUntilHeld(sessions, wanted, token, outOfTime.signal, queued.gone.signal)
-      if (waited.is === 'held' && !session.isOver() && !given.some(({ aborted }) => aborted)) {
+      const waited = holds ? held : await waitUntilHeld(sessions, request, token, waitEnded.signal, queued.gone.signal)
+      if (waited.is === 'held' && !session.isOver() && !cancelSignals.some(({ aborted }) => aborted)) {
         queued.isHeld = true
         return { session, key, token }
       }
       runInBackground(sessions, () => sessions.releaseClaim({ session, key, token }))
       behind = waited.behind
-    } while (!ended.signal.aborted && !late.signal.aborted)
-    for (const one of given) one.throwIfAborted()
+    } while (!ended.signal.aborted && !waitTimeout.signal.aborted)
+    for (const one of cancelSignals) one.throwIfAborted()
     if (behind !== undefined) {
       const error = new LeaseUnavailable(...namesOf(key), waitMs, behind)
       // A caller that does not wait expects this result.
@@ -152,11 +153,14 @@ export async function claim(
     throw new ClientError('unanswered', message)
   } finally {
     for (const timer of timers) timer.cancel()
-    for (const followed of [ended, outOfTime]) followed.dispose()
+    for (const combined of [ended, waitEnded]) combined.dispose()
   }
 }
 
-/** Runs work that the caller does not wait for, and keeps the process alive for it. Without it an unused claim would block other processes. */
+/**
+ * Runs a release without making the caller wait. It keeps the process alive, because an unreleased claim would block
+ * other processes.
+ */
 function runInBackground(sessions: SessionManager, work: () => Promise<void>): void {
   sessions.keepAliveDuring(work).catch(() => undefined)
 }
@@ -164,12 +168,16 @@ function runInBackground(sessions: SessionManager, work: () => Promise<void>): v
 async function release(
   sessions: SessionManager,
   of: Pick<HeldClaim, 'session' | 'key'>,
-  made: SessionResult | NotDone,
+  result: SessionResult | NotDone,
 ): Promise<void> {
-  if (typeof made === 'object' && made.token !== undefined) await sessions.releaseClaim({ ...of, token: made.token })
+  if (typeof result === 'object' && result.token !== undefined)
+    await sessions.releaseClaim({ ...of, token: result.token })
 }
 
-/** A claim in the queue of its key. Before it holds, its loss only ends the waiting; afterwards it is reported to the holder. */
+/**
+ * A claim in the queue of a key. If it is lost before it is granted, the wait ends. A later loss is reported to the
+ * holder.
+ */
 class QueuedClaim {
   isHeld = false
   readonly gone: AbortController = new AbortController()
@@ -196,25 +204,26 @@ async function waitUntilHeld(
   { context, group }: SessionManager,
   { key, isEarly }: ClaimRequest,
   token: Revision,
-  outOfTime: AbortSignal,
+  waitEnded: AbortSignal,
   gone: AbortSignal,
 ): Promise<ClaimStatus> {
-  const question: Await = { type: 'await', place: key, token, ...(isEarly && { early: true }) }
+  const poll: Await = { type: 'await', place: key, token, ...(isEarly && { early: true }) }
   const read = (answer: Answer): Awaited | undefined =>
     answer.type === 'awaited' && answer.place === key && answer.token === token ? answer : undefined
-  const { signal, dispose } = anySignal(outOfTime, gone)
+  const { signal, dispose } = anySignal(waitEnded, gone)
   const waited = await requestFromLeader(context, group, {
-    message: question,
+    message: poll,
     read,
     timing: longPollTiming,
     signal,
   }).finally(dispose)
   if (waited.kind === 'answered') return waited.value
   if (gone.aborted) return { is: 'gone' }
-  // Sends one more request when the time is over: the claim may hold by now, and else the reply names the claims that are ahead.
+  // After the timeout, check once more. Either the claim has been granted by now, or the reply names the claims that
+  // are ahead of it.
   const deadlineMs = context.world.clock.nowMs() + minRequestMs
   const response = await requestFromLeader(context, group, {
-    message: { ...question, now: true },
+    message: { ...poll, now: true },
     read,
     deadlineMs,
     signal: gone,

@@ -21,7 +21,7 @@ export class Codec<V> {
   }
 
   /**
-   * Encodes the value as it is when this is called: the caller may change it afterwards.
+   * Validates and encodes a value. The value is captured synchronously, because the caller may change it afterwards.
    * @throws ClientError `bad-value` if the schema refuses it, ProtocolError if it cannot be encoded
    */
   async encode(value: unknown): Promise<Payload> {
@@ -34,7 +34,7 @@ export class Codec<V> {
 
   async #encodeChecked(given: unknown, checked: V): Promise<Payload> {
     const payload = encodePayload(checked, `The value of ${this.#what}`)
-    // A schema that transforms values is given its own result when the value is read, so it has to accept that.
+    // Readers validate the stored value again, so a schema that transforms values must accept its own output.
     if (checked !== given) await this.#check(checked, 'would have, after the transformations of its schema,')
     if (payload.length <= maxSettingBytes) return payload
     throw new ProtocolError(
@@ -49,7 +49,10 @@ export class Codec<V> {
     return await this.#check(decodePayload(payload, `The value of ${this.#what}`), 'has')
   }
 
-  /** The value as readers will get it. A value that cannot be encoded is returned as it is, since its schema may leave out the cause. */
+  /**
+   * Copies a value by encoding and decoding it. A value that cannot be encoded is returned unchanged, because the
+   * schema may strip the offending part.
+   */
   #copyOf(value: unknown): unknown {
     const what = `The value of ${this.#what}`
     try {
@@ -64,10 +67,10 @@ export class Codec<V> {
   #check(value: unknown, verb: string): V | Promise<V> {
     if (this.#schema === undefined) return value as V
     const checked = this.#schema['~standard'].validate(value)
-    return types.isPromise(checked) ? checked.then((late) => this.#read(late, verb)) : this.#read(checked, verb)
+    return types.isPromise(checked) ? checked.then((result) => this.#unwrap(result, verb)) : this.#unwrap(checked, verb)
   }
 
-  #read(checked: StandardSchemaV1.Result<V>, verb: string): V {
+  #unwrap(checked: StandardSchemaV1.Result<V>, verb: string): V {
     if (checked.issues === undefined) return checked.value
     const [issue] = checked.issues
     const path = issue?.path?.map((part) => String(typeof part === 'object' ? part.key : part)).join('.')

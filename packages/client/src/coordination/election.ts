@@ -71,9 +71,9 @@ export class GroupElection<V, R extends Registry<R>> implements Election<V, R> {
         `lead was given ${describeValue(work)}: expected a function that does the work.`,
       )
     const value = await this.#codec.encode(options.value)
-    const wanted = { key: this.#key, permits: 1, value, ...readClaimOptions(options, Infinity) }
+    const request = { key: this.#key, permits: 1, value, ...readClaimOptions(options, Infinity) }
     for (;;) {
-      const leadership = await acquireLease(this.#sessions, wanted, this.#runUnder, options.signal)
+      const leadership = await acquireLease(this.#sessions, request, this.#runUnder, options.signal)
       const done = await this.#sessions.keepAliveDuring(() => runWhileLeading(leadership, work))
       if (done !== undefined) return await done.result
     }
@@ -97,7 +97,10 @@ export class GroupElection<V, R extends Registry<R>> implements Election<V, R> {
   }
 }
 
-/** Returns the result of the work if the leadership was held until the end of the work, or until the work released it; else undefined. */
+/**
+ * Runs the work and returns its result, or undefined if the leadership was lost before the work finished or released
+ * it.
+ */
 async function runWhileLeading<T, R extends Registry<R>>(
   leadership: HeldLease<R>,
   work: (leadership: Lease<R>) => Promise<T> | T,

@@ -83,7 +83,7 @@ class InstanceRegistration<V> implements Registration<V> {
   readonly #codec: Codec<V>
   readonly #end = new AbortController()
   #value: Payload | undefined
-  #holding: HeldClaim | undefined
+  #heldClaim: HeldClaim | undefined
 
   constructor(sessions: SessionManager, key: Key, codec: Codec<V>) {
     this.#sessions = sessions
@@ -103,8 +103,8 @@ class InstanceRegistration<V> implements Registration<V> {
         `This instance is no longer registered with the ${namesOf(this.#key).join(' ')}. Register it again.`,
       )
     this.#value = await this.#codec.encode(value)
-    // If the instance is being registered again just now, that uses the new value.
-    if (this.#holding !== undefined) await this.#publish(this.#holding, this.#value)
+    // Without a claim, the instance is being registered again, and that registration publishes the new value.
+    if (this.#heldClaim !== undefined) await this.#publish(this.#heldClaim, this.#value)
   }
 
   async #publish({ session, key, token }: HeldClaim, value: Payload): Promise<void> {
@@ -116,15 +116,15 @@ class InstanceRegistration<V> implements Registration<V> {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#end.abort()
-    const holding = this.#holding
-    this.#holding = undefined
-    if (holding === undefined) return
-    await this.#sessions.releaseClaim(holding).catch(() => undefined)
+    const heldClaim = this.#heldClaim
+    this.#heldClaim = undefined
+    if (heldClaim === undefined) return
+    await this.#sessions.releaseClaim(heldClaim).catch(() => undefined)
   }
 
   async #claim(): Promise<void> {
     const value = this.#value
-    const wanted = {
+    const request = {
       key: this.#key,
       permits: maxPermits,
       value,
@@ -133,13 +133,13 @@ class InstanceRegistration<V> implements Registration<V> {
       isQuick: false,
       isEarly: true,
     }
-    const holding = await claim(this.#sessions, wanted, () => void this.#registerAgain())
-    this.#holding = holding
-    if (this.#value !== undefined && this.#value !== value) await this.#publish(holding, this.#value)
+    const heldClaim = await claim(this.#sessions, request, () => void this.#registerAgain())
+    this.#heldClaim = heldClaim
+    if (this.#value !== undefined && this.#value !== value) await this.#publish(heldClaim, this.#value)
   }
 
   async #registerAgain(): Promise<void> {
-    this.#holding = undefined
+    this.#heldClaim = undefined
     const { context, closing } = this.#sessions
     while (!this.#end.signal.aborted && !closing.aborted) {
       try {

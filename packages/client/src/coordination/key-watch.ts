@@ -22,7 +22,7 @@ export interface WatchOptions {
   readonly signal?: AbortSignal
 }
 
-/** What a watch shows of a key. */
+/** The decoded state of a key. */
 export interface View<T> {
   readonly value: T
   /** Two views with the same fingerprint have the same value. */
@@ -32,7 +32,10 @@ export interface View<T> {
 /** Pause after a request that could not be sent. */
 const pauseMs = 1_000
 
-/** Long-polls a key, from its first view on. If a value cannot be decoded, the process is warned once, and the watch keeps the value before it. */
+/**
+ * Keeps the value of a key up to date by long polling. If a new value cannot be decoded, the watch emits one warning
+ * and keeps the previous value.
+ */
 export class KeyWatch<T> implements Watch<T> {
   readonly #sessions: SessionManager
   readonly #key: Key
@@ -40,9 +43,9 @@ export class KeyWatch<T> implements Watch<T> {
   readonly #end = new AbortController()
   readonly #signal: AbortSignal
   #view: View<T>
-  /** Counts the views that were shown. */
-  #turn = 1
-  #turned = Promise.withResolvers<void>()
+  /** Increases with each new view, so that iterators can detect a change. */
+  #generation = 1
+  #changed = Promise.withResolvers<void>()
 
   /**
    * Reads the key, and watches it from then on.
@@ -72,7 +75,7 @@ export class KeyWatch<T> implements Watch<T> {
     this.#view = view
     const ended = anySignal(this.#end.signal, sessions.closing, signal)
     this.#signal = ended.signal
-    void this.#follow(version).finally(ended.dispose)
+    void this.#poll(version).finally(ended.dispose)
   }
 
   get current(): T {
@@ -84,25 +87,25 @@ export class KeyWatch<T> implements Watch<T> {
   }
 
   [Symbol.asyncIterator](): AsyncIterator<T> {
-    let shown = 0
+    let seenGeneration = 0
     return {
       next: async () => {
         const release = this.#sessions.keepProcessAlive()
         this.#sessions.watchers += 1
         try {
-          while (shown === this.#turn && !this.#signal.aborted) await this.#turned.promise
+          while (seenGeneration === this.#generation && !this.#signal.aborted) await this.#changed.promise
         } finally {
           this.#sessions.watchers -= 1
           release()
         }
         if (this.#signal.aborted) return { done: true, value: undefined }
-        shown = this.#turn
+        seenGeneration = this.#generation
         return { done: false, value: this.#view.value }
       },
     }
   }
 
-  async #follow(from: Revision): Promise<void> {
+  async #poll(from: Revision): Promise<void> {
     const { context, group } = this.#sessions
     let known = from
     while (!this.#signal.aborted) {
@@ -110,29 +113,29 @@ export class KeyWatch<T> implements Watch<T> {
         const viewed = await requestKey(context, group, this.#key, { known, signal: this.#signal })
         if (viewed === undefined) continue
         known = viewed.version
-        await this.#take(viewed)
+        await this.#handleReply(viewed)
       } catch {
         // The client has too many open requests: the watch retries later.
         await pause(context.world.clock, pauseMs, this.#signal)
       }
     }
-    this.#turned.resolve()
+    this.#changed.resolve()
   }
 
-  async #take(viewed: Viewed): Promise<void> {
+  async #handleReply(viewed: Viewed): Promise<void> {
     try {
       const next = await this.#read(viewed)
-      if (next.fingerprint !== this.#view.fingerprint) this.#show(next)
+      if (next.fingerprint !== this.#view.fingerprint) this.#publish(next)
     } catch (error) {
       const why = messageOf(error)
       emitWarning(`${why} The watch keeps the previous value.`, { code: 'VERDICT_UNREADABLE_VALUE' })
     }
   }
 
-  #show(next: View<T>): void {
+  #publish(next: View<T>): void {
     this.#view = next
-    this.#turn += 1
-    this.#turned.resolve()
-    this.#turned = Promise.withResolvers()
+    this.#generation += 1
+    this.#changed.resolve()
+    this.#changed = Promise.withResolvers()
   }
 }

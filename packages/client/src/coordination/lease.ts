@@ -31,7 +31,7 @@ export interface Lease<R extends Registry<R> = object> extends LeaseRef, Transac
 /** Returns a runner whose transactions require the lease. */
 export type RunUnder<R extends Registry<R>> = (held: LeaseRef) => TransactionRunner<R>
 
-/** A lease as the client itself uses it. */
+/** The implementation of `Lease`, with the additional state that elections need. */
 export class HeldLease<R extends Registry<R>> implements Lease<R> {
   readonly name: string
   readonly kind: 'lock' | 'election'
@@ -42,35 +42,35 @@ export class HeldLease<R extends Registry<R>> implements Lease<R> {
   /** Whether the lease was held until its holder released it. */
   wasReleased = false
   readonly #sessions: SessionManager
-  readonly #holding: HeldClaim
+  readonly #heldClaim: HeldClaim
   readonly #lost: AbortController
-  readonly #ended: () => void
+  readonly #endSpan: () => void
   #released: Promise<void> | undefined
 
   constructor(
     sessions: SessionManager,
-    holding: HeldClaim,
+    heldClaim: HeldClaim,
     lost: AbortController,
-    ended: () => void,
+    endSpan: () => void,
     runUnder: RunUnder<R>,
     until: AbortSignal | undefined,
   ) {
-    const [kind, name] = namesOf(holding.key)
+    const [kind, name] = namesOf(heldClaim.key)
     this.kind = kind as Lease['kind']
     this.name = name
-    this.token = holding.token
+    this.token = heldClaim.token
     this.#sessions = sessions
-    this.#holding = holding
+    this.#heldClaim = heldClaim
     this.#lost = lost
-    this.#ended = ended
+    this.#endSpan = endSpan
     this.signal = until === undefined ? lost.signal : AbortSignal.any([lost.signal, until])
-    const running = runUnder(this)
-    this.transaction = running.transaction.bind(running) as TransactionRunner<R>['transaction']
-    this.submit = running.submit.bind(running)
+    const runner = runUnder(this)
+    this.transaction = runner.transaction.bind(runner) as TransactionRunner<R>['transaction']
+    this.submit = runner.submit.bind(runner)
   }
 
   throwIfLost(): void {
-    this.#holding.session.isOver()
+    this.#heldClaim.session.isOver()
     this.#lost.signal.throwIfAborted()
   }
 
@@ -80,12 +80,12 @@ export class HeldLease<R extends Registry<R>> implements Lease<R> {
   }
 
   async #release(): Promise<void> {
-    const { session } = this.#holding
+    const { session } = this.#heldClaim
     this.wasReleased = !session.isOver() && !this.#lost.signal.aborted
     await this.#sessions.keepAliveDuring(async () => {
-      this.#ended()
+      this.#endSpan()
       this.#lost.abort(new LeaseLost(this, 'it was released'))
-      await this.#sessions.releaseClaim(this.#holding)
+      await this.#sessions.releaseClaim(this.#heldClaim)
     })
   }
 
@@ -95,27 +95,27 @@ export class HeldLease<R extends Registry<R>> implements Lease<R> {
 }
 
 /**
- * Claims a key and returns the lease once it holds. `until` aborts the signal of the lease as well.
+ * Claims a key and returns the lease once it is granted. Aborting `until` also aborts the lease's signal.
  * @throws as `claim`
  */
 export async function acquireLease<R extends Registry<R>>(
   sessions: SessionManager,
-  wanted: ClaimRequest,
+  request: ClaimRequest,
   runUnder: RunUnder<R>,
   until?: AbortSignal,
 ): Promise<HeldLease<R>> {
   const lost = new AbortController()
-  const [kind, name] = namesOf(wanted.key)
-  let ended: ReturnType<typeof sessions.context.instrumentation.leaseAcquired> | undefined
+  const [kind, name] = namesOf(request.key)
+  let endSpan: ReturnType<typeof sessions.context.instrumentation.leaseAcquired> | undefined
   // The session ends all leases of a client from one context. Binding runs the listeners of each signal in the context of its holder.
   const onLost = AsyncResource.bind((why: string): void => {
     const error = new LeaseLost({ kind, name }, why)
-    ended?.(error)
+    endSpan?.(error)
     lost.abort(error)
   })
-  const holding = await sessions.keepAliveDuring(() => claim(sessions, wanted, onLost))
-  ended = sessions.context.instrumentation.leaseAcquired(holding.key, holding.token)
+  const heldClaim = await sessions.keepAliveDuring(() => claim(sessions, request, onLost))
+  endSpan = sessions.context.instrumentation.leaseAcquired(heldClaim.key, heldClaim.token)
   // A held lease keeps the process alive.
   lost.signal.addEventListener('abort', sessions.keepProcessAlive())
-  return new HeldLease(sessions, holding, lost, ended, runUnder, until)
+  return new HeldLease(sessions, heldClaim, lost, endSpan, runUnder, until)
 }

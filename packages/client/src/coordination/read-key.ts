@@ -7,14 +7,14 @@ import { namesOf } from './claim.ts'
 import type { SessionManager } from './session-manager.ts'
 
 export interface KeyRequest {
-  /** The revision that the client has: the group replies once there is another one. */
+  /** The revision that the client already has. If it is set, the group replies only when the revision differs. */
   readonly known?: Revision
   readonly deadlineMs?: number
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * Requests what a key holds. Returns undefined if no leader has replied in time.
+ * Requests the state of a key. Returns undefined if no leader replies in time.
  * @throws ClientError
  */
 export async function requestKey(
@@ -39,9 +39,9 @@ export async function requestKey(
 const readTimeoutMs = 10_000
 
 /**
- * Returns what a key holds now.
- * @param method that takes the options, for errors: `watch`.
- * @throws ClientError `bad-option`, `unanswered`, the reason of the signal
+ * Returns the current state of a key.
+ * @param method the public method to name in errors, such as `watch`
+ * @throws ClientError `bad-option` or `unanswered`, or the signal's reason
  */
 export async function readKey(
   sessions: SessionManager,

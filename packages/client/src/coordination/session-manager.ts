@@ -2,10 +2,13 @@ import { pause } from '../abort-signal.ts'
 import type { ClientContext, Group } from '../requests/group.ts'
 import { type HeldClaim, Session } from './session.ts'
 
-/** How long a closing client waits until its releases are in the log: other processes wait for them. A new leader is elected within this time. */
-const recordingMs = 5_000
+/**
+ * How long a closing client waits for the log to record its releases, which other processes are waiting for. It is long
+ * enough for a leader election.
+ */
+const releaseTimeoutMs = 5_000
 
-/** The session of a client: created with the first claim, and again after it has ended. */
+/** Manages a client's session. It creates the session on first use, and a new one if the previous session has ended. */
 export class SessionManager {
   readonly context: ClientContext
   readonly group: Group
@@ -50,7 +53,7 @@ export class SessionManager {
     })
   }
 
-  /** The present session, unless it is over. */
+  /** The current session, unless it has ended. */
   get live(): Session | undefined {
     return this.#current?.isOver() === false ? this.#current : undefined
   }
@@ -60,7 +63,9 @@ export class SessionManager {
     return this.watchers > 0 || this.live?.hasClaims === true
   }
 
-  /** Asks the group which claims still exist, so that holders of lost ones are notified before the caller. */
+  /**
+   * Asks the group which claims still exist, so that the signals of lost leases abort before the caller sees its error.
+   */
   async checkClaims(): Promise<void> {
     await this.keepAliveDuring(async () => await this.live?.keepAlive()).catch(() => undefined)
   }
@@ -75,12 +80,12 @@ export class SessionManager {
   }
 
   async #create(): Promise<Session> {
-    const before = this.#current
+    const previous = this.#current
     try {
       this.#current = await Session.create(this.context, this.group, this.#ttlMs, this.closing)
       return this.#current
     } finally {
-      before?.endAtGroup().catch(() => undefined)
+      previous?.endAtGroup().catch(() => undefined)
     }
   }
 
@@ -88,7 +93,7 @@ export class SessionManager {
   async close(reason: Error): Promise<void> {
     const allRecorded = new AbortController()
     void Promise.all(this.#releases).then(() => allRecorded.abort())
-    await pause(this.context.world.clock, recordingMs, allRecorded.signal)
+    await pause(this.context.world.clock, releaseTimeoutMs, allRecorded.signal)
     this.#closing.abort(reason)
     await this.#current?.end('this client was closed').catch(() => undefined)
   }

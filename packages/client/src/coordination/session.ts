@@ -17,35 +17,33 @@ import type { ClientContext, Group } from '../requests/group.ts'
 import { GroupRefusal, requestFromLeader } from '../requests/leader-request.ts'
 
 /**
- * The part of its time to live after which a client without a reply treats its session as lost. The group ends it later, so no two processes hold a
- * lease (rule R22).
+ * The client treats its session as lost after this fraction of the time to live has passed without a reply. The group
+ * waits longer, so two processes never hold the same lease (rule R22).
  */
-const trustedShare = 7 / 8
+const trustedTtlFraction = 7 / 8
 
-/** Keep-alives in each time to live. */
 const keepAlivesPerTtl = 3
 
-/** Pause before a request is retried for which the client had no room. */
-const againMs = 200
+/** The pause before retrying a request that failed, for example because too many requests were open. */
+const retryPauseMs = 200
 
 /** How long the client keeps reporting the end of a session. Without a reply the session expires by itself. */
-const leavingMs = 2_000
+const endTimeoutMs = 2_000
 
-/** Listener of one claim of a session. */
 export interface ClaimListener {
   readonly key: Key
-  /** The claim is gone, or may be. */
+  /** Called when the claim is lost, or may have been lost. */
   lost(why: string): void
 }
 
-/** A claim that holds its key. */
+/** A claim that has been granted. */
 export interface HeldClaim {
   readonly session: Session
   readonly key: Key
   readonly token: Revision
 }
 
-/** Why a request has no result, once the session is over: `unsent`, it was never sent; `unknown`, it may have taken effect. */
+/** Why a request has no result. `unsent` means that it had no effect, and `unknown` that it may have taken effect. */
 export type NotDone = 'unsent' | 'unknown'
 
 /** Whether a release could not be sent at all. */
@@ -61,23 +59,25 @@ interface PendingRequest {
   readonly until?: AbortSignal | undefined
 }
 
-/** The session of a client: its claims exist as long as it sends keep-alives in time. One session has all claims of a client. */
+/**
+ * A client's session with the group. All of the client's claims belong to it, and they last as long as its keep-alives
+ * arrive in time.
+ */
 export class Session {
   readonly id: Revision
   readonly #context: ClientContext
   readonly #group: Group
   readonly #ttlMs: number
-  readonly #claimed = new Map<Revision, ClaimListener>()
-  readonly #over = new AbortController()
+  readonly #claims = new Map<Revision, ClaimListener>()
+  readonly #ended = new AbortController()
   #pending: PendingRequest[] = []
-  /** Number of the last request that was answered. */
-  #last = 0
+  #lastAnsweredRequest = 0
   #isSending = false
   /** Released claims that the log may not have recorded yet, with their keys. The key is undefined once another request carries the release as well. */
   readonly #releasing = new Map<Revision, Key | undefined>()
   /** Whether the group has confirmed that the session is over. */
-  #isKnownOver = false
-  /** When the last request was sent that the group has answered. */
+  #isEndConfirmed = false
+  /** The send time of the latest request that the group has answered. */
   #confirmedAt: ClockReading
   #timer: Timer | undefined
 
@@ -95,7 +95,7 @@ export class Session {
       })
       if (entered.kind !== 'answered') throw signal.reason
       const session = new Session(context, group, ttlMs, entered.value.session, sent)
-      session.#arm()
+      session.#scheduleKeepAlive()
       // After a slow reply the session may have expired already.
       if (session.#ageMs < ttlMs / keepAlivesPerTtl) return session
       session.end('its session is too old').catch(() => undefined)
@@ -110,25 +110,28 @@ export class Session {
     this.#confirmedAt = confirmedAt
   }
 
-  /** Checks the clocks itself, and so is right also after the process was suspended. */
+  /**
+   * Returns whether the session has ended, and ends it if it has expired. It reads the clocks instead of relying on a
+   * timer, so it is correct right after the process was suspended.
+   */
   isOver(): boolean {
-    if (!this.#over.signal.aborted && this.#ageMs >= trustedShare * this.#ttlMs) {
+    if (!this.#ended.signal.aborted && this.#ageMs >= trustedTtlFraction * this.#ttlMs) {
       this.#markEnded(
         `the group did not reply for ${Math.round(this.#ageMs)} ms, and may give it to another process after ${this.#ttlMs} ms (leaseTtlMs)`,
       )
       this.#requestEnd().catch(() => undefined)
     }
-    return this.#over.signal.aborted
+    return this.#ended.signal.aborted
   }
 
   /**
-   * Sends a request of the session, in one message with all others that are pending. The group runs it once. It is dropped if `until` is aborted
-   * before it is sent.
+   * Sends an operation, batched with all other pending ones. The group executes it at most once. The operation is
+   * dropped if `until` aborts before it is sent.
    */
   request(operation: SessionOperation, until?: AbortSignal): Promise<SessionResult | NotDone> {
     if (this.isOver()) return Promise.resolve('unsent')
     const { promise, resolve, reject } = Promise.withResolvers<SessionResult | NotDone>()
-    if (operation.kind === 'claim') this.#releaseBefore(operation.place)
+    if (operation.kind === 'claim') this.#resendReleases(operation.place)
     this.#pending.push({ operation, done: resolve, failed: reject, until })
     if (!this.#isSending) {
       this.#isSending = true
@@ -138,22 +141,23 @@ export class Session {
   }
 
   get hasClaims(): boolean {
-    return this.#claimed.size > 0
+    return this.#claims.size > 0
   }
 
   /** Registers a claim, whose listener is called when it is lost. */
   addClaim(token: Revision, claimed: ClaimListener): void {
-    this.#claimed.set(token, claimed)
+    this.#claims.set(token, claimed)
   }
 
   /**
-   * Releases a claim. Resolves when NATS has the message: a later claim of the key queues behind it, unless the message is lost. `recorded` gets a
-   * promise that settles when the log has the release, or the session is over; until then the message is sent again.
+   * Releases a claim, and resolves when NATS has received the message. A later claim of the key is therefore ordered
+   * after the release, unless the message is lost. The message is resent until the log has recorded the release or the
+   * session has ended, and `recorded` receives a promise for that.
    */
   async release(key: Key, token: Revision, recorded: (done: Promise<void>) => void = () => undefined): Promise<void> {
     const { bus, clock } = this.#context.world
     const sinceMs = clock.nowMs()
-    this.#claimed.delete(token)
+    this.#claims.delete(token)
     const attempt: ReleaseAttempt = { isUnsent: false }
     this.#releasing.set(token, key)
     const done = this.#release(key, token, attempt).finally(() => this.#releasing.delete(token))
@@ -165,8 +169,11 @@ export class Session {
     if (!(await Promise.race([isDelivered, done]))) await done
   }
 
-  /** Sends pending releases of a key before a new claim of it: a leader may have lost them, and the claim would queue behind itself. */
-  #releaseBefore(claimed: Key): void {
+  /**
+   * Resends the pending releases of a key before claiming it again. If the leader had lost a release, the new claim
+   * would queue behind this session's old claim.
+   */
+  #resendReleases(claimed: Key): void {
     const ignored = (): void => undefined
     for (const [token, key] of this.#releasing) {
       if (key !== claimed) continue
@@ -184,15 +191,15 @@ export class Session {
         const response = await requestFromLeader(this.#context, this.#group, {
           message,
           read,
-          signal: this.#over.signal,
+          signal: this.#ended.signal,
         })
-        // Leaders of early versions with format 3 ignore releases in a keep-alive, and know them as requests alone.
+        // Early leaders with format 3 ignore releases in a keep-alive, so they need a separate request.
         if (response.kind === 'answered' && !response.value.isOver && !response.value.released)
           await this.request({ kind: 'release', place: key, token })
         return
       } catch {
         attempt.isUnsent = true
-        await pause(this.#context.world.clock, againMs, this.#over.signal)
+        await pause(this.#context.world.clock, retryPauseMs, this.#ended.signal)
       }
     }
   }
@@ -203,9 +210,12 @@ export class Session {
     await this.endAtGroup()
   }
 
-  /** Notifies the group that the session is over, unless it has confirmed that: other processes wait for the claims. */
+  /**
+   * Notifies the group that the session has ended, unless it has already confirmed this. Other processes may be waiting
+   * for the session's claims.
+   */
   async endAtGroup(): Promise<void> {
-    if (!this.#isKnownOver) await this.#requestEnd()
+    if (!this.#isEndConfirmed) await this.#requestEnd()
   }
 
   get #ageMs(): number {
@@ -215,24 +225,25 @@ export class Session {
   async #sendPending(): Promise<void> {
     await Promise.resolve() // collects the requests of this event-loop turn into one message
     while (this.#pending.length > 0 && !this.isOver()) {
-      const taken = this.#take()
-      if (taken.length === 0) continue
+      const batch = this.#takeBatch()
+      if (batch.length === 0) continue
       try {
-        const done = await this.#send(taken.map(({ operation }) => operation))
+        const done = await this.#send(batch.map(({ operation }) => operation))
         if (done === undefined)
           this.#markEnded('the group ended the session of this client because no keep-alive arrived in time')
-        for (const [position, due] of taken.entries()) due.done(done?.[position] ?? 'unknown')
+        for (const [position, pending] of batch.entries()) pending.done(done?.[position] ?? 'unknown')
       } catch (error) {
-        // Another leader may have run a request that this one refuses, so its number cannot be used again.
+        // An earlier leader may have executed the refused request, so its number cannot be reused and the session must
+        // end.
         if (error instanceof GroupRefusal) this.#markEnded(error.message)
-        for (const due of taken) due.failed(error)
+        for (const pending of batch) pending.failed(error)
       }
     }
     this.#isSending = false
   }
 
   /** Takes as many requests as fit into one log entry. */
-  #take(): readonly PendingRequest[] {
+  #takeBatch(): readonly PendingRequest[] {
     for (const { until, done } of this.#pending) if (until?.aborted) done('unsent')
     this.#pending = this.#pending.filter(({ until }) => !until?.aborted)
     let bytes = 0
@@ -245,15 +256,15 @@ export class Session {
 
   async #send(operations: readonly SessionOperation[]): Promise<readonly SessionResult[] | undefined> {
     const sent = readClocks(this.#context)
-    const n = this.#last + 1
+    const n = this.#lastAnsweredRequest + 1
     const read = (answer: Answer): { readonly done: readonly SessionResult[] | undefined } | undefined => {
       if (answer.type === 'acted' && answer.session === this.id && answer.n === n) return answer
       return this.#isEnd(answer) ? { done: undefined } : undefined
     }
     const message = { type: 'act', session: this.id, n, deeds: operations } as const
-    const response = await requestFromLeader(this.#context, this.#group, { message, read, signal: this.#over.signal })
+    const response = await requestFromLeader(this.#context, this.#group, { message, read, signal: this.#ended.signal })
     if (response.kind !== 'answered') return undefined
-    this.#last = n
+    this.#lastAnsweredRequest = n
     this.#confirm(sent)
     return response.value.done
   }
@@ -266,8 +277,8 @@ export class Session {
     if (sent.nowMs > this.#confirmedAt.nowMs) this.#confirmedAt = sent
   }
 
-  #arm(minMs = 0): void {
-    if (this.#over.signal.aborted) return
+  #scheduleKeepAlive(minMs = 0): void {
+    if (this.#ended.signal.aborted) return
     this.#timer?.cancel()
     const dueMs = Math.max(minMs, this.#ttlMs / keepAlivesPerTtl - this.#ageMs)
     // The session belongs to the whole process, not to the request that created it.
@@ -276,21 +287,21 @@ export class Session {
 
   #renew(): void {
     if (this.isOver()) return
-    const isIdle = this.#claimed.size === 0 && this.#releasing.size === 0 && !this.#isSending
+    const isIdle = this.#claims.size === 0 && this.#releasing.size === 0 && !this.#isSending
     if (isIdle) this.end('nothing was claimed under it').catch(() => undefined)
-    else this.keepAlive().catch(() => this.#arm(againMs))
+    else this.keepAlive().catch(() => this.#scheduleKeepAlive(retryPauseMs))
   }
 
   /** Sends a keep-alive. The reply says which claims still exist. */
   async keepAlive(): Promise<void> {
     const sent = readClocks(this.#context)
-    const known = [...this.#claimed.keys()]
-    const believedMs = sent.nowMs + Math.max(1, trustedShare * this.#ttlMs - this.#ageMs)
+    const known = [...this.#claims.keys()]
+    const trustedUntilMs = sent.nowMs + Math.max(1, trustedTtlFraction * this.#ttlMs - this.#ageMs)
     const stayed = await requestFromLeader(this.#context, this.#group, {
       message: { type: 'stay', session: this.id },
       read: (answer) => (answer.type === 'stayed' && answer.session === this.id ? answer : undefined),
-      deadlineMs: Math.min(sent.nowMs + this.#ttlMs / keepAlivesPerTtl, believedMs),
-      signal: this.#over.signal,
+      deadlineMs: Math.min(sent.nowMs + this.#ttlMs / keepAlivesPerTtl, trustedUntilMs),
+      signal: this.#ended.signal,
     })
     if (stayed.kind === 'answered') {
       if (stayed.value.isOver)
@@ -298,17 +309,20 @@ export class Session {
       else this.#confirm(sent)
       this.#dropEndedClaims(known, stayed.value)
     }
-    if (!this.isOver()) this.#arm()
+    if (!this.isOver()) this.#scheduleKeepAlive()
   }
 
-  /** Drops claims that the group has ended since the keep-alive was sent: an operator revoked them, or the group took this process for disconnected. */
+  /**
+   * Drops the claims in `known` that the group no longer lists. Either an operator has revoked them, or the group
+   * considered this process disconnected.
+   */
   #dropEndedClaims(known: readonly Revision[], { tokens }: Stayed): void {
     if (tokens === undefined) return
-    const there = new Set(tokens)
+    const remaining = new Set(tokens)
     for (const token of known) {
-      const claimed = this.#claimed.get(token)
-      if (claimed === undefined || there.has(token)) continue
-      this.#claimed.delete(token)
+      const claimed = this.#claims.get(token)
+      if (claimed === undefined || remaining.has(token)) continue
+      this.#claims.delete(token)
       claimed.lost(
         'the group revoked it, either because an operator requested that or because this process was disconnected',
       )
@@ -316,14 +330,14 @@ export class Session {
   }
 
   #markEnded(why: string): void {
-    if (this.#over.signal.aborted) return
+    if (this.#ended.signal.aborted) return
     this.#timer?.cancel()
-    this.#over.abort()
-    const claimed = [...this.#claimed.values()]
-    const due = this.#pending
-    this.#claimed.clear()
+    this.#ended.abort()
+    const claimed = [...this.#claims.values()]
+    const pending = this.#pending
+    this.#claims.clear()
     this.#pending = []
-    for (const one of due) one.done('unsent')
+    for (const one of pending) one.done('unsent')
     for (const one of claimed) one.lost(why)
   }
 
@@ -331,19 +345,22 @@ export class Session {
     const response = await requestFromLeader(this.#context, this.#group, {
       message: { type: 'stay', session: this.id, leaves: true },
       read: (answer) => (this.#isEnd(answer) ? answer : undefined),
-      deadlineMs: this.#context.world.clock.nowMs() + leavingMs,
+      deadlineMs: this.#context.world.clock.nowMs() + endTimeoutMs,
     })
-    this.#isKnownOver ||= response.kind === 'answered'
+    this.#isEndConfirmed ||= response.kind === 'answered'
   }
 }
 
-/** One moment on both clocks of a process. The monotonic clock stops while a machine is suspended; the wall clock may be set. */
+/**
+ * A reading of both clocks. Neither is enough alone, because the monotonic clock stops while the machine is suspended,
+ * and the wall clock can be set back.
+ */
 interface ClockReading {
   readonly nowMs: number
   readonly wallMs: number
 }
 
-/** Time between two readings, by the clock on which more has passed. */
+/** Returns the time between two readings, according to the clock that has advanced more. */
 function elapsedMs(then: ClockReading, now: ClockReading): number {
   return Math.max(now.nowMs - then.nowMs, now.wallMs - then.wallMs)
 }

@@ -57,13 +57,13 @@ export interface Setting<V> {
   watch(options?: WatchOptions): Promise<Watch<Versioned<V> | undefined>>
 }
 
-/** How long a change that was not sent yet waits for the group. */
-const enteringMs = 10_000
+/** How long a change waits for the group to create a session. */
+const sessionTimeoutMs = 10_000
 
-/** Longest pause before `update` reads a setting again that another process has changed meanwhile. */
-const pauseMs = 50
+/** The longest pause before `update` retries after a concurrent change. */
+const maxRetryPauseMs = 50
 
-/** Attempts of `update`. If another process is faster each time, too many share one setting. */
+/** The most attempts of one `update`. Reaching this limit means that too many processes write the same setting. */
 const maxAttempts = 100
 
 export class GroupSetting<V> implements Setting<V> {
@@ -71,19 +71,19 @@ export class GroupSetting<V> implements Setting<V> {
   readonly key: Key
   readonly codec: Codec<V>
   readonly #sessions: SessionManager
-  readonly #begin: () => void
+  readonly #beforeChange: () => void
 
   constructor(
     sessions: SessionManager,
     name: string,
     schema: StandardSchemaV1<unknown, V> | undefined,
-    begin: () => void,
+    beforeChange: () => void,
   ) {
     this.key = makeKey('setting', name)
     this.name = name
     this.codec = new Codec(`the setting ${name}`, schema)
     this.#sessions = sessions
-    this.#begin = begin
+    this.#beforeChange = beforeChange
   }
 
   async get(options: WatchOptions = {}): Promise<Versioned<V> | undefined> {
@@ -115,7 +115,7 @@ export class GroupSetting<V> implements Setting<V> {
 
   async #update(change: (now: V | undefined) => V | Promise<V>): Promise<V> {
     const { clock, random } = this.#sessions.context.world
-    for (let made = 1; ; made += 1) {
+    for (let attempt = 1; ; attempt += 1) {
       const now = await this.get()
       const next = await change(now?.value)
       if (next === undefined)
@@ -127,8 +127,8 @@ export class GroupSetting<V> implements Setting<V> {
         await this.set(next, { expect: now?.revision ?? 'absent' })
         return next
       } catch (error) {
-        if (!(error instanceof SettingChanged) || made === maxAttempts) throw error
-        await pause(clock, pauseMs * random.fraction(), undefined)
+        if (!(error instanceof SettingChanged) || attempt === maxAttempts) throw error
+        await pause(clock, maxRetryPauseMs * random.fraction(), undefined)
       }
     }
   }
@@ -143,7 +143,7 @@ export class GroupSetting<V> implements Setting<V> {
 
   async #change(value: Payload | undefined, options: SetOptions): Promise<number> {
     const expect = expectedRevision(value === undefined ? 'delete' : 'set', options)
-    this.#begin()
+    this.#beforeChange()
     const operation: SessionOperation = {
       kind: 'set',
       place: this.key,
@@ -169,14 +169,14 @@ export class GroupSetting<V> implements Setting<V> {
   /** @throws ClientError `unanswered`, or the reason of a closed client */
   async #liveSession(): Promise<Session> {
     const { context, closing } = this.#sessions
-    const silent = new AbortController()
-    const timer = context.world.clock.after(enteringMs, () => silent.abort())
-    const either = anySignal(silent.signal, closing)
+    const timeout = new AbortController()
+    const timer = context.world.clock.after(sessionTimeoutMs, () => timeout.abort())
+    const either = anySignal(timeout.signal, closing)
     try {
       const session = await raceAbort(either.signal, this.#sessions.current())
       closing.throwIfAborted()
       if (session !== undefined) return session
-      const message = `The group did not answer within ${enteringMs} ms (a fixed time limit). The setting ${this.name} was not changed: try again.`
+      const message = `The group did not answer within ${sessionTimeoutMs} ms (a fixed time limit). The setting ${this.name} was not changed: try again.`
       throw new ClientError('unanswered', message)
     } finally {
       either.dispose()
@@ -204,7 +204,7 @@ export function groupSetting<V>(setting: Setting<V>): GroupSetting<V> {
   )
 }
 
-/** Value and revision of a setting, from a reply of the group. */
+/** Extracts the value and revision of a setting from the group's reply. */
 export function settingRead({ occupants: [set] }: Viewed): SettingRead {
   return { revision: set?.mark ?? (0 as Revision), value: set?.value }
 }

@@ -24,7 +24,7 @@ export interface Doubt {
   readonly logged?: BranchList
 }
 
-/** A branch of a doubt. Those of 0.1.0 carry no digest. */
+/** A branch as it is stored in a `Doubt`. Release 0.1.0 stored no digest. */
 type BoundBranch = ListedBranch & { readonly digest?: Digest }
 
 export function doubtOf(id: TransactionId, list: BranchList | undefined): Doubt {
@@ -35,10 +35,11 @@ export function doubtOf(id: TransactionId, list: BranchList | undefined): Doubt 
 }
 
 /**
- * Returns the list of a doubt as it was sealed. Undefined if it does not belong to the transaction `id`, or is not decided as `decides` says.
+ * Restores the sealed branch list from a doubt by removing the digests. Returns undefined if the list belongs to
+ * another transaction, or does not match the given commit path.
  * @throws ProtocolError `bad-list`
  */
-export function unboundList(id: TransactionId, list: BranchList, decides: 'lone' | 'logged'): BranchList | undefined {
+export function unboundList(id: TransactionId, list: BranchList, path: 'lone' | 'logged'): BranchList | undefined {
   const digests: (Digest | undefined)[] = []
   const unbound = list.map((bound: BoundBranch) => {
     const { digest, ...branch } = bound
@@ -47,6 +48,6 @@ export function unboundList(id: TransactionId, list: BranchList, decides: 'lone'
   })
   const sealed = sealList(unbound)
   const digest = digestOf(id, sealed)
-  const isDecidedSo = parseId(id).mark === 'once' && isOnePhase(id, sealed) === (decides === 'lone')
-  return isDecidedSo && digests.every((bound) => bound === undefined || bound === digest) ? sealed : undefined
+  const matchesPath = parseId(id).mark === 'once' && isOnePhase(id, sealed) === (path === 'lone')
+  return matchesPath && digests.every((bound) => bound === undefined || bound === digest) ? sealed : undefined
 }

@@ -1,25 +1,29 @@
 import { type Reason, reasonCodes } from '@verdict/protocol'
 
-// Facts that earlier releases state only in the message of a reason. Their texts cannot change any more. A new fact belongs in a field of `Reason`.
+// Extracts facts that earlier releases report only in the message of a reason. Parsing is safe because released
+// messages cannot change. Put new facts in fields of `Reason` instead.
 
-/** Messages of a spent budget, with the participant whose vote alone was missing, or that got the latest of the unanswered calls. */
-const lateMessages = [
+/**
+ * Patterns for the messages of a spent budget. They capture the only participant that had not voted, or the target of
+ * the last unanswered call.
+ */
+const budgetSpentPatterns = [
   /^Not all have voted[^:]*: ([\w-]+) [^;]*$/,
   /was spent before (?:[^,]+, )*([\w-]+)\.\S+(?: \(called by [\w-]+\))? answered\./,
 ]
 
-/** The `waitingFor` of a reason that a release before 0.5 has made, stored or passed on. */
+/** Recovers `waitingFor` for a reason that was created, stored or forwarded by a release before 0.5. */
 export function waitingForBefore05({ code, message }: Reason): string | undefined {
   if (code !== reasonCodes.budgetSpent) return undefined
-  return lateMessages.map((pattern) => pattern.exec(message)?.[1]).find((name) => name !== undefined)
+  return budgetSpentPatterns.map((pattern) => pattern.exec(message)?.[1]).find((name) => name !== undefined)
 }
 
-/** Whether this is how release 0.4 refuses a reminder, which it takes for an empty HTTP request. */
+/** Whether release 0.4 has refused a reminder, which it mistakes for an empty HTTP request. */
 export function refusesReminderIn04({ code, message }: Reason): boolean {
   return code === reasonCodes.invalidInput && message.endsWith('is not one HTTP/1.1 request.')
 }
 
-/** Whether this is how a release before 0.4 refuses a reserved operation, such as `stock.(http)`. */
+/** Whether a release before 0.4 has refused a reserved operation that it does not know, such as `stock.(http)`. */
 export function lacksOperationBefore04({ code, message }: Reason, name: string): boolean {
   return code === reasonCodes.unknownOperation && message.includes(name)
 }

@@ -9,11 +9,13 @@ import {
 } from '@verdict/protocol'
 import { ClientError } from './errors.ts'
 
-/** Leases that one transaction requires, plus settings that it reads or changes. They are sent as the operations of one branch. */
+/**
+ * The most leases, setting reads and setting changes in one transaction. They are sent as the operations of one branch.
+ */
 export const maxSteps = 64
 
-/** Bytes of a log operation besides its value: the longest name, and a number. */
-const stepBytes = 160
+/** The size of a log operation without its value, which is enough for the longest name and a number. */
+const operationOverheadBytes = 160
 
 /** A setting as a transaction has read it. Its revision is 0 if it had no value. */
 export interface SettingRead {
@@ -21,14 +23,19 @@ export interface SettingRead {
   readonly value: Payload | undefined
 }
 
-/** Log operations of one transaction: leases that it requires, revisions of the settings that it has read, and its changes of settings. */
+/**
+ * Collects what the log must check and apply when a transaction commits: the required leases, the revisions of the
+ * settings that were read, and the changes to settings.
+ */
 export class LogOperations {
   readonly #holds: readonly LogOperation[]
-  readonly #read = new Map<Key, Revision>()
-  readonly #known = new Map<Key, Payload | undefined>()
+  readonly #revisions = new Map<Key, Revision>()
+  readonly #values = new Map<Key, Payload | undefined>()
   readonly #changed = new Map<Key, LogOperation>()
-  /** Revisions that the caller expects, although the transaction has read another one. The log refuses them. */
-  readonly #others: LogOperation[] = []
+  /**
+   * Expected revisions for settings that already have one. The log checks both, and refuses the commit if they differ.
+   */
+  readonly #extraExpectations: LogOperation[] = []
 
   constructor(holds: readonly LogOperation[] = []) {
     this.#holds = holds
@@ -36,38 +43,43 @@ export class LogOperations {
 
   /** Whether the transaction has read or changed the setting, and so knows its value. */
   knows(key: Key): boolean {
-    return this.#known.has(key)
+    return this.#values.has(key)
   }
 
   valueOf(key: Key): Payload | undefined {
-    return this.#known.get(key)
+    return this.#values.get(key)
   }
 
   /** Records a read setting. The transaction commits only if the setting still has this revision. */
   read(key: Key, { revision, value }: SettingRead): void {
-    if (!this.#read.has(key)) this.#read.set(key, revision)
-    if (!this.#known.has(key)) this.#known.set(key, value)
-    this.#check()
+    if (!this.#revisions.has(key)) this.#revisions.set(key, revision)
+    if (!this.#values.has(key)) this.#values.set(key, value)
+    this.#checkLimits()
   }
 
   /** Sets a value, or deletes it if `value` is undefined. `expected` is the revision that the setting must have before, if the caller gave one. */
   change(key: Key, value: Payload | undefined, expected?: Revision): void {
     this.#changed.set(key, value === undefined ? { kind: 'drop', place: key } : { kind: 'put', place: key, value })
-    this.#known.set(key, value)
-    if (expected !== undefined && this.#read.has(key))
-      this.#others.push({ kind: 'expect', place: key, revision: expected })
-    else if (expected !== undefined) this.#read.set(key, expected)
-    this.#check()
+    this.#values.set(key, value)
+    if (expected !== undefined && this.#revisions.has(key))
+      this.#extraExpectations.push({ kind: 'expect', place: key, revision: expected })
+    else if (expected !== undefined) this.#revisions.set(key, expected)
+    this.#checkLimits()
   }
 
   get list(): readonly LogOperation[] {
-    const expected = [...this.#read].map(([key, revision]): LogOperation => ({ kind: 'expect', place: key, revision }))
-    return [...this.#holds, ...expected, ...this.#others, ...this.#changed.values()]
+    const expected = [...this.#revisions].map(
+      ([key, revision]): LogOperation => ({ kind: 'expect', place: key, revision }),
+    )
+    return [...this.#holds, ...expected, ...this.#extraExpectations, ...this.#changed.values()]
   }
 
-  #check(): void {
+  #checkLimits(): void {
     const { list } = this
-    const bytes = list.reduce((sum, step) => sum + (step.kind === 'put' ? step.value.length + stepBytes : stepBytes), 0)
+    const bytes = list.reduce(
+      (sum, step) => sum + (step.kind === 'put' ? step.value.length + operationOverheadBytes : operationOverheadBytes),
+      0,
+    )
     if (bytes > maxStepsBytes) {
       throw new ProtocolError(
         'payload-too-large',
@@ -84,7 +96,7 @@ export class LogOperations {
   }
 }
 
-/** Branches without that of the log, which is listed like a participant if there are log operations. */
+/** Removes the log's branch, which is listed like a participant when the transaction has log operations. */
 export function withoutLog<T extends { readonly participant: string }>(branches: readonly T[]): readonly T[] {
   return branches.filter(({ participant }) => participant !== logParticipant)
 }

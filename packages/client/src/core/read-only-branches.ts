@@ -7,7 +7,7 @@ import {
 } from '@verdict/protocol'
 import type { EnlistedBranches, OpenedBranch } from './enlisted-branches.ts'
 
-/** The reply of a branch that was to end if it had only read: `read-only` if it has ended, `written` if it is still open. */
+/** A branch's reply to `finish`: `read-only` if the branch has ended, or `written` if it has written and stays open. */
 export type BranchEnd = 'read-only' | 'written'
 
 /** What a transaction has used besides its branches. */
@@ -19,13 +19,17 @@ export interface TransactionUse {
 }
 
 /**
- * Why the log has to decide a transaction, in words. Undefined if one branch may do so, once the others have ended (rule R9).
+ * Explains why the transaction needs the log. Returns undefined if one branch can commit it in one phase after the
+ * read-only branches have ended (rule R9).
  *
- * A callback that reads `tx.id` knows the id before the outcome. If its process dies, another one can only look the id up, and would take a missing record
- * for a transaction that never committed. In all other cases the id comes with the outcome: in a receipt, whose `path` says where the outcome is kept, or in
- * a doubt, which names the participant to be asked. Operations get the id as well, but no participant knows whether it is the only one.
+ * Reading `tx.id` requires the log, because the callback then knows the id before the outcome. If its process dies,
+ * another process can only look up the id, and would mistake a missing record for a transaction that never committed.
+ * Otherwise the caller gets the id from a receipt, whose `path` shows where the outcome is stored, or from a doubt,
+ * which names the participant to ask. Operations also receive the id, but no participant knows whether it is the only
+ * one.
  *
- * A single participant decides even if the id was read: the log keeps no list of one branch, except under an idempotency key.
+ * A transaction with a single participant commits in one phase even if the id was read, because the log records a list
+ * of one branch only for an idempotency key.
  */
 export function whyLogged(
   id: TransactionId,
@@ -39,13 +43,19 @@ export function whyLogged(
   return hasReadId && byParticipant.size > 1 ? 'its callback read tx.id' : undefined
 }
 
-/** Why the log decides a transaction in words, even if it has one branch (rules R17, R20). Undefined if one branch may decide. */
+/**
+ * Explains why the transaction needs the log even with a single branch, or returns undefined if it does not (rules R17,
+ * R20).
+ */
 export function whyAlwaysLogged(id: TransactionId, hasLogOperations: boolean): string | undefined {
   if (parseId(id).mark === 'kept') return 'its id is an idempotency key'
   return hasLogOperations ? 'it depends on leases or settings' : undefined
 }
 
-/** @param isKnown whether all have reported it: participants of earlier releases report nothing, and count as writers */
+/**
+ * @param isKnown whether all branches have reported that they wrote. Participants of earlier releases do not report
+ * this, and count as writers.
+ */
 export function severalWriters(
   branches: readonly { readonly participant: ParticipantName }[],
   isKnown: boolean,
@@ -55,8 +65,8 @@ export function severalWriters(
 }
 
 /**
- * The branches that are to end before the commit, since they have only read as far as the client knows. With at most one other branch the transaction may
- * then be committed in one phase. There are none if the log decides in any case.
+ * Returns the branches that have reported only reads. Ending them before the commit leaves at most one branch, which
+ * can commit in one phase. Returns an empty list if the transaction needs the log anyway.
  */
 export function branchesToEnd(
   id: TransactionId,
@@ -68,7 +78,10 @@ export function branchesToEnd(
   return mayEnd ? all.filter(({ written }) => written === false) : []
 }
 
-/** The branches that are left to commit: all but those that have ended. A branch without a reply is left, too, and has to vote (rules R1, R4). */
+/**
+ * Returns the branches that still have to commit. A branch that has not confirmed its end is included, and must vote
+ * (rules R1, R4).
+ */
 export function branchesLeft(
   called: readonly CalledBranch[],
   ends: ReadonlyMap<ParticipantName, BranchEnd>,
@@ -76,7 +89,10 @@ export function branchesLeft(
   return called.filter(({ participant }) => ends.get(participant) !== 'read-only')
 }
 
-/** The branches to which the client sends the outcome. A single branch that decides by itself knows it already. */
+/**
+ * Returns the branches to which the client must send the outcome. A sole branch that commits in one phase already knows
+ * it.
+ */
 export function branchesWantingOutcome(
   id: TransactionId,
   { byParticipant }: EnlistedBranches,
@@ -87,8 +103,8 @@ export function branchesWantingOutcome(
 }
 
 /**
- * The branch whose last call can be sent with the commit request: the only one, if its participant commits it in one phase and knows such calls (rule R9).
- * That saves a message and its reply.
+ * Returns the branch whose last call can be sent with the commit request, which saves a round trip. It must be the only
+ * branch and commit in one phase, and its instance must support this (rule R9).
  */
 export function branchForLastCall(
   id: TransactionId,

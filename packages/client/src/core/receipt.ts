@@ -35,13 +35,13 @@ export interface Receipt {
   readonly revision?: number
 }
 
-/** The receipt of a transaction that called no participant. Nothing is recorded of it. */
+/** Returns the receipt of a transaction that has nothing to commit, and is therefore not recorded. */
 export function emptyReceipt(id: TransactionId, costs: CostCounter): Receipt {
   const cost = costs.cost({ hops: 0, flushes: 0, logEntries: 0, messages: 0, steps: [] })
   return { id, path: 'read-only', participants: [], digest: undefined, applied: true, cost }
 }
 
-/** Adds why the log has decided the transaction, if it has. */
+/** Adds the explanation to the receipt of a logged commit. Other receipts are unchanged. */
 export function withReason(receipt: Receipt, whyLogged: string): Receipt {
   return receipt.path === 'logged' ? { ...receipt, why: whyLogged } : receipt
 }
@@ -51,7 +51,8 @@ export function withReaders(receipt: Receipt, readers: readonly ParticipantName[
   if (readers.length === 0) return receipt
   const readOnly = readers.toSorted()
   const participants = [...receipt.participants, ...readOnly]
-  // Callers of earlier versions take the first participant of a `lone` transaction for the one that has its outcome: there was only one.
+  // In a one-phase commit, the deciding participant must stay first. Earlier releases listed no other participant, so
+  // callers rely on that position.
   if (receipt.path !== 'lone') return { ...receipt, participants: participants.toSorted(), readOnly }
   return { ...receipt, participants, readOnly, why: `${readOnly.join(', ')} had only read` }
 }
@@ -86,9 +87,9 @@ export function explain({ path, participants, why, cost }: Receipt): string {
   if (cost === undefined) return `${where}: committed by an earlier run, whose cost is not known`
   const { messages, hops, flushes, logEntries, totalMs, steps } = cost
   const counts = [
-    `${many(messages, 'message')} (${hops} in series after the commit request)`,
-    many(flushes, 'flush', 'flushes'),
-    many(logEntries, 'log entry', 'log entries'),
+    `${pluralize(messages, 'message')} (${hops} in series after the commit request)`,
+    pluralize(flushes, 'flush', 'flushes'),
+    pluralize(logEntries, 'log entry', 'log entries'),
     milliseconds(totalMs),
   ]
   const width = Math.max(...steps.map(({ name }) => name.length))
@@ -98,15 +99,18 @@ export function explain({ path, participants, why, cost }: Receipt): string {
   return [`${where}: ${counts.join(', ')}`, ...lines, ...reason].join('\n')
 }
 
-function many(count: number, one: string, more = `${one}s`): string {
-  return count === 0 ? `no ${one}` : `${count} ${count === 1 ? one : more}`
+function pluralize(count: number, singular: string, plural = `${singular}s`): string {
+  return count === 0 ? `no ${singular}` : `${count} ${count === 1 ? singular : plural}`
 }
 
 function milliseconds(ms: number): string {
   return `${ms.toFixed(1)} ms`
 }
 
-/** Hazards for a receipt. All of them are resolved: an open one makes the commit throw `CommittedWithHazards`. */
+/**
+ * Returns the `hazards` field of a receipt. These hazards are resolved, because an open one causes
+ * `CommittedWithHazards`.
+ */
 export function hazardsField(hazards: readonly RecordedHazard[]): Pick<Receipt, 'hazards'> {
   return hazards.length === 0 ? {} : { hazards }
 }

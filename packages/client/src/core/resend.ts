@@ -5,13 +5,13 @@ export interface ResendTiming {
   readonly maxResendMs: number
   /** Pause after NATS has reported no responders. It doubles up to `maxResendMs`. */
   readonly unreachableMs: number
-  /** How long there may be no responders until the client gives up. */
+  /** The client gives up after NATS has reported no responders for this long. */
   readonly unreachableTimeoutMs: number
 }
 
 /**
- * A call may wait for locks for seconds, so a missing reply does not mean that it is lost. A participant that restarts is back before
- * `unreachableTimeoutMs`.
+ * A call may wait seconds for locks, so a missing reply does not mean that the call was lost. `unreachableTimeoutMs` is
+ * long enough for a participant to restart.
  */
 export const firstCallTiming: ResendTiming = {
   resendMs: 400,
@@ -20,47 +20,50 @@ export const firstCallTiming: ResendTiming = {
   unreachableTimeoutMs: 4_000,
 }
 
-/** The timing of a request that only its receivers can answer: the client waits for them, however long none is connected. */
+/** Returns a timing that keeps resending until the deadline, even while no receiver is connected. */
 export function persistentTiming(resendMs: number, maxResendMs = 2_000): ResendTiming {
   return { resendMs, maxResendMs, unreachableMs: 50, unreachableTimeoutMs: Infinity }
 }
 
 /**
- * How long an instance may be without a subscription until it counts as gone. An instance that moves to another NATS server is back within a fraction
- * of a second.
+ * An instance counts as gone after it has had no subscription for this long. Reconnecting to another NATS server takes
+ * only a fraction of a second.
  */
 export const goneAfterMs = 1_000
 
-/** An instance that is gone does not come back, and other branches of this transaction block others meanwhile: so the time-out is short. */
+/**
+ * The timeout is short, because a lost instance never returns, and the transaction's other branches hold their locks in
+ * the meantime.
+ */
 export const laterCallTiming: ResendTiming = { ...firstCallTiming, unreachableTimeoutMs: goneAfterMs }
 
-/** How long the reply to a brief request may take. */
-const atOnceMs = 200
+/** The timeout of a brief attempt, which is one that is answered immediately if at all. */
+const briefTimeoutMs = 200
 
 /** Extra time for a request whose deadline passed while the process was suspended. */
 const afterSuspensionMs = 2_000
 
-/** Requests that lost the same connection are sent again spread over this time. */
+/** After a reconnect, resends are spread randomly over this period. */
 const reconnectSpreadMs = 300
 
 /**
- * Longest pause before the client asks again whether a request is still being processed. It bounds the time until the death of the instance is
- * noticed.
+ * The longest pause between checks that a request is still being processed. It limits how long a dead instance goes
+ * unnoticed.
  */
 const maxUnderwayPauseMs = 1_000
 
-/** One request that is sent until it has a reply. Plain data. */
+/** The resend state of one request, as plain data. */
 export interface Resending {
   deadlineMs: number
   sent: number
   resendAtMs: number
-  /** Since when every attempt had no responders. */
+  /** When the current series of attempts without responders began. */
   unreachableSinceMs: number | undefined
   /** Attempts in a row without responders. */
   unreachable: number
   /** Whether NATS has reported no responders for the last attempt. */
   hasNoResponders: boolean
-  /** Whether the last attempt has its reply at once or never. */
+  /** Whether the last attempt is answered immediately if at all. */
   brief: boolean
   over: boolean
 }
@@ -69,20 +72,20 @@ export type ResendEvent =
   | { readonly kind: 'begun' }
   /** NATS has reported no responders. That is a hint, not a proof. */
   | { readonly kind: 'unreachable' }
-  /** The reply was "retry". */
+  /** The receiver replied that the client should try again. */
   | { readonly kind: 'postponed' }
-  /** The last attempt has its reply at once or never. */
+  /** The last attempt is answered immediately if at all, so it needs only a short timeout. */
   | { readonly kind: 'brief' }
   /** An instance is processing the request, and will reply. */
   | { readonly kind: 'underway' }
   | { readonly kind: 'timer' }
   /** The timer fired far too late: the process was suspended. Its connection may have been closed meanwhile, and a reply lost. */
   | { readonly kind: 'resumed' }
-  /** The connection was lost with all messages in flight, and is restored. */
+  /** The connection has been restored. Messages that were in flight are lost. */
   | { readonly kind: 'reconnected' }
 
 export type ResendEffect =
-  /** `hasNoResponders`: NATS has reported no responders for the attempt before. */
+  /** `hasNoResponders` refers to the previous attempt. */
   | { readonly kind: 'send'; readonly hasNoResponders: boolean }
   | { readonly kind: 'giveUp'; readonly why: 'no-answer' | 'unreachable' }
 
@@ -100,8 +103,8 @@ export function newResending(deadlineMs: number): Resending {
 }
 
 /**
- * Advances one request in place. `spread` is a random number from [0, 1), which stretches pauses by up to a half. So clients that lost the same
- * server do not all retry at the same time.
+ * Applies an event to `state`, and returns the effects. `spread` is a random number in [0, 1) that lengthens pauses by
+ * up to 50%, so that clients that lost the same server do not all retry at once.
  */
 export function advanceResending(
   state: Resending,
@@ -117,7 +120,8 @@ export function advanceResending(
       return send(state, nowMs, pause(timing.resendMs))
     case 'unreachable':
       if (state.hasNoResponders) return []
-      // Instances of earlier versions do not subscribe to brief requests. So this counts only if the attempt before had no responders either.
+      // Instances of earlier releases do not subscribe to brief requests, so this counts only if the previous attempt
+      // had no responders either.
       if (state.brief && state.unreachableSinceMs === undefined) return []
       state.hasNoResponders = true
       state.unreachableSinceMs ??= nowMs
@@ -135,7 +139,7 @@ export function advanceResending(
       return []
     case 'brief':
       state.brief = true
-      state.resendAtMs = nowMs + pause(atOnceMs)
+      state.resendAtMs = nowMs + pause(briefTimeoutMs)
       return []
     case 'underway':
       resetUnreachable(state)
@@ -156,13 +160,13 @@ export function advanceResending(
   }
 }
 
-/** When the request has to be advanced next. */
+/** Returns when the next `timer` event is due. */
 export function resendWakeAtMs(state: Resending): number {
   return Math.min(state.resendAtMs, state.deadlineMs)
 }
 
-function pauseAfter(sending: number, { resendMs }: ResendTiming): number {
-  return resendMs * 2 ** (sending - 1)
+function pauseAfter(attempt: number, { resendMs }: ResendTiming): number {
+  return resendMs * 2 ** (attempt - 1)
 }
 
 function send(state: Resending, nowMs: number, pauseMs: number): ResendEffect[] {

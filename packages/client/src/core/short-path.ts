@@ -2,8 +2,8 @@ import { type BranchList, type CalledBranch, isLogBranch } from '@verdict/protoc
 import type { EnlistedBranches } from './enlisted-branches.ts'
 
 /**
- * The branches that the owner may ask for their votes (rule R35): all of the list, or none. One branch that needs the leader's `prepare` would delay the
- * commit as much as all.
+ * Returns the branches that the owner may ask for votes directly (rule R35). This is either the whole list or nothing,
+ * because no time is saved if even one branch must wait for the leader's `prepare`.
  */
 export function branchesToAsk(list: BranchList, { byParticipant }: EnlistedBranches): readonly CalledBranch[] {
   const willing = list.filter(

@@ -16,8 +16,11 @@ import { firstCallTiming, type ResendTiming } from '../core/resend.ts'
 import type { ClientContext } from './group.ts'
 import { type RequestResult, request } from './request.ts'
 
-/** An instance replies at once or never. One of 0.4.0 does not reply while it has no free slot, so the question is repeated often. */
-const questionTiming: ResendTiming = { ...firstCallTiming, resendMs: 200, maxResendMs: 400 }
+/**
+ * Instances reply immediately if at all. Those of 0.4.0 stay silent while they have no free slot, so resends are
+ * frequent.
+ */
+const offerRequestTiming: ResendTiming = { ...firstCallTiming, resendMs: 200, maxResendMs: 400 }
 
 /** How long the later requests of a burst wait for further offers. Otherwise the quickest instance would get all of them. */
 const gatherMs = 5
@@ -40,23 +43,23 @@ export async function chooseInstance(context: ClientContext, choice: Choice): Pr
   const offers = context.offers.get(participant) ?? newOffers()
   context.offers.set(participant, offers)
   const subject = subjects.takenCall(participant, owner)
-  const message = (): Call => question(context, id)
+  const message = (): Call => offerRequest(context, id)
   const nowMs = clock.nowMs()
-  const isQuestionDue = beginQuestion(offers, nowMs)
+  const isPollDue = beginQuestion(offers, nowMs)
   const fresh = offeringInstance(offers, nowMs - offerMs, random.fraction())
   if (fresh !== undefined) {
-    if (isQuestionDue) inbox.askForOffers(subject, message())
+    if (isPollDue) inbox.askForOffers(subject, message())
     return { kind: 'answered', value: fresh }
   }
-  // If all instances are silent, they may be full. The request then joins the queue of an instance whose offer has lapsed.
-  const deadlineMs = offers.arrivedAtMs.size > 0 ? Math.min(endsAtMs, nowMs + questionTiming.resendMs) : endsAtMs
+  // If no instance replies, they may all be full. The request then queues at an instance whose offer has expired.
+  const deadlineMs = offers.arrivedAtMs.size > 0 ? Math.min(endsAtMs, nowMs + offerRequestTiming.resendMs) : endsAtMs
   const response = await request<RequestResult<InstanceId>>(world, inbox, {
     subject,
     message,
     from: (by) => by.kind === 'participant' && by.participant === participant,
     read: readOffer,
     answersOnce: true,
-    timing: questionTiming,
+    timing: offerRequestTiming,
     deadlineMs,
     signal,
     costs,
@@ -65,7 +68,7 @@ export async function chooseInstance(context: ClientContext, choice: Choice): Pr
   const result = response.kind === 'answered' ? response.value : response
   if (result.kind === 'gaveUp' && (result.unusableReply !== undefined || signal.aborted || deadlineMs === endsAtMs))
     return result
-  if (result.kind === 'answered' && !isQuestionDue) await pause(clock, gatherMs, signal)
+  if (result.kind === 'answered' && !isPollDue) await pause(clock, gatherMs, signal)
   const instance = offeringInstance(offers, Number.NEGATIVE_INFINITY, random.fraction())
   return instance === undefined ? await chooseInstance(context, choice) : { kind: 'answered', value: instance }
 }
@@ -78,11 +81,14 @@ export function announceRank(
   otherBranches: number,
 ): void {
   const { inbox, subjects, owner } = context
-  inbox.askForOffers(subjects.takenCall(participant, owner), { ...question(context, id), otherBranches })
+  inbox.askForOffers(subjects.takenCall(participant, owner), { ...offerRequest(context, id), otherBranches })
 }
 
-/** The question has a nonce of its own. With that of the transaction, an instance of 0.4.0 could reply with the result of the request. */
-function question({ world }: ClientContext, id: TransactionId): Call {
+/**
+ * Builds a request for offers. It needs a new nonce, because an instance of 0.4.0 could answer the transaction's nonce
+ * with the result of the HTTP request.
+ */
+function offerRequest({ world }: ClientContext, id: TransactionId): Call {
   const nonce = makeToken<Nonce>(world.random.bytes(12))
   return { type: 'call', id, nonce, n: 1, operation: offerOperation, args: withoutArguments, leftMs: offerMs }
 }
@@ -97,7 +103,7 @@ function readOffer(answer: Answer): { kind: 'answer'; value: RequestResult<Insta
 }
 
 /** Records an offer of a participant to which the client sends HTTP requests. */
-export function takeOffer({ offers, world }: ClientContext, by: Answerer, instance: InstanceId): void {
+export function recordOffer({ offers, world }: ClientContext, by: Answerer, instance: InstanceId): void {
   const known = by.kind === 'participant' ? offers.get(by.participant) : undefined
   if (known !== undefined) noteOffer(known, instance, world.clock.nowMs())
 }

@@ -17,7 +17,10 @@ import type { SendAttempt } from './request.ts'
 /** A request that any instance of a participant may run. */
 interface CopiedRequest {
   readonly copies: RequestCopies
-  /** The subject of an attempt: that of another copy, or of the question which instance has one. */
+  /**
+   * Returns the subject for an attempt, which either sends another copy or asks all instances whether they are running
+   * one.
+   */
   readonly subject: (sending: SendAttempt) => string
 }
 
@@ -27,9 +30,9 @@ export function copiedRequest(
   endsAtMs: number,
 ): CopiedRequest {
   const copies = newCopies()
-  const lateMs = (world.clock.nowMs() + endsAtMs) / 2
+  const halfwayMs = (world.clock.nowMs() + endsAtMs) / 2
   const subject = ({ hasNoResponders, nowMs }: SendAttempt): string => {
-    if (nextSending(copies, hasNoResponders, nowMs > lateMs) === 'question')
+    if (nextSending(copies, hasNoResponders, nowMs > halfwayMs) === 'question')
       return subjects.takenCall(participant, owner)
     const idle = idleInstance(copies, world.random.fraction())
     return idle === undefined ? subjects.firstCall(participant, owner) : subjects.call(participant, idle, owner)
@@ -38,10 +41,10 @@ export function copiedRequest(
 }
 
 /**
- * Whether a reply comes from one of several copies of a first call, and is not the final reply. The copy is still running, timed out on a lock that
- * another copy may hold, or reached an instance that is shutting down.
+ * Whether a reply concerns only one copy of a first call, and so does not end the call. That copy is still running,
+ * timed out on a lock that another copy may hold, or reached an instance that is shutting down.
  */
-export function isOfOneCopy(copies: RequestCopies, { id, instance, result }: CallResult): boolean {
+export function concernsOnlyOneCopy(copies: RequestCopies, { id, instance, result }: CallResult): boolean {
   if (result.kind === 'underway') {
     noteAtWork(copies, instance)
     return true

@@ -17,20 +17,20 @@ import { laterCallTiming } from '../core/resend.ts'
 import type { ClientContext } from './group.ts'
 import { type NoReply, type RequestResult, request } from './request.ts'
 
-/** The transaction whose branches are to end. */
+/** The transaction whose read-only branches are being ended. */
 export interface EndingTransaction {
   readonly id: TransactionId
   readonly begunAtMs: number
   readonly endsAtMs: number
   readonly signal: AbortSignal | undefined
   readonly costs: CostCounter
-  /** Returns the branch of a participant if it is in this process: then no message is sent. */
+  /** Returns a participant's branch if it is in this process, where it can be ended without a message. */
   readonly branchHere: (participant: ParticipantName) => LocalBranch | undefined
 }
 
 /**
- * Ends the branches that have only read, and resolves once each of them has replied (rule R9). No commit is requested before that, so whatever fails here
- * leaves nothing in doubt.
+ * Ends the read-only branches, and resolves when all have replied (rule R9). The commit has not been requested yet, so
+ * a failure here leaves nothing in doubt.
  * @throws TransactionAborted if a branch is gone, or does not reply in time
  */
 export async function endReaders(
@@ -63,7 +63,7 @@ async function endReader(
 ): Promise<BranchEnd> {
   const { participant, opening, answered } = branch
   if (opening === undefined) throw new Error(`Broken invariant: ${participant} has not answered.`)
-  const here = transaction.branchHere(participant)
+  const localBranch = transaction.branchHere(participant)
   const answer = async (pending: Promise<RequestResult<ReadOnlyEnded['answer']>>): Promise<ReadOnlyEnded['answer']> => {
     const result = await pending
     if (result.kind === 'answered') return result.value
@@ -72,14 +72,14 @@ async function endReader(
   }
   const site = { callee: participant, method: methods.finish, id: transaction.id }
   const end =
-    here === undefined
+    localBranch === undefined
       ? await context.instrumentation.call(site, () => answer(requestEnd(context, transaction, branch, opening)))
-      : await answer(inTime(context, transaction, here.finish({ token: opening.token, calls: answered })))
+      : await answer(withinBudget(context, transaction, localBranch.finish({ token: opening.token, calls: answered })))
   if (end.kind === 'refused') throw new TransactionAborted(transaction.id, { ...end.reason, participant }, false)
   return end.kind
 }
 
-/** Sends the request only to the instance that holds the branch: any other one would find nothing. */
+/** Sends `finish` to the instance that holds the branch, because no other instance knows it. */
 function requestEnd(
   { world, inbox, subjects, owner }: ClientContext,
   { id, endsAtMs, signal, costs }: EndingTransaction,
@@ -106,8 +106,8 @@ function requestEnd(
   })
 }
 
-/** Waits for a reply of this process until the budget is spent, or the caller cancels. */
-async function inTime<T>(
+/** Waits for a local branch's reply until the budget is spent or the caller cancels. */
+async function withinBudget<T>(
   { world: { clock } }: ClientContext,
   { endsAtMs, signal }: EndingTransaction,
   reply: Promise<T>,

@@ -4,8 +4,8 @@ import { type Bus, type NatsOptions, type World, withoutLogins } from '@verdict/
 import { connectFollowing } from '@verdict/runtime/internal'
 import { appendToMessage, isInDoubt, isTransactionAborted } from '../core/errors.ts'
 
-/** A group replies within this time, an election included. After it the process is warned. */
-const silentMs = 3_000
+/** A healthy group replies within this time, even if it has to elect a leader first. */
+const warnAfterMs = 3_000
 
 /** Connects to NATS. If the signal is aborted first, a connection that is made later is closed. */
 export async function connectBus(options: NatsOptions, signal: AbortSignal | undefined): Promise<Bus> {
@@ -15,7 +15,10 @@ export async function connectBus(options: NatsOptions, signal: AbortSignal | und
   const end = (): void => {
     const address = options.servers === undefined ? '' : ` at ${withoutLogins(options.servers)}`
     reject(
-      explained(signal.reason, `NATS${address} did not answer yet. Check the address, and that a server runs there.`),
+      withExplanation(
+        signal.reason,
+        `NATS${address} did not answer yet. Check the address, and that a server runs there.`,
+      ),
     )
   }
   signal.addEventListener('abort', end)
@@ -34,13 +37,13 @@ export async function connectBus(options: NatsOptions, signal: AbortSignal | und
 interface GroupAddress {
   readonly group: string
   readonly namespace: string
-  /** The subjects of its request and of the reply. */
+  /** The subjects of the `hello` request and its reply, for the permission check. */
   readonly subjects: readonly string[]
 }
 
 /**
- * Waits for the first reply of a group. Warns if there is none for long, and gives the same text as the cause if the caller's signal ends the
- * waiting.
+ * Waits for the group's first reply, and emits a warning if that takes long. If the caller's signal aborts the wait,
+ * the same explanation is attached to the error.
  * @throws the bus's error if a NATS permission for request or reply is missing
  */
 export async function waitForGroup<T>(
@@ -55,24 +58,24 @@ export async function waitForGroup<T>(
     const waitedMs = Math.max(100, Math.round((clock.nowMs() - sinceMs) / 100) * 100)
     return noLeaderMessage({ group, namespace, waitedMs, address: bus.address, trouble: bus.trouble?.(sinceMs) })
   }
-  const warning = clock.after(silentMs, () => emitWarning(describe(), { code: 'VERDICT_NO_LEADER' }))
+  const warning = clock.after(warnAfterMs, () => emitWarning(describe(), { code: 'VERDICT_NO_LEADER' }))
   const denied = new AbortController()
   const connecting = connectToGroup(AbortSignal.any([denied.signal, ...(signal === undefined ? [] : [signal])]))
   void bus.refusalOf?.(subjects).then((refusal) => refusal && denied.abort(refusal))
   try {
     return await connecting
   } catch (error) {
-    throw signal?.aborted && error === signal.reason ? explained(error, describe()) : error
+    throw signal?.aborted && error === signal.reason ? withExplanation(error, describe()) : error
   } finally {
     warning.cancel()
   }
 }
 
 /**
- * Adds to the reason of a signal what it interrupted. The caller's own error gets a `cause`. A reason of the platform has no useful message, so only
- * its name is kept.
+ * Attaches an explanation to a signal's abort reason. The caller's own error gets it as `cause`. A DOMException has no
+ * useful message, so it is replaced by one with the same name.
  */
-function explained(reason: unknown, text: string): unknown {
+function withExplanation(reason: unknown, text: string): unknown {
   if (reason instanceof DOMException) return new DOMException(text, { name: reason.name, cause: reason })
   if (reason instanceof Error && reason.cause === undefined && Object.isExtensible(reason))
     reason.cause = new Error(text)
@@ -80,15 +83,15 @@ function explained(reason: unknown, text: string): unknown {
 }
 
 /** Reason codes of a missing reply. */
-const unanswered: readonly string[] = [reasonCodes.budgetSpent, reasonCodes.unreachable, reasonCodes.instanceGone]
+const noReplyCodes: readonly string[] = [reasonCodes.budgetSpent, reasonCodes.unreachable, reasonCodes.instanceGone]
 
-/** Appends to an error that is caused by a missing reply which problem the connection had since then. */
+/** If a missing reply caused the error, appends any problem that the NATS connection has had since `sinceMs`. */
 export function addConnectionError(error: unknown, { bus }: World, sinceMs: number): void {
-  if (!isInDoubt(error) && !(isTransactionAborted(error) && unanswered.includes(error.reason.code))) return
+  if (!isInDoubt(error) && !(isTransactionAborted(error) && noReplyCodes.includes(error.reason.code))) return
   const trouble = bus.trouble?.(sinceMs)
   if (trouble === undefined || error.message.includes(trouble)) return
   appendToMessage(error, trouble)
-  // A service that forwards the abort to its own caller passes on the reason alone.
+  // Update the reason too, because a service forwards only the reason to its own caller.
   if (isTransactionAborted(error))
     Object.assign(error, { reason: cutReason({ ...error.reason, message: `${error.reason.message} ${trouble}` }) })
 }

@@ -5,12 +5,12 @@ import type { ClientContext, Group } from './group.ts'
 import { type RequestResult, request } from './request.ts'
 
 /** A leader replies within milliseconds. A new one is elected within seconds, and does not know earlier requests. */
-const promptTiming = persistentTiming(300)
+const defaultTiming = persistentTiming(300)
 
 /** The group refused a request. */
 export class GroupRefusal extends ClientError {}
 
-/** For long polls. They are repeated every 5 s at most, since a new leader does not know them. */
+/** Long polls are resent with a pause that grows to about 5 s, because a new leader does not know them. */
 export const longPollTiming: ResendTiming = persistentTiming(2_000, 5_000)
 
 export interface LeaderRequest<T> {
@@ -29,7 +29,7 @@ export interface LeaderRequest<T> {
 export async function requestFromLeader<T extends object>(
   { world, inbox, subjects, owner }: ClientContext,
   group: Group,
-  { message, read, timing = promptTiming, deadlineMs = Infinity, signal }: LeaderRequest<T>,
+  { message, read, timing = defaultTiming, deadlineMs = Infinity, signal }: LeaderRequest<T>,
 ): Promise<RequestResult<T>> {
   const response = await request<T | GroupRefusal>(world, inbox, {
     subject: subjects.group(group.id, owner),

@@ -2,34 +2,35 @@ import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protoco
 import type { Clock, Timer } from '@verdict/runtime'
 
 /**
- * After this time without a reply a participant counts as silent. It is shorter than a branch waits for admission (`settings.lockTimeoutMs`): what needs
- * nothing of the silent one is delayed, and not refused.
+ * A participant counts as silent after this time without a reply. It is shorter than a branch's wait for admission
+ * (`settings.lockTimeoutMs`), so transactions that do not need that participant are delayed but not refused.
  */
 export const silentAfterMs = 2_000
 
-/** The part of the own database's branches that may wait for one silent participant. */
-const share = 1 / 4
+/** The fraction of the caller's database capacity that may wait for one silent participant. */
+const maxWaitingFraction = 1 / 4
 
-interface Waiting {
+interface WaitingCall {
   readonly capacity: number
   readonly giveUp: (reason: Reason) => void
 }
 
-interface Awaited {
+interface AwaitedParticipant {
   /** The calls without a reply, the oldest first. */
-  readonly calls: Set<Waiting>
+  readonly calls: Set<WaitingCall>
   /** When the last reply came, or the first of these calls began. */
   lastReplyAtMs: number
   timer: Timer | undefined
 }
 
 /**
- * Keeps a silent participant from taking the whole database of its callers. A transaction that has a branch there keeps it while it waits for others, so no
- * more than a quarter of the branches may wait for one that does not reply. There is no limit while it replies.
+ * Prevents an unresponsive participant from using up all branches of its caller's database. A transaction holds its
+ * branch there while it waits for calls, so at most a quarter of the branches may wait for one silent participant.
+ * There is no limit while the participant replies.
  */
 export class SilentParticipantLimit {
   readonly #clock: Pick<Clock, 'nowMs' | 'after'>
-  readonly #awaited = new Map<ParticipantName, Awaited>()
+  readonly #awaited = new Map<ParticipantName, AwaitedParticipant>()
 
   constructor(clock: Pick<Clock, 'nowMs' | 'after'>) {
     this.#clock = clock
@@ -37,11 +38,11 @@ export class SilentParticipantLimit {
 
   /**
    * Counts a call until the returned function is called.
-   * @param capacity how many branches the caller's own database takes
-   * @param giveUp ends the transaction, now or later
+   * @param capacity the branch limit of the caller's own database
+   * @param giveUp aborts the transaction, and may be called before `enter` returns
    */
   enter(participant: ParticipantName, capacity: number, giveUp: (reason: Reason) => void): () => void {
-    const awaited: Awaited = this.#awaited.get(participant) ?? {
+    const awaited: AwaitedParticipant = this.#awaited.get(participant) ?? {
       calls: new Set(),
       lastReplyAtMs: this.#clock.nowMs(),
       timer: undefined,
@@ -58,14 +59,16 @@ export class SilentParticipantLimit {
     }
   }
 
-  /** The participant has sent a reply, which may also be that an operation is still running. */
+  /** Records any reply from the participant, including one that only reports that an operation is still running. */
   noteReply(participant: ParticipantName): void {
     const awaited = this.#awaited.get(participant)
     if (awaited !== undefined) awaited.lastReplyAtMs = this.#clock.nowMs()
   }
 
-  /** Gives up the youngest calls if there are too many of them and the participant is silent. Else looks again when it may be. */
-  #check(participant: ParticipantName, awaited: Awaited): void {
+  /**
+   * If the participant is silent, aborts the newest calls that exceed the limit. Otherwise schedules the next check.
+   */
+  #check(participant: ParticipantName, awaited: AwaitedParticipant): void {
     const silentInMs = awaited.lastReplyAtMs + silentAfterMs - this.#clock.nowMs()
     if (silentInMs > 0) {
       awaited.timer ??= this.#clock.after(silentInMs, () => {
@@ -77,16 +80,16 @@ export class SilentParticipantLimit {
     let nth = 0
     for (const { capacity, giveUp } of [...awaited.calls]) {
       nth += 1
-      const most = Math.max(1, Math.floor(capacity * share))
-      if (nth > most) giveUp(tooMany(participant, most, capacity))
+      const limit = Math.max(1, Math.floor(capacity * maxWaitingFraction))
+      if (nth > limit) giveUp(tooMany(participant, limit, capacity))
     }
   }
 }
 
-function tooMany(participant: ParticipantName, most: number, capacity: number): Reason {
+function tooMany(participant: ParticipantName, limit: number, capacity: number): Reason {
   return {
     code: reasonCodes.overloaded,
-    message: `${participant} has not answered for ${silentAfterMs} ms, and ${most} transactions that are waiting for it already hold a branch in this service's database. That is the limit, a quarter of the capacity of ${capacity} (not configurable), so that transactions that do not need ${participant} can still run. Try again once it answers.`,
+    message: `${participant} has not answered for ${silentAfterMs} ms, and ${limit} transactions that are waiting for it already hold a branch in this service's database. That is the limit, a quarter of the capacity of ${capacity} (not configurable), so that transactions that do not need ${participant} can still run. Try again once it answers.`,
     retryable: true,
   }
 }

@@ -26,7 +26,7 @@ import type { Snapshot, SnapshotPlan } from './snapshot-api.ts'
 /** The leader drops a queued request that is not repeated. */
 const holdTiming = persistentTiming(300, 300)
 
-/** After this time the barrier and the gates have ended, so it is useless to wait for a step. */
+/** Returns the deadline for a step. By then the barrier and the gates have timed out, so waiting longer is useless. */
 function stepsEndAtMs({ context, plan }: Pick<Attempt, 'context' | 'plan'>): number {
   return context.world.clock.nowMs() + 3 * plan.maxPauseMs
 }
@@ -45,7 +45,7 @@ export interface Attempt {
   /** Ends the requests of the attempt when it has failed. */
   readonly signal: AbortSignal
   readonly call: (participant: ParticipantName, input: SnapshotInput) => Promise<unknown>
-  /** Called with what the attempt is waiting for, for the error if time runs out. */
+  /** Receives a description of what the attempt is waiting for, to use in a timeout error. */
   readonly onWaiting: (why: string) => void
 }
 
@@ -53,13 +53,13 @@ export interface OpenSnapshot extends Pick<Snapshot, 'marks'> {
   readonly heldMs: number
 }
 
-interface Facts {
+interface ReopenReply {
   readonly groups: readonly GroupId[]
   readonly marks: Snapshot['marks'][string]
 }
 
 /**
- * Pins a snapshot in each branch that has joined, and verifies that they show one moment.
+ * Pins a read view in each branch, and verifies that all views show the same moment.
  * @throws Spoiled, TransactionAborted if a step fails, ClientError if no attempt can succeed
  */
 export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
@@ -68,8 +68,8 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
   try {
     const token = await context.instrumentation.snapshotStep('hold', id, () => hold(attempt))
     const endsAtMs = stepsEndAtMs(attempt)
-    const lists = await everywhere<readonly TransactionId[]>(attempt, 'close', endsAtMs)
-    await everywhere(attempt, 'pin', endsAtMs)
+    const lists = await runStep<readonly TransactionId[]>(attempt, 'close', endsAtMs)
+    await runStep(attempt, 'pin', endsAtMs)
     const prepared = [...new Set(lists.flat())].filter((each) => groupOf(each) === group.id)
     if (prepared.length > maxPreparedPerSnapshot)
       throw new Spoiled(`more than ${maxPreparedPerSnapshot} transactions were prepared (not configurable).`)
@@ -77,12 +77,12 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
     const lifting = context.instrumentation.snapshotStep('lift', id, () =>
       lift(attempt, { type: 'lift', id, token, prepared }),
     )
-    // The leader must read its position behind closed gates. It could otherwise include a setting that was changed after a one-phase commit which
-    // the snapshot lacks.
+    // The leader must read its log position while the gates are still closed. Otherwise the position could include a
+    // setting that was changed after a one-phase commit that the snapshot does not contain.
     if (plan.onPosition !== undefined) await lifting
-    const [{ answer, position }, facts] = await Promise.all([
+    const [{ answer, position }, reopened] = await Promise.all([
       lifting,
-      everywhere<Facts>(attempt, 'reopen', stepsEndAtMs(attempt)),
+      runStep<ReopenReply>(attempt, 'reopen', stepsEndAtMs(attempt)),
     ])
     if (answer.kind === 'ended')
       throw new Spoiled(`its steps took longer than ${plan.maxPauseMs} ms, or the leader changed.`)
@@ -91,19 +91,19 @@ export async function openSnapshot(attempt: Attempt): Promise<OpenSnapshot> {
       throw new Spoiled(`${holder} has not applied the transaction ${answer.transaction}, which may be committed.`)
     }
     const marks = plan.participants.map((participant, at) => {
-      refuseOtherGroups(attempt, participant, [...(lists[at] ?? []).map(groupOf), ...(facts[at]?.groups ?? [])])
-      return [participant, facts[at]?.marks ?? {}] as const
+      refuseOtherGroups(attempt, participant, [...(lists[at] ?? []).map(groupOf), ...(reopened[at]?.groups ?? [])])
+      return [participant, reopened[at]?.marks ?? {}] as const
     })
     plan.onPosition?.(position)
     return { heldMs: answer.heldMs, marks: Object.fromEntries(marks) }
   } finally {
-    // Without this, writers would wait until the barrier ends by itself.
+    // Without this, writers would wait until the barrier times out.
     if (!isLifted) lift({ ...attempt, signal: undefined }, { type: 'lift', id, prepared: [] }).catch(() => undefined)
   }
 }
 
 /** Runs a step at all participants. */
-export function everywhere<T>(attempt: Attempt, step: SnapshotStep, endsAtMs?: number): Promise<readonly T[]> {
+export function runStep<T>(attempt: Attempt, step: SnapshotStep, endsAtMs?: number): Promise<readonly T[]> {
   return attempt.context.instrumentation.snapshotStep(step, attempt.id, () => callAll<T>(attempt, step, endsAtMs))
 }
 
@@ -116,11 +116,11 @@ async function callAll<T>(
   const missing = new Set(plan.participants)
   const describe = (): string =>
     `${[...missing].join(', ')} did not answer in time. Check the name, and run \`verdict status\` to see whether the service and its database are running.`
-  const late = Promise.withResolvers<never>()
+  const timeout = Promise.withResolvers<never>()
   const timer =
     endsAtMs === undefined
       ? undefined
-      : clock.after(endsAtMs - clock.nowMs(), () => late.reject(new Spoiled(describe())))
+      : clock.after(endsAtMs - clock.nowMs(), () => timeout.reject(new Spoiled(describe())))
   const replies = plan.participants.map(async (participant) => {
     const value = await call(
       participant,
@@ -131,7 +131,7 @@ async function callAll<T>(
     return value as T
   })
   onWaiting(describe())
-  return await Promise.race([Promise.all(replies), late.promise]).finally(() => timer?.cancel())
+  return await Promise.race([Promise.all(replies), timeout.promise]).finally(() => timer?.cancel())
 }
 
 export function isPauseRaised({ maxPauseMs }: SnapshotPlan): boolean {
@@ -194,7 +194,7 @@ async function lift(
   return response.value
 }
 
-/** The commits of another group pass the barrier. */
+/** Refuses a participant that other groups also use, because the barrier does not stop their commits. */
 function refuseOtherGroups({ group, plan }: Attempt, participant: ParticipantName, groups: readonly GroupId[]): void {
   const other = groups.find((each) => each !== group.id && !plan.ignoreGroups.includes(each))
   if (other === undefined) return

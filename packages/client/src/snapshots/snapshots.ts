@@ -7,7 +7,7 @@ import { ClientError, isTransactionAborted, type TransactionAborted } from '../c
 import { InteractiveTransaction } from '../interactive-transaction.ts'
 import type { ClientContext, Group } from '../requests/group.ts'
 import { TransactionState } from '../transaction-state.ts'
-import { type Attempt, everywhere, isPauseRaised, openSnapshot, Spoiled } from './open-snapshot.ts'
+import { type Attempt, isPauseRaised, openSnapshot, runStep, Spoiled } from './open-snapshot.ts'
 import { neverCommitted, type Snapshot, type SnapshotPlan, type SnapshotResult } from './snapshot-api.ts'
 
 /** The first pause between two attempts. */
@@ -20,15 +20,14 @@ interface Run<T> extends SnapshotPlan {
   readonly metadata: Payload | undefined
 }
 
-/** How far a snapshot has come. */
 interface Progress {
   /** `joining`: the branches are being opened. `pinning`: the barrier and the gates are in use. `reading`: the callback has begun. */
   stage: 'joining' | 'pinning' | 'reading'
   /** What the current attempt is waiting for. */
   waiting?: string
-  /** Why the attempt before has failed. */
+  /** Why the previous attempt failed. */
   failure?: string
-  /** Whether an attempt has failed after all participants had joined. */
+  /** Whether any attempt has reached the `pinning` stage. */
   wasPinning?: boolean
 }
 
@@ -45,7 +44,7 @@ export class Snapshots {
   }
 
   /**
-   * Opens snapshots until they are known to be consistent, and then runs the callback once.
+   * Retries opening the snapshot until it is known to be consistent, and then runs the callback once.
    * @throws ClientError if no snapshot could be opened, TransactionAborted if the callback or one of its calls failed
    */
   run<T>(run: Run<T>): Promise<SnapshotResult<T>> {
@@ -102,15 +101,16 @@ export class Snapshots {
       },
     }
     // A client opens one snapshot at a time, because one that waits for its turn would occupy a branch in each participant.
-    const turn = this.#lastOpening
+    const previousOpening = this.#lastOpening
     const opened = Promise.withResolvers<void>()
-    this.#lastOpening = turn.then(() => opened.promise)
+    this.#lastOpening = previousOpening.then(() => opened.promise)
     Object.assign(progress, { stage: 'joining', waiting: 'this client was opening other snapshots.' })
     try {
       const result = await tx.run(async () => {
-        await turn
-        // Nothing is held until every participant has a branch, so one that is down costs writers nothing.
-        await everywhere(attempt, 'join')
+        await previousOpening
+        // No commits are paused until every participant has joined, so a participant that is down does not delay
+        // writers.
+        await runStep(attempt, 'join')
         progress.stage = 'pinning'
         progress.wasPinning = true
         const { marks, heldMs } = await openSnapshot(attempt)
@@ -148,9 +148,9 @@ function failureOf({ cause, reason }: TransactionAborted, progress: Progress, pl
   const why = participant === undefined ? message : `${participant} failed (${code}). ${message}`
   const lacksPause = code === reasonCodes.invalidInput && isPauseRaised(plan)
   const needed = code === reasonCodes.unknownOperation ? '0.4' : lacksPause ? '0.5, which maxPauseMs needs' : undefined
-  // After all have joined, only a resource can know that another attempt is useless.
-  const mayPass = retryable || (progress.stage === 'pinning' && code !== reasonCodes.resourceRefused)
-  if (mayPass && needed === undefined) return why
+  // Once all participants have joined, only a refusal by a resource counts as permanent.
+  const isTransient = retryable || (progress.stage === 'pinning' && code !== reasonCodes.resourceRefused)
+  if (isTransient && needed === undefined) return why
   const refusal =
     needed === undefined ? why : `an instance of ${participant} runs a release of Verdict before ${needed}. Upgrade it.`
   throw new ClientError('snapshot-refused', `No snapshot of ${plan.participants.join(', ')} can be taken: ${refusal}`)

@@ -1,2 +1,2 @@
-/** This package's version: tracers and meters carry it. */
+/** The package version that tracers and meters report. */
 export const version = '0.7.0'

@@ -2,9 +2,13 @@ import type { CallResult } from '@verdict/protocol'
 import type { DelegationRequest, DelegationResult } from '@verdict/protocol/internal'
 import type { OpenedBranch, Opening } from '../../core/enlisted-branches.ts'
 
-// What the owner of a transaction does with the delegations of one call: the calls that the running operation makes to other participants (rules C1 to C3).
+// An operation calls another participant by delegating the call to the transaction's owner. This is the owner's state
+// machine for the delegations of one call (rules C1 to C3).
 
-/** The delegations of one call. They exist only as long as its request, so a delegation that arrives later is never made (rule C1). Plain data. */
+/**
+ * The delegations of one call, as plain data. The state is discarded when the call's request ends, so a delegation that
+ * arrives later is never executed (rule C1).
+ */
 export interface Delegations {
   /** How many delegated calls were started. */
   started: number
@@ -13,22 +17,22 @@ export interface Delegations {
 }
 
 export type DelegationEffect =
-  /** The branch has this opening from now on, although its first call has no value yet. */
+  /** The branch is now bound to this instance and token, although its first call has not returned yet. */
   | { readonly kind: 'pinned'; readonly opening: Opening }
   /** Roll back another copy of the first call. */
   | { readonly kind: 'release'; readonly opening: Opening }
   /** Make the call, and pass its result to `delegationEnded`. */
   | { readonly kind: 'call'; readonly request: DelegationRequest }
-  /** Send a result to the opening of the branch. */
+  /** Send the result to the instance that holds the branch. */
   | { readonly kind: 'reply'; readonly k: number; readonly result: DelegationResult }
 
 /**
- * What a reply means for its call.
+ * How a reply affects its call.
  *
- * - `ordinary`: it has nothing to do with delegations.
+ * - `ordinary`: the reply is unrelated to delegations.
  * - `underway`: the operation is still running.
- * - `ignored`: it comes from an opening that does not count.
- * - `lost`: the instance has lost the opening that made calls, so the call has failed.
+ * - `ignored`: the reply comes from an instance that the branch is not bound to.
+ * - `lost`: the instance has lost the branch that delegated calls, so the call has failed.
  */
 export interface DelegationReading {
   readonly meaning: 'ordinary' | 'underway' | 'ignored' | 'lost'
@@ -42,8 +46,9 @@ export function newDelegations(): Delegations {
 }
 
 /**
- * Reads a reply to the call. Several instances may run copies of a first call, and only one copy is committed. The first copy that delegates is that one,
- * because the calls that it makes would otherwise be committed with the work of another copy (rule C2).
+ * Processes a reply to the call. Several instances may run copies of a first call, but only one copy is committed. The
+ * branch is bound to the first copy that delegates, because its delegated calls could otherwise be committed together
+ * with the work of a different copy (rule C2).
  */
 export function readDelegationReply(
   delegations: Delegations,
@@ -67,7 +72,10 @@ export function readDelegationReply(
   return { meaning: isSameInstance ? 'lost' : 'ignored', effects }
 }
 
-/** Makes each delegation once, and in order. One that follows a gap is dropped, and comes again with the next repetition of the call (rule C3). */
+/**
+ * Starts each delegated call once, in order. A request that arrives out of order is dropped, and the instance repeats
+ * it when the owner resends the call (rule C3).
+ */
 function takeDelegation(delegations: Delegations, request: DelegationRequest): DelegationEffect[] {
   const { k, confirmed } = request
   for (const stored of delegations.results.keys()) if (stored <= confirmed) delegations.results.delete(stored)
@@ -79,7 +87,7 @@ function takeDelegation(delegations: Delegations, request: DelegationRequest): D
   return result === undefined ? [] : [{ kind: 'reply', k, result }]
 }
 
-/** A delegated call has its result. It is stored, because the reply may be lost. */
+/** Replies with the result of a delegated call, and stores the result in case the reply is lost. */
 export function delegationEnded(delegations: Delegations, k: number, result: DelegationResult): DelegationEffect[] {
   delegations.results.set(k, result)
   return [{ kind: 'reply', k, result }]

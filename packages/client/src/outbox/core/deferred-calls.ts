@@ -28,7 +28,7 @@ export function readAfterOptions(options: AfterOptions, wallMs: number): ReturnT
 }
 
 /**
- * Numbers the calls of a transaction.
+ * Checks a transaction's deferred calls against the limits, and numbers them.
  * @throws ClientError `too-many-calls`, ProtocolError `payload-too-large`
  */
 export function numberCalls(calls: readonly DeferredTo[]): readonly OutboxCall[] {
@@ -39,9 +39,9 @@ export function numberCalls(calls: readonly DeferredTo[]): readonly OutboxCall[]
       'maxDeferredCalls',
     )
   }
-  const largest = calls.find(({ call }) => bytesOfCall(call) > maxDeferredInputBytes)
-  if (largest !== undefined) {
-    const { participant, call } = largest
+  const oversized = calls.find(({ call }) => bytesOfCall(call) > maxDeferredInputBytes)
+  if (oversized !== undefined) {
+    const { participant, call } = oversized
     const what = `The input of ${participant}.${call.operation}${call.undo ? ', including its compensation,' : ''}`
     throw tooLarge(what, bytesOfCall(call), 'maxDeferredInputBytes')
   }
@@ -50,7 +50,7 @@ export function numberCalls(calls: readonly DeferredTo[]): readonly OutboxCall[]
   return calls.map(({ participant, call }, index) => ({ called: participant, call: { n: index + 1, ...call } }))
 }
 
-/** The operations by which the called participants store these calls themselves. */
+/** Returns, for each called participant, the operations that store these calls in its own outbox. */
 export function deferringOperations(calls: readonly OutboxCall[]): ReadonlyMap<ParticipantName, readonly Operation[]> {
   const byParticipant = Map.groupBy(calls, ({ called }) => called)
   return new Map(
