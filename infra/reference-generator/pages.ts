@@ -15,7 +15,7 @@ import { writeDifferences, writeEntries, writeFields, writeMethods, writeNames, 
 import { runCommands, writeOutput } from './outputs.ts'
 import { drawPictures, writePicture } from './pictures.ts'
 import { writeSettings } from './settings.ts'
-import { writeAttributes, writeEvents, writeMetrics, writeSpans } from './telemetry.ts'
+import { writeMetrics, writeSpans, writeTelemetryData } from './telemetry.ts'
 import { writeWireMessages } from './wire.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -41,8 +41,6 @@ const writers: Readonly<Record<string, (subjects: readonly string[], context: Co
   limits: writeLimits,
   output: writeOutput,
   spans: writeSpans,
-  events: writeEvents,
-  attributes: writeAttributes,
   metrics: writeMetrics,
   comparison: writeComparison,
   picture: writePicture,
@@ -60,6 +58,7 @@ export async function writePages(): Promise<ReadonlyMap<string, string>> {
   using declarations = new Declarations()
   return new Map([
     ...drawPictures(),
+    ['docs/telemetry.json', writeTelemetryData(declarations)],
     ['docs/wire-messages.json', writeWireMessages(declarations)],
     ...pages
       .filter(([, text]) => text.includes('<!-- reference: '))

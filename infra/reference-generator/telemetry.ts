@@ -9,56 +9,48 @@ const names = 'packages/protocol/src/telemetry/names.ts'
 const logNames = 'packages/raft/src/telemetry/names.ts'
 const statements = 'packages/postgres/src/tracing.ts'
 
-/** Attributes that a span always has together with another one. docs/reference/telemetry.md lists them above the table. */
-const companions: Readonly<Record<string, readonly string[]>> = {
-  'rpc.method': ['rpc.system.name'],
-  'verdict.reason.code': ['verdict.reason.message'],
-  'db.operation.name': ['db.namespace', 'db.system.name', 'server.address', 'server.port'],
+/** A span as one package emits it. */
+interface Span {
+  readonly name: string
+  readonly package: string
+  readonly kind: string
+  readonly attributes: readonly string[]
+  readonly events: readonly string[]
 }
 
-/** Every span that the scenarios of the tests emit. One that several packages have is explained once. */
+/** Every span that the scenarios of the tests emit. */
+const spans = emitted.spans.map((line): Span => {
+  const [name = '', home = '', kind = '', attributes = '', events = ''] = line.split(' | ')
+  return { name, package: home, kind, attributes: namesIn(attributes), events: namesIn(events) }
+})
+
+/** One row for each span whose name has a doc comment. The two ends of a request share a row. */
 export function writeSpans(_: readonly string[], { page, declarations }: Context): string {
-  const explained = new Map<string, string>()
   const docs = docsOf(declarations, [names, 'spanNames'], [names, 'methods'])
   const docsOfPackages: Readonly<Record<string, ReadonlyMap<string, string>>> = {
     raft: docsOf(declarations, [logNames, 'spanNames']),
     postgres: docsOf(declarations, [statements, 'operations']),
   }
-  const rows = emitted.spans.map((line) => {
-    const [name = '', home = '', kind = '', attributes = '', events = ''] = line.split(' | ')
-    const doc = (docsOfPackages[home] ?? docs).get(name.replace(/^.*\/(?!<)/, '')) ?? ''
-    const implied = impliedIn(attributes.split(', '))
-    const isNew = explained.get(name) !== doc
-    explained.set(name, doc)
-    return [
-      code(name),
-      code(home),
-      code(kind),
-      listed(attributes, implied),
-      listed(events),
-      isNew ? cell(doc, page) : '',
-    ]
+  const rows = spans.flatMap((span) => {
+    const doc = (docsOfPackages[span.package] ?? docs).get(span.name.replace(/^.*\/(?!<)/, ''))
+    return doc === undefined ? [] : [[code(span.package), code(span.name), cell(doc, page)]]
   })
-  return table(['Span', 'Package', 'Kind', 'Attributes', 'Events', 'Description'], mergeRows(rows))
+  return table(
+    ['Span', 'Package', 'Description'],
+    mergeRows(rows).map(([packages = '', name = '', doc = '']) => [name, packages, doc]),
+  )
 }
 
-/** Every event on a span that the scenarios of the tests emit. */
-export function writeEvents(_: readonly string[], { page, declarations }: Context): string {
-  const docs = docsOf(declarations, [names, 'spanEvents'], [logNames, 'proposerEvents'])
-  const rows = emitted.events.map((line) => {
+/** The text of telemetry.json: the attributes and events of every span, and what each of them means. */
+export function writeTelemetryData(declarations: Declarations): string {
+  const eventDocs = docsOf(declarations, [names, 'spanEvents'], [logNames, 'proposerEvents'])
+  const events = emitted.events.map((line) => {
     const [name = '', attributes = ''] = line.split(' | ')
-    return [code(name), listed(attributes), cell(docs.get(name) ?? '', page)]
+    return { name, description: eventDocs.get(name), attributes: namesIn(attributes) }
   })
-  return table(['Event', 'Attributes', 'What happened'], rows)
-}
-
-export function writeAttributes(_: readonly string[], { page, declarations }: Context): string {
   const own = docsOf(declarations, [names, 'spanAttributes'], [names, 'labels'], [logNames, 'spanAttributes'])
-  const rows = [...own, ...docsOf(declarations, [names, 'conventions'])].map(([name, doc]) => [
-    code(name),
-    cell(doc, page),
-  ])
-  return table(['Attribute', 'Description'], rows)
+  const attributes = Object.fromEntries([...own, ...docsOf(declarations, [names, 'conventions'])])
+  return `${JSON.stringify({ attributes, events, spans }, null, 2)}\n`
 }
 
 export function writeMetrics(): string {
@@ -72,28 +64,18 @@ export function writeMetrics(): string {
   return table(['Metric', 'Package', 'Instrument', 'Unit', 'Attributes', 'What it measures'], rows)
 }
 
-/** The attributes that the table of spans omits, because the page says that they accompany another one. */
-function impliedIn(attributes: readonly string[]): readonly string[] {
-  return Object.entries(companions).flatMap(([name, others]) => {
-    if (!attributes.includes(name)) return []
-    if (!others.every((other) => attributes.includes(other)))
-      throw new Error(`a span has ${name} without ${others.join(', ')}`)
-    return others
-  })
+function namesIn(list: string): readonly string[] {
+  return list.split(', ').filter(Boolean)
 }
 
-function listed(names: string, omitted: readonly string[] = []): string {
-  return names
-    .split(', ')
-    .filter((name) => name !== '' && !omitted.includes(name))
-    .map(code)
-    .join(', ')
+function listed(list: string): string {
+  return namesIn(list).map(code).join(', ')
 }
 
 /** The doc comments of some objects by the texts that they have as values. */
 function docsOf(declarations: Declarations, ...objects: [path: string, name: string][]): ReadonlyMap<string, string> {
   const members = objects.flatMap(([path, name]) => declarations.valuesOf(path, name))
-  return new Map(members.map((one) => [textOf(one), one.doc]))
+  return new Map(members.map((one) => [textOf(one), one.doc.replaceAll(/\s+/g, ' ')]))
 }
 
 /** `COMMIT` of `'COMMIT'`, `INSERT verdict.branch` of `{ name: 'INSERT', collection: 'verdict.branch' }`. */
