@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Service } from '../shop/service-process.ts'
+import type { Process } from '../servers/process.ts'
 import type { Shop } from '../shop/shop.ts'
 import type { Ledger } from './ledger.ts'
 import { lookIntoMysql, lookIntoPostgres, type PreparedBranches } from './prepared-branches.ts'
@@ -80,7 +80,7 @@ export async function killLoyalty(scene: Scene): Promise<Disaster | undefined> {
 
 /** Kills a service while it holds prepared branches; it resolves them when it is back. */
 async function killOnlyInstance(
-  service: Service,
+  service: Process,
   database: PreparedBranches,
   scene: Scene,
 ): Promise<Disaster | undefined> {
@@ -106,7 +106,7 @@ interface KilledWhilePrepared {
  * Undefined when all orders were over before.
  */
 async function killWhilePrepared(
-  service: Service,
+  service: Process,
   database: PreparedBranches,
   scene: Scene,
 ): Promise<KilledWhilePrepared | undefined> {
@@ -129,7 +129,7 @@ async function killWhilePrepared(
  * Freezes the service, and lets it continue unless a branch stays prepared. A kill that comes too late costs a restart, during which the orders may run out.
  * Windows cannot freeze a process.
  */
-async function freezeIfPrepared({ pid }: Service, database: PreparedBranches): Promise<boolean> {
+async function freezeIfPrepared({ pid }: Process, database: PreparedBranches): Promise<boolean> {
   if (pid === undefined || process.platform === 'win32') return true
   let isHeld = false
   process.kill(pid, 'SIGSTOP')

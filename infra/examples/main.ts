@@ -1,12 +1,12 @@
 // `npm run example -- NAME`: starts PostgreSQL and a coordinator, runs a project of examples/, and stops everything.
-import { spawn } from 'node:child_process'
 import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { join } from 'node:path'
 import { mariaDbPrograms, startMysql } from '../servers/mysql.ts'
 import { startNats } from '../servers/nats.ts'
 import { freePort } from '../servers/port.ts'
 import { startPostgres } from '../servers/postgres.ts'
-import { ended, Guard, lineOf, startOptions } from '../servers/process.ts'
+import { nodeCommand, Process } from '../servers/process.ts'
+import { cliProgram } from '../servers/verdict.ts'
 import { Coordinators, canRunServers } from '../shop/coordinators.ts'
 import { createDatabases, databasesOf, listExamples, needsMariaDb, runExample } from './example.ts'
 
@@ -27,19 +27,10 @@ async function startServer(folder: string, running: AsyncDisposableStack): Promi
 async function startDev(folder: string, running: AsyncDisposableStack): Promise<string> {
   console.log('Starting `verdict dev`, which runs a message broker and a coordinator.')
   const options = ['--json', '--broker', 'own', '--port', String(await freePort()), '--folder', folder]
-  // In a separate process group, so that Ctrl-C stops the example before its coordinator.
-  const child = spawn(process.execPath, [...startOptions, join(root, 'packages/cli/src/main.ts'), 'dev', ...options], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    detached: process.platform !== 'win32',
-  })
-  const guard = new Guard('KILL')
-  guard.watch(child)
-  running.defer(async () => {
-    child.kill()
-    await ended(child)
-    guard.release()
-  })
-  const [line] = await lineOf(child.stdout, /^{.*}$/, 'verdict dev')
+  const command = [...nodeCommand(cliProgram), 'dev', ...options]
+  const dev = new Process({ name: 'verdict dev', command, environment: process.env, showsErrors: true }).spawn()
+  running.defer(async () => void (await dev.terminate()))
+  const line = await dev.line(/^{.*}$/)
   return (JSON.parse(line) as { url: string }).url
 }
 

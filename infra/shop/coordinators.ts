@@ -4,15 +4,24 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { natsProgram, whyNoNatsServer } from '../servers/nats.ts'
 import { freePorts } from '../servers/port.ts'
-import { cleanEnvironment, startOptions } from '../servers/process.ts'
-import { Service, type ServiceOptions } from './service-process.ts'
+import {
+  cleanEnvironment,
+  type Environment,
+  logMessage,
+  nodeCommand,
+  Process,
+  type ProcessOptions,
+  startOptions,
+} from '../servers/process.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const cli = 'packages/cli/src/main.ts'
 const readyTimeoutMs = 60_000 // for a busy machine; an idle one needs a few seconds
 const pollMs = 100
 
-export interface CoordinatorOptions extends Pick<ServiceOptions, 'environment' | 'preload'> {
+export interface CoordinatorOptions {
+  readonly environment: Environment
+  readonly preload?: string
   readonly names: readonly string[]
   /** The folder for their data and logs. */
   readonly folder: string
@@ -20,7 +29,7 @@ export interface CoordinatorOptions extends Pick<ServiceOptions, 'environment' |
 
 /** The status that a replica reports, with its process. */
 export interface ReplicaStatus {
-  readonly service: Service
+  readonly service: Process
   readonly role: string
   readonly term: number
   readonly unsettled: number
@@ -37,7 +46,7 @@ export function canRunServers(): boolean {
 export class Coordinators implements AsyncDisposable {
   /** Returns the value of `VERDICT_NATS_URL` for a service or a person. */
   readonly addressFor: (name: string, role?: Role) => Promise<string>
-  readonly #healthPorts = new Map<Service, number>()
+  readonly #healthPorts = new Map<Process, number>()
   readonly #options: CoordinatorOptions
 
   private constructor(options: CoordinatorOptions, addressFor: Coordinators['addressFor']) {
@@ -59,7 +68,11 @@ export class Coordinators implements AsyncDisposable {
     for (const { name, port } of servers) {
       // A new server normally waits 20 s for the services of a lost group, which a temporary system cannot have.
       const args = ['server', '--name', name, '--data', join(options.folder, 'group', name), '--founding-wait', '1']
-      group.#add(name, port + 2, { program: cli, args, environment, startMessage: 'Voting as .*' })
+      group.#add(name, port + 2, {
+        command: [...nodeCommand(cli, options.preload), ...args],
+        environment,
+        ready: logMessage('Voting as .*'),
+      })
     }
     return group
   }
@@ -77,12 +90,12 @@ export class Coordinators implements AsyncDisposable {
         VERDICT_DATA_FOLDER: join(folder, name),
         VERDICT_NATS_URL: natsUrl,
       }
-      group.#add(name, 0, { program: 'services/coordinator/src/main.ts', environment })
+      group.#add(name, 0, { command: nodeCommand('services/coordinator/src/main.ts', options.preload), environment })
     }
     return group
   }
 
-  get processes(): readonly Service[] {
+  get processes(): readonly Process[] {
     return [...this.#healthPorts.keys()]
   }
 
@@ -91,7 +104,7 @@ export class Coordinators implements AsyncDisposable {
     await Promise.all(this.processes.map((service) => service.start()))
     const deadlineMs = performance.now() + readyTimeoutMs
     while ((await this.leader()) === undefined) {
-      if (!this.processes.some(({ running }) => running)) throw new Error('The coordinators have ended.')
+      if (!this.processes.some(({ isRunning }) => isRunning)) throw new Error('The coordinators have ended.')
       if (performance.now() > deadlineMs)
         throw new Error(`The coordinators have elected no leader within ${readyTimeoutMs / 1_000} s.`)
       await sleep(pollMs)
@@ -105,25 +118,24 @@ export class Coordinators implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.processes.map((service) => service.stop()))
+    await Promise.all(this.processes.map((service) => service.terminate()))
   }
 
   /** With a `healthPort` of 0, the process chooses a port, and logs it. */
-  #add(name: string, healthPort: number, own: Omit<ServiceOptions, 'name' | 'logFolder'>): void {
-    const { folder, environment, preload } = this.#options
+  #add(name: string, healthPort: number, own: ProcessOptions): void {
+    const { folder, environment } = this.#options
     const health = { VERDICT_HTTP_HOST: '127.0.0.1', VERDICT_HTTP_PORT: String(healthPort) }
-    const service = new Service({
+    const service = new Process({
       ...own,
       name: `coordinator-${name}`,
       environment: { ...environment, ...own.environment, ...health },
       logFolder: folder,
-      ...(preload && { preload }),
     })
     this.#healthPorts.set(service, healthPort)
   }
 
-  async #statusOf(service: Service): Promise<ReplicaStatus | undefined> {
-    if (!service.running) return undefined
+  async #statusOf(service: Process): Promise<ReplicaStatus | undefined> {
+    if (!service.isRunning) return undefined
     try {
       const response = await fetch(`http://127.0.0.1:${this.#healthPorts.get(service) || service.port}/status`)
       return { ...((await response.json()) as Omit<ReplicaStatus, 'service'>), service }
@@ -134,7 +146,7 @@ export class Coordinators implements AsyncDisposable {
 }
 
 /** Runs a command of `verdict`, and returns what it printed. */
-async function runVerdict(args: readonly string[], environment: ServiceOptions['environment'] = {}): Promise<string> {
+async function runVerdict(args: readonly string[], environment: Environment = {}): Promise<string> {
   const options = { cwd: root, env: cleanEnvironment(environment) }
   const { stdout } = await promisify(execFile)(process.execPath, [...startOptions, join(root, cli), ...args], options)
   return stdout.trim()

@@ -6,9 +6,8 @@ import type { MysqlDatabase } from '../servers/mysql-database.ts'
 import { type NatsServer, startNats } from '../servers/nats.ts'
 import { freePorts } from '../servers/port.ts'
 import { type PostgresServer, startPostgres } from '../servers/postgres.ts'
-import { Guard } from '../servers/process.ts'
+import { Guard, nodeCommand, Process } from '../servers/process.ts'
 import { Coordinators, canRunServers, type ReplicaStatus } from './coordinators.ts'
-import { Service } from './service-process.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 // Not the system's folder for temporary files: that may be in memory, where no vote is durable.
@@ -63,11 +62,11 @@ export class Shop implements AsyncDisposable {
   readonly loyaltyDatabase: MysqlDatabase | undefined
   readonly coordinators: Coordinators
   /** Two instances behind one name. */
-  readonly payments: readonly [Service, Service]
-  readonly orders: Service
-  readonly inventory: Service
-  readonly loyalty: Service | undefined
-  readonly checkout: Service
+  readonly payments: readonly [Process, Process]
+  readonly orders: Process
+  readonly inventory: Process
+  readonly loyalty: Process | undefined
+  readonly checkout: Process
   /** The base URLs of the services that checkout calls. In a transaction, the URL of payments reaches either instance. */
   readonly urls: ServiceUrls
   readonly checkoutUrl: string
@@ -89,10 +88,10 @@ export class Shop implements AsyncDisposable {
       orders: urlOf('orders'),
       ...(loyaltyDatabase && { loyalty: urlOf('loyalty') }),
     }
-    const service = (name: string, own: Record<string, string>, instance = name): Service =>
-      new Service({
+    const service = (name: string, own: Record<string, string>, instance = name): Process =>
+      new Process({
         name: instance,
-        program: program ?? `services/${name}/src/main.ts`,
+        command: nodeCommand(program ?? `services/${name}/src/main.ts`, preload),
         environment: {
           ...common,
           ...own,
@@ -101,9 +100,8 @@ export class Shop implements AsyncDisposable {
           VERDICT_NATS_URL: String(addresses[name]),
         },
         logFolder: folder,
-        ...(preload && { preload }),
       })
-    const payments = (instance: string): Service =>
+    const payments = (instance: string): Process =>
       service('payments', { DATABASE_URL: paymentsDatabase.url }, instance)
     this.payments = [payments('payments-1'), payments('payments-2')]
     this.orders = service('orders', { DATABASE_URL: ordersDatabase.url })
@@ -134,11 +132,11 @@ export class Shop implements AsyncDisposable {
     return nats
   }
 
-  get replicas(): readonly Service[] {
+  get replicas(): readonly Process[] {
     return this.coordinators.processes
   }
 
-  services(): Service[] {
+  services(): Process[] {
     return [...this.replicas, ...this.#participants(), this.checkout]
   }
 
@@ -148,8 +146,8 @@ export class Shop implements AsyncDisposable {
 
   /** Stops everything that was started and removes its data. */
   async stop(): Promise<void> {
-    await this.checkout.stop()
-    await Promise.all(this.#participants().map((service) => service.stop()))
+    await this.checkout.terminate()
+    await Promise.all(this.#participants().map((service) => service.terminate()))
     await this.#parts.running[Symbol.asyncDispose]()
   }
 
@@ -157,7 +155,7 @@ export class Shop implements AsyncDisposable {
     await this.stop()
   }
 
-  #participants(): Service[] {
+  #participants(): Process[] {
     return [...this.payments, this.orders, this.inventory, ...(this.loyalty ? [this.loyalty] : [])]
   }
 }

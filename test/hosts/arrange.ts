@@ -1,8 +1,8 @@
+import { comesTrue } from '../../infra/servers/until.ts'
 import type { Instance } from './instance.ts'
 import { followsLeader, type ServerName } from './layout.ts'
 import type { Server } from './server.ts'
 import type { Site } from './site.ts'
-import { until } from './until.ts'
 
 /** How long a running service may take to move to the leader, which includes its distrust of a server that was silent. */
 const followMs = 15_000
@@ -30,7 +30,7 @@ export async function arrange(site: Site, positions: Positions): Promise<void> {
 
 async function makeLeader(site: Site, leader: Server): Promise<void> {
   let output = ''
-  const isLeader = await until(async () => {
+  const isLeader = await comesTrue(async () => {
     if ((await leader.status()).role === 'leader') return true
     output = (await site.transferTo(leader)).output
     return false
@@ -44,7 +44,7 @@ async function place(site: Site, instance: Instance, leader: Server, first: Serv
     return
   }
   const follows = async (): Promise<boolean> =>
-    followsLeader(site.layout) && (await until(() => instance.usesOnly(leader.host), followMs))
+    followsLeader(site.layout) && (await comesTrue(() => instance.usesOnly(leader.host), followMs))
   if (instance.isRunning && (await follows())) return
   const hidden = first === undefined ? [] : site.servers.filter(({ name }) => name !== first)
   await instance.restart(hidden.map(({ host }) => host))

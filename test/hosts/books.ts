@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
+import { comesTrue } from '../../infra/servers/until.ts'
 import { isCommitted, type Order } from './order.ts'
 import type { Site } from './site.ts'
-import { until } from './until.ts'
 
 const shownIds = 5
 
@@ -20,7 +20,7 @@ export interface Books {
  */
 export async function readBooks(site: Site): Promise<Books> {
   let books = await readOnce(site)
-  await until(async () => {
+  await comesTrue(async () => {
     const earlier = books
     books = await readOnce(site)
     return books.preparedBranches === 0 && isDeepStrictEqual(books, earlier)

@@ -1,12 +1,12 @@
 /** The checks of a scenario must be able to fail. */
 import { describe, expect, test } from 'vitest'
+import { comesTrue } from '../../infra/servers/until.ts'
 import { expandFamilies, scenarioNamed } from './all-scenarios.ts'
 import { type Books, faultsOfBooks } from './books.ts'
 import { longestPauseMs } from './figures.ts'
 import { LockMeter } from './lock-meter.ts'
 import type { Order } from './order.ts'
 import { brokenConditions, brokenPromises, type ScenarioReport } from './report.ts'
-import { until } from './until.ts'
 
 function order(id: number, endedMs: number, outcome = 'committed', stream = 'route'): Order {
   return { id, stream, sentMs: endedMs, endedMs, outcome }
@@ -56,7 +56,7 @@ test('the lock meter counts a lock that outlasts an outage of its database as on
     const sample = samples.shift() ?? [8]
     return sample instanceof Error ? Promise.reject(sample) : Promise.resolve(sample)
   })
-  await until(() => samples.length === 0)
+  await comesTrue(() => samples.length === 0)
   expect(await meter.nextSample()).toBe(1)
   expect(meter.periods).toHaveLength(2)
 })

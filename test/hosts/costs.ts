@@ -43,7 +43,12 @@ export async function compareCosts(rounds: number, options: SiteOptions): Promis
 }
 
 async function measureIdle({ orders, stock, c }: Site): Promise<Figures> {
-  const pids = { orders: orders.program.pid, stock: stock.program.pid, leader: c.program.pid, 'its NATS': c.natsPid() }
+  const pids = {
+    orders: orders.program.runningPid,
+    stock: stock.program.runningPid,
+    leader: c.program.runningPid,
+    'its NATS': c.natsPid(),
+  }
   await sleep(restMs)
   const before = Object.entries(pids).map(([name, pid]) => ({ name, pid, usedMs: processorMs(pid) }))
   await sleep(idleMs)

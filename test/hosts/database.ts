@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import pg from 'pg'
 import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, startMysql } from '../../infra/servers/mysql.ts'
 import { type PostgresOptions, postgresPrograms, startPostgres } from '../../infra/servers/postgres.ts'
+import { comesTrue } from '../../infra/servers/until.ts'
 import type { Host } from './host.ts'
 import { subnet } from './network.ts'
-import { until } from './until.ts'
 
 /** Both services write the number of each order into `book`, so that their databases can be compared. */
 const schema = [
@@ -61,7 +61,7 @@ export async function startStandby(host: Host, folder: string, primary: Database
   await primary.numbers(`alter system set synchronous_standby_names = '*'`)
   await primary.numbers('select pg_reload_conf()')
   const synchronous = `select 1 as n from pg_stat_replication where sync_state = 'sync'`
-  if (await until(async () => (await primary.numbers(synchronous)).length > 0)) return standby
+  if (await comesTrue(async () => (await primary.numbers(synchronous)).length > 0)) return standby
   await standby[Symbol.asyncDispose]()
   throw new Error('The standby did not become synchronous.')
 }

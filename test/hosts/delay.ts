@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { networkTool } from '../../infra/servers/network-tools.ts'
+import { Process } from '../../infra/servers/process.ts'
+import { comesTrue } from '../../infra/servers/until.ts'
 import type { Namespace } from './namespaces.ts'
-import { Program } from './program.ts'
-import { until } from './until.ts'
 
 /**
  * Delays both directions of a link of the hub. Not every kernel has netem, so the packets pass through VDE's programs:
@@ -17,12 +17,16 @@ export async function delayLink(hub: Namespace, link: string, delayMs: number, f
   hub.ip(`link set ${near} master ${bridge} up`)
   hub.ip(`link set ${far} master bridge up`)
   const sockets = join(folder, `vde-${link}`)
-  // Both programs end when their input does, which `Program` keeps open.
-  const vde = new Program(hub.enter([...networkTool('vde_switch'), '--hub', '--tap', near, '--sock', sockets]))
-  await until(() => existsSync(join(sockets, 'ctl')) || !vde.isRunning)
+  // Both programs end when their input does, which `Process` keeps open.
+  const vde = new Process({
+    host: hub,
+    command: [...networkTool('vde_switch'), '--hub', '--tap', near, '--sock', sockets],
+  }).spawn()
+  await comesTrue(() => existsSync(join(sockets, 'ctl')) || !vde.isRunning)
   if (!vde.isRunning) throw new Error(`vde_switch ended:\n${vde.lastLines}`)
-  const filter = new Program(
-    hub.enter([...networkTool('wirefilter'), '-v', `${sockets}:tap://${far}`, '-d', String(delayMs)]),
-  )
+  const filter = new Process({
+    host: hub,
+    command: [...networkTool('wirefilter'), '-v', `${sockets}:tap://${far}`, '-d', String(delayMs)],
+  }).spawn()
   await filter.line(/starting\.\.\./)
 }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Environment } from '../../infra/servers/process.ts'
 import type { Host } from './host.ts'
-import type { Environment } from './program.ts'
 import { runSync } from './run-sync.ts'
 
 /** The journal is written only when a program flushes, so that a power cut loses as much as it can. */

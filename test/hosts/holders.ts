@@ -1,4 +1,4 @@
-import type { Program } from './program.ts'
+import type { Process } from '../../infra/servers/process.ts'
 import { currentRelease } from './release.ts'
 import type { Site } from './site.ts'
 
@@ -6,8 +6,8 @@ import type { Site } from './site.ts'
 const clientsPerProcess = 20
 
 /** Starts so many clients at the desk, and waits until each holds its lock, its entry and its watch. */
-export async function startHolders(site: Site, clients: number): Promise<Program[]> {
-  const programs: Program[] = []
+export async function startHolders(site: Site, clients: number): Promise<Process[]> {
+  const programs: Process[] = []
   for (let left = clients; left > 0; left -= clientsPerProcess) {
     // Real clients have their own machines, and take no processor time from the servers.
     const command = [
@@ -24,12 +24,12 @@ export async function startHolders(site: Site, clients: number): Promise<Program
 }
 
 /** Ends the clients, and returns what they have lost or missed. */
-export async function checkHolders(programs: readonly Program[]): Promise<string[]> {
+export async function checkHolders(programs: readonly Process[]): Promise<string[]> {
   const faults: string[] = []
   for (const program of programs) {
     program.endInput()
     await program.line(/^checked$/)
-    await program.stop('SIGKILL')
+    await program.kill()
     faults.push(...program.lines.flatMap((line) => /^fault: (.*)/.exec(line)?.[1] ?? []))
   }
   return faults

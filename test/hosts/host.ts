@@ -1,8 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { type Command, type Environment, Process } from '../../infra/servers/process.ts'
 import type { Namespace } from './namespaces.ts'
-import { type Environment, Program } from './program.ts'
-import type { Command } from './run-sync.ts'
 import { type Socket, socketsOf } from './sockets.ts'
 
 const domain = 'verdict.test'
@@ -28,7 +27,7 @@ export class Host {
   readonly #log: (line: string) => void
   readonly #onNewAlias: () => void
   /** A process that keeps the host name and the mounts. */
-  readonly #holder: Program
+  readonly #holder: Process
 
   /** `folder` contains the file `resolv.conf`. */
   constructor(name: string, namespace: Namespace, folder: string, log: (line: string) => void, onNewAlias: () => void) {
@@ -45,9 +44,10 @@ export class Host {
       mount --bind "$2/resolv.conf" /etc/resolv.conf
       echo ready
       exec cat`
-    this.#holder = new Program(
-      namespace.enter(['unshare', '--uts', '--mount', '--ipc', 'sh', '-c', script, 'sh', name, folder]),
-    )
+    this.#holder = new Process({
+      host: namespace,
+      command: ['unshare', '--uts', '--mount', '--ipc', 'sh', '-c', script, 'sh', name, folder],
+    }).spawn()
   }
 
   async booted(): Promise<void> {
@@ -61,20 +61,19 @@ export class Host {
 
   /** The command that runs `command` on this host. */
   enter(command: Command): Command {
-    return ['nsenter', `--target=${this.#holder.pid}`, '--net', '--uts', '--mount', '--ipc', ...command]
+    return ['nsenter', `--target=${this.#holder.runningPid}`, '--net', '--uts', '--mount', '--ipc', ...command]
   }
 
   /** Starts a program, whose output also goes to the log of this host. */
-  start(command: Command, env?: Environment): Program {
-    return new Program(this.enter(command), env, this.#log)
+  start(command: Command, env?: Environment): Process {
+    return new Process({ host: this, command, environment: env, onLine: this.#log }).spawn()
   }
 
   /** Runs a command to its end. The exit code is null if the command took too long. */
   async run(command: Command, env?: Environment, limitMs = commandLimitMs): Promise<CommandResult> {
-    const program = new Program(this.enter(command), env)
-    const timer = setTimeout(() => program.signal('SIGKILL'), limitMs)
+    const program = new Process({ host: this, command, environment: env }).spawn()
+    await program.endsWithin(limitMs)
     await program.closed
-    clearTimeout(timer)
     return { exitCode: await program.exited, output: program.lines.join('\n').trim() }
   }
 
@@ -89,7 +88,7 @@ export class Host {
   signalAll(signal: NodeJS.Signals): void {
     for (const pid of this.namespace.pids()) {
       try {
-        if (pid !== this.#holder.pid) process.kill(pid, signal)
+        if (pid !== this.#holder.runningPid) process.kill(pid, signal)
       } catch {
         // The process has just ended.
       }
@@ -97,6 +96,6 @@ export class Host {
   }
 
   sockets(): Socket[] {
-    return socketsOf(this.#holder.pid)
+    return socketsOf(this.#holder.runningPid)
   }
 }

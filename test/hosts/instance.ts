@@ -1,9 +1,9 @@
+import type { Environment, Process } from '../../infra/servers/process.ts'
+import { comesTrue } from '../../infra/servers/until.ts'
 import type { Host } from './host.ts'
-import type { Environment, Program } from './program.ts'
 import type { Release } from './release.ts'
 import { clientPort } from './server.ts'
 import type { Socket } from './sockets.ts'
-import { until } from './until.ts'
 
 export type ServiceName = 'orders' | 'stock'
 
@@ -14,7 +14,7 @@ export class Instance {
   readonly #release: Release
   readonly #env: () => Environment
   /** Every process that it has had. The last one is the current one. */
-  readonly #programs: Program[] = []
+  readonly #programs: Process[] = []
 
   /** @param env - Returns the variables for the next start. */
   constructor(host: Host, service: ServiceName, release: Release, env: () => Environment) {
@@ -28,7 +28,7 @@ export class Instance {
     return this.#programs.at(-1)?.isRunning ?? false
   }
 
-  get program(): Program {
+  get program(): Process {
     const program = this.#programs.at(-1)
     if (program === undefined) throw new Error(`${this.host.name} has not been started.`)
     return program
@@ -54,7 +54,7 @@ export class Instance {
   /** Waits until an instance of `stock` is about to send this text, and leaves it frozen until SIGCONT. */
   async freezeBefore(text: string): Promise<void> {
     this.program.writeLine(text)
-    if (!(await until(() => this.program.isFrozen))) throw new Error(`${this.host.name} did not send "${text}".`)
+    if (!(await comesTrue(() => this.program.isFrozen))) throw new Error(`${this.host.name} did not send "${text}".`)
   }
 
   /** Its connections to NATS. */

@@ -1,8 +1,8 @@
+import { Process } from '../../infra/servers/process.ts'
+import { comesTrue } from '../../infra/servers/until.ts'
 import { type Demand, isCommitted, type Order, type OrderKind } from './order.ts'
-import { Program } from './program.ts'
 import { currentRelease } from './release.ts'
 import type { Site } from './site.ts'
-import { until } from './until.ts'
 
 /** The default rate of each stream. A pause of 0.2 s is therefore the least that can be measured. */
 const perStreamAndSecond = 5
@@ -20,7 +20,7 @@ export class Load {
   /** The orders that have ended so far. */
   readonly orders: Order[] = []
   readonly #streams: number
-  readonly #program: Program
+  readonly #program: Process
 
   constructor(site: Site, { kinds = ['route'], pace }: LoadOptions = {}) {
     const shops = site.instances.filter(({ service }) => service === 'orders').map(({ host }) => host.fullName)
@@ -32,13 +32,16 @@ export class Load {
       pace: pace ?? { perSecond: perStreamAndSecond * this.#streams },
     }
     const command = site.desk.enter([...currentRelease.program('customers'), JSON.stringify(demand)])
-    this.#program = new Program(command, {}, (line) => {
-      site.network.log('customers', line)
-      if (!line.startsWith('{')) return
-      const order: Order = JSON.parse(line)
-      this.orders.push(order)
-      site.history.push(order)
-    })
+    this.#program = new Process({
+      command,
+      onLine: (line) => {
+        site.network.log('customers', line)
+        if (!line.startsWith('{')) return
+        const order: Order = JSON.parse(line)
+        this.orders.push(order)
+        site.history.push(order)
+      },
+    }).spawn()
   }
 
   /** Whether orders that are sent from now on commit in every stream. With `fasterThanMs`, slower commits do not count. */
@@ -46,7 +49,7 @@ export class Load {
     const fromMs = Date.now()
     const counts = (order: Order): boolean =>
       isCommitted(order) && order.sentMs >= fromMs && order.endedMs - order.sentMs < fasterThanMs
-    return until(() => {
+    return comesTrue(() => {
       const streams = Map.groupBy(this.orders.filter(counts), ({ stream }) => stream)
       return [...streams.values()].filter(({ length }) => length >= flowingCommits).length === this.#streams
     }, withinMs)

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { until } from './until.ts'
+import { comesTrue } from '../../infra/servers/until.ts'
 
 /** InnoDB refreshes its list of transactions only if the list has not been read for 100 ms. */
 const sampleMs = 150
@@ -32,7 +32,7 @@ export class LockMeter implements Disposable {
   /** Waits for a new sample, and returns its number of holders. */
   async nextSample(): Promise<number> {
     const nowMs = Date.now()
-    if (!(await until(() => this.#sampledMs > nowMs))) throw new Error('The database does not list its locks.')
+    if (!(await comesTrue(() => this.#sampledMs > nowMs))) throw new Error('The database does not list its locks.')
     return this.#held.size
   }
 

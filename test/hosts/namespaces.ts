@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto'
 import { chmodSync, mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { networkTool } from '../../infra/servers/network-tools.ts'
-import { ended } from '../../infra/servers/process.ts'
-import { type Command, runSync } from './run-sync.ts'
+import { type Command, ended } from '../../infra/servers/process.ts'
+import { runSync } from './run-sync.ts'
 
 /** Reads names of namespaces until its input ends. Then it kills their processes, and removes the namespaces and the folder. `"$@"` is the program `ip`. */
 const guardScript = `

@@ -2,10 +2,9 @@ import { existsSync, readlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { startOptions } from '../../infra/servers/process.ts'
+import { Process, startOptions } from '../../infra/servers/process.ts'
 import type { Host } from './host.ts'
 import { Network } from './network.ts'
-import { Program } from './program.ts'
 import { whyNoHosts } from './requirements.ts'
 
 const whyNot = whyNoHosts()
@@ -42,12 +41,14 @@ describe('the network of the test hosts', () => {
   })
 
   test('leaves no process, namespace or folder when its owner is killed', async () => {
-    const owner = new Program([process.execPath, ...startOptions, join(import.meta.dirname, 'abandon.ts')])
+    const owner = new Process({
+      command: [process.execPath, ...startOptions, join(import.meta.dirname, 'abandon.ts')],
+    }).spawn()
     onTestFinished(() => owner.signal('SIGKILL'))
     const { paths, pids }: { paths: string[]; pids: number[] } = JSON.parse(await owner.line(/^\{/))
     const remains = (): unknown[] => [...paths.filter((path) => existsSync(path)), ...pids.filter(isAlive)]
     expect(remains()).toHaveLength(5) // two paths, the host's holder, the shell and its child
-    await owner.stop('SIGKILL')
+    await owner.kill()
     await expect.poll(remains).toEqual([])
   })
 })

@@ -1,10 +1,10 @@
 import { appendFileSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { networkTool } from '../../infra/servers/network-tools.ts'
+import { Process } from '../../infra/servers/process.ts'
 import { delayLink } from './delay.ts'
 import { Host } from './host.ts'
 import { type Namespace, Namespaces } from './namespaces.ts'
-import { Program } from './program.ts'
 import { currentRelease } from './release.ts'
 import { runSync } from './run-sync.ts'
 
@@ -52,7 +52,10 @@ export class Network implements AsyncDisposable {
     const settings = 'echo 1 > ip_forward; echo 0 > conf/all/send_redirects; echo 0 > conf/bridge/send_redirects'
     runSync(hub.enter(['sh', '-ec', `cd /proc/sys/net/ipv4; ${settings}`]))
     writeFileSync(join(this.folder, 'resolv.conf'), `nameserver ${hubAddress}\n`)
-    const dns = new Program(hub.enter([...currentRelease.program('dns'), hubAddress, this.#writeRecords()]))
+    const dns = new Process({
+      host: hub,
+      command: [...currentRelease.program('dns'), hubAddress, this.#writeRecords()],
+    }).spawn()
     await dns.line(/^listening$/)
   }
 

@@ -1,9 +1,7 @@
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { startOptions } from '../../infra/servers/process.ts'
+import { type Command, type Environment, startOptions } from '../../infra/servers/process.ts'
 import { checkOutSources } from '../compatibility/data/released-sources.ts'
-import type { Environment } from './program.ts'
-import type { Command } from './run-sync.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const programs = join('test', 'hosts', 'programs')

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { comesTrue, patienceMs } from '../../infra/servers/until.ts'
 import { arrange, type Positions } from './arrange.ts'
 import { faultsOfBooks, readBooks } from './books.ts'
 import { slowMs } from './figures.ts'
@@ -8,7 +9,6 @@ import { LockMeter } from './lock-meter.ts'
 import type { ScenarioReport } from './report.ts'
 import type { Scenario } from './scenario.ts'
 import type { Site } from './site.ts'
-import { patienceMs, until } from './until.ts'
 
 const defaultPositions: Positions = { leader: 'c', orders: 'a', stock: 'b' }
 /** How long a scenario on which commits may stop looks for commits. */
@@ -60,7 +60,7 @@ export async function runScenario(site: Site, scenario: Scenario, options: RunOp
   site.network.heal()
   const repairedMs = Date.now()
   let remainingFaults: string[] = []
-  await until(async () => {
+  await comesTrue(async () => {
     remainingFaults = await remainingFaultsOf(site)
     return remainingFaults.length === 0
   })
@@ -100,7 +100,7 @@ async function awaitStatus(site: Site, pattern: RegExp): Promise<string> {
     status = output.replaceAll(/\s+/g, ' ') // long sentences are wrapped
     return pattern.test(status)
   }
-  await until(matches, diagnosisMs, betweenStatusesMs)
+  await comesTrue(matches, diagnosisMs, betweenStatusesMs)
   return status
 }
 

@@ -1,7 +1,5 @@
 import { execFileSync } from 'node:child_process'
-
-/** A program and its arguments. */
-export type Command = readonly string[]
+import type { Command } from '../../infra/servers/process.ts'
 
 /** Runs a command that takes milliseconds, and returns its output. It throws, with the command's message, if the command fails. */
 export function runSync([program = '', ...args]: Command): string {

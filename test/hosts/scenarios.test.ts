@@ -1,12 +1,12 @@
 /** Three scenarios on the test hosts. They run beside other tests, so they check no times. `npm run hosts` does. */
 import { describe, expect, test } from 'vitest'
 import { memoryFolder } from '../../infra/servers/memory-folder.ts'
+import { patienceMs } from '../../infra/servers/until.ts'
 import { scenarioNamed } from './all-scenarios.ts'
 import { brokenConditions, summaryOf } from './report.ts'
 import { whyNoHosts } from './requirements.ts'
 import { runScenario } from './run-scenario.ts'
 import { Site } from './site.ts'
-import { patienceMs } from './until.ts'
 
 const whyNot = whyNoHosts()
 const options = { warmUpMs: 0, lastsMs: 0, flowsWithinMs: patienceMs }

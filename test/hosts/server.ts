@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Environment, Process } from '../../infra/servers/process.ts'
+import { comesTrue } from '../../infra/servers/until.ts'
 import type { Host } from './host.ts'
-import type { Environment, Program } from './program.ts'
 import type { ServerLauncher } from './server-launcher.ts'
-import { until } from './until.ts'
 
 export const clientPort = 4222
 const routePort = 4223
@@ -37,7 +37,7 @@ export class Server implements Disposable {
   /** What the next start uses. */
   launcher: ServerLauncher
   readonly #options: ServerOptions
-  #program: Program | undefined
+  #program: Process | undefined
   #restart: NodeJS.Timeout | undefined
 
   constructor(host: Host, options: ServerOptions) {
@@ -48,7 +48,7 @@ export class Server implements Disposable {
     this.#options = options
   }
 
-  get program(): Program {
+  get program(): Process {
     if (this.#program === undefined) throw new Error(`The server ${this.name} is stopped.`)
     return this.#program
   }
@@ -102,7 +102,7 @@ export class Server implements Disposable {
   }
 
   async ready(): Promise<void> {
-    if (await until(() => this.isReady())) return
+    if (await comesTrue(() => this.isReady())) return
     throw new Error(`The server ${this.name} is not ready: ${await this.get('/readyz')}\n${this.program.lastLines}`)
   }
 

@@ -11,13 +11,14 @@ import { memoryResource } from '@verdict/testing'
 import { afterAll, beforeEach, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { answer } from '../../server/src/replica/health.ts'
 import { startMemoryReplica } from '../../testing/test/memory-replica.ts'
 import { type NatsUser, usersOf } from '../src/commands/permissions.ts'
 import { runProgram } from '../src/program.ts'
 import { withGroupClient } from '../src/requests/connection.ts'
 import type { Terminal } from '../src/terminal/terminal.ts'
-import { ReplicaProcess, verdict } from './replica/replica.ts'
+import { healthOf, verdict } from './replica/replica.ts'
 
 type Kind = Role['kind']
 type Act = 'publish' | 'subscribe'
@@ -244,15 +245,15 @@ test('a replica names a missing permission in its log and in /readyz until it ha
   const control = `verdict.v1.ctl.${groupIdOf(made)}.*`
   await using strict = await startConfiguredNats(granting([without(all, 'main-n1', 'publish', control)]))
   const servers = `nats://main-n1:secret@127.0.0.1:${strict.port}`
-  const running = ReplicaProcess.inGroup(home, 'n1', { VERDICT_NATS_URL: servers })
+  const running = replicaInGroup(home, 'n1', { VERDICT_NATS_URL: servers })
   try {
     await running.start()
     const expectedMessage = `NATS does not let the user main-n1 publish on ${control}, which a replica needs to do.`
-    const errors = running.lines.filter(({ level }) => Number(level) >= 40)
+    const errors = running.records.filter(({ level }) => Number(level) >= 40)
     expect(errors).toEqual([
       expect.objectContaining({ err: expect.objectContaining({ message: expect.stringContaining(expectedMessage) }) }),
     ])
-    const ready = () => running.get('/readyz')
+    const ready = () => healthOf(running, '/readyz')
     expect(await ready()).toEqual({
       code: 503,
       body: expect.stringContaining(`failed permissions: ${expectedMessage}`),
@@ -263,6 +264,6 @@ test('a replica names a missing permission in its log and in /readyz until it ha
       interval: 100,
     })
   } finally {
-    await running.discard()
+    await running.kill()
   }
 })

@@ -10,11 +10,12 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { tablesOf } from '../../../test/repository/tables.ts'
 import type { GroupUsers } from '../src/commands/permissions.ts'
 import { FakeGroup, manifest as fakeManifest } from './fake-group.ts'
 import { documented, shapeOf } from './reference.ts'
-import { ReplicaProcess, verdict, verdictUnder } from './replica/replica.ts'
+import { verdict, verdictUnder } from './replica/replica.ts'
 
 const names = ['--participants', 'payments,stock', '--clients', 'checkout', '--tools', 'board', '--operators', 'ops']
 const replicas = ['n1', 'n2', 'n3']
@@ -151,7 +152,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
   test('allows everything that a group, its services, clients, tools and operators need', async () => {
     await using end = new AsyncDisposableStack()
     const processes = replicas.map((replica) =>
-      end.use(ReplicaProcess.inGroup(home, replica, { VERDICT_NATS_URL: login(`main-${replica}`) })),
+      end.use(replicaInGroup(home, replica, { VERDICT_NATS_URL: login(`main-${replica}`) })),
     )
     await Promise.all(processes.map((each) => each.start()))
 
@@ -195,7 +196,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a server with these permission
     const anew = await verdictUnder(as('ops'), 'group', 'permissions', ...names)
     expect(anew).toEqual({ code: 0, out: configuration, err: '' })
 
-    const warnings = processes.flatMap(({ lines }) => lines.filter(({ level }) => Number(level) >= 40))
+    const warnings = processes.flatMap(({ records }) => records.filter(({ level }) => Number(level) >= 40))
     expect(warnings.map(({ msg }) => msg)).toEqual(Array(2).fill('an operator requested an abort'))
 
     const narrow = await printed('--manifest', manifest, ...names, '--no-replica-operator')

@@ -8,7 +8,8 @@ import { defineParticipant } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { type PostgresServer, postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
-import { ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { replicaProcess } from '../../../infra/servers/verdict.ts'
+import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 
 /** The database of each participant that uses PostgreSQL. */
 export const databases = { orders: 'orders', payments: 'payments', ledger: 'payments' } as const
@@ -71,8 +72,8 @@ export class Shop {
   }
 
   async startReplica(): Promise<void> {
-    const replica = new ReplicaProcess({ ...this.#environment(), VERDICT_REPLICA: 'n1' })
-    this.#running.defer(() => replica.discard())
+    const replica = replicaProcess({ ...this.#environment(), VERDICT_REPLICA: 'n1' })
+    this.#running.defer(() => replica.kill())
     await replica.start()
   }
 

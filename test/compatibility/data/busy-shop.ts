@@ -1,8 +1,8 @@
 // The README's two services under constant load, with instances that can be replaced by those of another release.
 import { expect } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { Program } from '../../hosts/program.ts'
 import type { Release } from '../../hosts/release.ts'
 
 const names = ['stock', 'orders'] as const
@@ -23,7 +23,7 @@ export class BusyShop {
   readonly #postgres: PostgresServer
   readonly #options: ShopOptions
   readonly #end: AsyncDisposableStack
-  readonly #instances = new Map<ServiceName, Program>()
+  readonly #instances = new Map<ServiceName, Process>()
   readonly #pending = new Set<Promise<void>>()
   readonly #failures: string[] = []
   #load: Promise<unknown> | undefined
@@ -107,8 +107,11 @@ export class BusyShop {
   async #startInstance(name: ServiceName, release: Release): Promise<void> {
     const { programs, addresses } = this.#options
     const env = { ...release.env, DATABASE_URL: this.#databaseOf(name).url, VERDICT_NATS_URL: addresses[name] }
-    const program = new Program([...release.program(`${programs}-${name}`), 'stock'], env)
-    this.#end.defer(() => program.stop('SIGKILL'))
+    const program = new Process({
+      command: [...release.program(`${programs}-${name}`), 'stock'],
+      environment: env,
+    }).spawn()
+    this.#end.defer(() => program.kill())
     const line = await program.line(/^listening/)
     this.#instances.set(name, program)
     if (name === 'orders') this.#port = line.replace('listening on ', '')

@@ -8,7 +8,7 @@ import { defineParticipant } from '@verdict/participant'
 import { memoryDatabase, memoryResource } from '@verdict/testing'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
-import { until } from '../../processes/end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import type { Commands, Ledger } from './earlier-release.ts'
 import { type Ask, hasCommit, startRelease } from './released-sources.ts'
 

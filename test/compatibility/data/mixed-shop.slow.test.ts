@@ -37,7 +37,10 @@ async function placeOrders(shop: MixedShop, orders: Version, stock: Version): Pr
 /** A round that a busy machine has slowed down is repeated, but a failed order fails the test at once. */
 async function expectPromptOrders(shop: MixedShop): Promise<void> {
   const { services, fleet } = shop
-  const logs = (): string[][] => [...services.map(({ lines }) => lines), ...fleet.servers.map((one) => one.complaints)]
+  const logs = (): (readonly string[])[] => [
+    ...services.map(({ lines }) => lines),
+    ...fleet.servers.map((one) => one.complaints),
+  ]
   const before = logs().map(({ length }) => length)
   for (const orders of versions) {
     for (const stock of versions) {

@@ -2,8 +2,8 @@
 import { join } from 'node:path'
 import type { Receipt } from '@verdict/client'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { Program } from '../../hosts/program.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
 import { Fleet, type StartOptions } from '../../processes/server/servers.ts'
 
@@ -15,7 +15,7 @@ type ServiceName = 'orders' | `stock-${Version}`
 
 export class MixedShop {
   readonly fleet: Fleet
-  readonly services: Program[] = []
+  readonly services: Process[] = []
   readonly #postgres: PostgresServer
   readonly #end: AsyncDisposableStack
   readonly #releases: Record<Version, Release>
@@ -72,12 +72,12 @@ export class MixedShop {
     return { id, receipt: (await response.json()) as Receipt }
   }
 
-  #start(name: ServiceName, version: Version, file: string, args: readonly string[]): Program {
+  #start(name: ServiceName, version: Version, file: string, args: readonly string[]): Process {
     const release = this.#releases[version]
     const env = { ...release.env, DATABASE_URL: this.urlOf(name), VERDICT_NATS_URL: this.#tokens.get(name) ?? '' }
-    const program = new Program([...release.program(file), ...args], env)
+    const program = new Process({ command: [...release.program(file), ...args], environment: env }).spawn()
     this.services.push(program)
-    this.#end.defer(() => program.stop('SIGKILL'))
+    this.#end.defer(() => program.kill())
     return program
   }
 }

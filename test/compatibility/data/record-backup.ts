@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Contract } from '@verdict/client'
 import { query } from '../../../infra/servers/query.ts'
-import { until } from '../../hosts/until.ts'
+import { comesTrue } from '../../../infra/servers/until.ts'
 import { confirmed, mailTomorrow, type RecordedShop, Shop, transfer } from './backed-up-shop.ts'
 import type { Recording } from './recording.ts'
 
@@ -24,7 +24,7 @@ export async function recordBackup(recording: Recording, draft: string): Promise
   await shop.command('service', 'retire', recorded.retired, ...confirmed)
 
   // A replica writes its applied state to disk with a delay, and a new one cannot be saved until then.
-  await until(() => shop.command('group', 'save', '--to', join(draft, 'first-save')).then(Boolean, () => false))
+  await comesTrue(() => shop.command('group', 'save', '--to', join(draft, 'first-save')).then(Boolean, () => false))
 
   // Nothing commits between the two backups, so they fit together.
   const [system, stock] = [join(draft, 'backup'), join(draft, 'stock-backup')]

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { connect } from 'verdict'
-import { Fleet, verdict } from '../../processes/server/servers.ts'
+import { verdict } from '../../../infra/servers/verdict.ts'
+import { Fleet } from '../../processes/server/servers.ts'
 import { confirmed } from './backed-up-shop.ts'
 import type { Recording } from './recording.ts'
 import { type RecordedServers, serveBank, serverNames, storeNames, transfer } from './served-bank.ts'

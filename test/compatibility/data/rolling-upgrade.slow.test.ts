@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import type { GroupStatus } from 'verdict/cli'
 import { expect, test } from 'vitest'
 import { startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { type Environment, Process } from '../../../infra/servers/process.ts'
+import { replicaEnvironment } from '../../../infra/servers/verdict.ts'
 import { version } from '../../../packages/cli/src/version.ts'
-import { replicaEnvironment } from '../../../packages/cli/test/replica/replica.ts'
-import { type Environment, Program } from '../../hosts/program.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
 import { Fleet, type StartOptions } from '../../processes/server/servers.ts'
 import { BusyShop } from './busy-shop.ts'
@@ -17,7 +17,10 @@ const options = { timeout: 900_000 }
 
 /** Runs a command of a release, and returns its output. */
 async function verdict(release: Release, env: Environment, ...args: string[]): Promise<string> {
-  const program = new Program([...release.verdict, ...args], { ...release.env, ...env })
+  const program = new Process({
+    command: [...release.verdict, ...args],
+    environment: { ...release.env, ...env },
+  }).spawn()
   await program.closed
   expect(await program.exited, program.lastLines).toBe(0)
   return program.lines.join('\n')
@@ -108,12 +111,12 @@ test.skipIf(!hasCommit(commits['0.4.0']))(
     const [operator, folder, names] = [{ VERDICT_NATS_URL: url }, join(path, 'group'), ['n1', 'n2', 'n3']]
     const old = checkOutPreviousRelease(join(path, 'old'), commits['0.4.0'])
     await verdict(old, operator, 'group', 'init', '--name', 'main', '--folder', folder, '--replicas', names.join())
-    const replicas = new Map<string, Program>()
+    const replicas = new Map<string, Process>()
     async function restart(name: string, release: Release): Promise<void> {
       await replicas.get(name)?.stop()
       const env = { ...release.env, ...operator, ...replicaEnvironment(folder, name), VERDICT_HTTP_PORT: '0' }
-      const replica = new Program([...release.verdict, 'replica'], env)
-      end.defer(() => replica.stop('SIGKILL'))
+      const replica = new Process({ command: [...release.verdict, 'replica'], environment: env }).spawn()
+      end.defer(() => replica.kill())
       replicas.set(name, replica)
       const { address } = JSON.parse(await replica.line(/"msg":"serving"/))
       await expect.poll(async () => (await fetch(`http://127.0.0.1:${address.port}/readyz`)).status).toBe(200)

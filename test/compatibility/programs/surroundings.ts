@@ -13,9 +13,8 @@ import { withGroupClient } from '../../../packages/cli/src/requests/connection.t
 export { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 export { startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 export { makeCertificates, makeNkey, makeOperator } from '../../../infra/servers/nats-keys.ts'
-export { freePort } from '../../../infra/servers/port.ts'
+export { freePort, freePorts } from '../../../infra/servers/port.ts'
 export { postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
-export { freePorts } from '../../processes/server/servers.ts'
 
 const replicaProgram = [
   '--conditions=@verdict/source',

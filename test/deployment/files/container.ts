@@ -1,11 +1,10 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { delimiter, dirname } from 'node:path'
+import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { vi } from 'vitest'
-import { natsProgram } from '../../../infra/servers/nats.ts'
-import { cleanEnvironment, ended, Guard } from '../../../infra/servers/process.ts'
+import { Process } from '../../../infra/servers/process.ts'
+import { pathWithNats, verdictArguments } from '../../../infra/servers/verdict.ts'
 import { readPeers } from '../../../packages/server/src/server/peers.ts'
-import { type Fleet, type Machine, verdictArguments } from '../../processes/server/servers.ts'
+import type { Fleet, Machine } from '../../processes/server/servers.ts'
 import { argumentsOfVerdict, type Environment, image } from './files.ts'
 
 /** Rewrites a list of peers to the ports that the fleet has reserved for their names. */
@@ -17,10 +16,8 @@ export function onLoopback(peers: string, fleet: Fleet): string {
 
 /** A container of the image, as a process of this machine. */
 export class RunningContainer {
-  readonly #child: ChildProcess
-  readonly #guard = new Guard('KILL')
+  readonly #process: Process
   readonly #machine: Machine
-  #log = ''
 
   /**
    * @param machine provides the ports
@@ -28,18 +25,13 @@ export class RunningContainer {
    */
   constructor(machine: Machine, environment: Environment, command?: readonly string[]) {
     this.#machine = machine
-    const PATH = [dirname(natsProgram()), process.env['PATH']].join(delimiter)
     const health = { VERDICT_HTTP_HOST: '127.0.0.1', VERDICT_HTTP_PORT: this.#healthPort }
     const args = argumentsOfVerdict(environment, command)
     const haste = args[0] === 'server' ? ['--founding-wait', '2'] : []
-    this.#child = spawn(process.execPath, [...verdictArguments, ...args, ...haste], {
-      env: cleanEnvironment({ ...environment, ...health, PATH }),
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    this.#child.stdout?.on('data', (text) => {
-      this.#log += String(text)
-    })
-    this.#guard.watch(this.#child)
+    this.#process = new Process({
+      command: [process.execPath, ...verdictArguments, ...args, ...haste],
+      environment: { ...environment, ...health, PATH: pathWithNats() },
+    }).spawn()
   }
 
   get #healthPort(): string {
@@ -53,15 +45,12 @@ export class RunningContainer {
     try {
       await vi.waitFor(() => promisify(execFile)(shell, check, { env }), { timeout: 120_000, interval: 500 })
     } catch (cause) {
-      throw new Error(`${this.#machine.name} did not become healthy.\n${this.#log}`, { cause })
+      throw new Error(`${this.#machine.name} did not become healthy.\n${this.#process.lastLines}`, { cause })
     }
   }
 
   /** Sends a signal to the main process, and returns its exit code. */
-  async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<number | null> {
-    this.#child.kill(signal)
-    await ended(this.#child)
-    this.#guard.release()
-    return this.#child.exitCode
+  end(signal: 'SIGTERM' | 'SIGKILL'): Promise<number | null> {
+    return this.#process.stop(signal)
   }
 }

@@ -1,8 +1,8 @@
+import { comesTrue } from '../../../infra/servers/until.ts'
 import type { Host } from '../../hosts/host.ts'
 import { serverNamesOf } from '../../hosts/layout.ts'
 import type { Server } from '../../hosts/server.ts'
 import type { ServerLauncher } from '../../hosts/server-launcher.ts'
-import { until } from '../../hosts/until.ts'
 import type { Image } from './build.ts'
 import { Container, type ContainerSpec } from './container.ts'
 import type { Platform, Workload } from './platform.ts'
@@ -46,7 +46,7 @@ export class Cluster {
 
   /** Waits until the health checks of the platform pass. */
   async healthy(server: Server): Promise<void> {
-    if (await until(() => this.isHealthy(server))) return
+    if (await comesTrue(() => this.isHealthy(server))) return
     throw new Error(`The container on ${server.name} is not healthy:\n${this.of(server).container.lastLines}`)
   }
 }

@@ -1,8 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { type Command, type Environment, Process } from '../../../infra/servers/process.ts'
 import type { CommandResult, Host } from '../../hosts/host.ts'
-import { type Environment, Program } from '../../hosts/program.ts'
-import type { Command } from '../../hosts/run-sync.ts'
 import type { Image } from './build.ts'
 
 export interface Mount {
@@ -56,15 +55,20 @@ exec "$@"`
  * A container of an image, in the network of a test host. It has its own files, host name and process ids, so its program is process 1, as under Docker.
  * It has no cgroup and no seccomp filter.
  */
-export class Container extends Program {
+export class Container extends Process {
   readonly spec: ContainerSpec
   readonly #image: Image
 
   /** @param parentFolder - A temporary folder, which gets what the container writes outside its mounts. */
   constructor(image: Image, host: Host, spec: ContainerSpec, parentFolder: string) {
-    super(host.enter(startCommand(image, spec, makeFolder(parentFolder, host, spec))))
+    super({
+      name: `The container ${spec.hostname}`,
+      host,
+      command: startCommand(image, spec, makeFolder(parentFolder, host, spec)),
+    })
     this.spec = spec
     this.#image = image
+    this.spawn()
   }
 
   /** Sends a signal to process 1 of the container, and to no other. */
@@ -75,7 +79,9 @@ export class Container extends Program {
   /** Runs a further command in the container, like `docker exec`. */
   exec(command: Command): Promise<CommandResult> {
     const enter = ['nsenter', `--target=${this.#mainPid()}`, '--mount', '--uts', '--ipc', '--net', '--pid']
-    return resultOf(new Program([...enter, '--root', '--wd', ...asUser(this.#image, this.spec), ...command]))
+    return resultOf(
+      new Process({ command: [...enter, '--root', '--wd', ...asUser(this.#image, this.spec), ...command] }).spawn(),
+    )
   }
 
   /** Like `exec`, but returns only the output, and throws if the command fails. */
@@ -94,7 +100,7 @@ export class Container extends Program {
 }
 
 /** Waits for the end of a program. */
-export async function resultOf(program: Program): Promise<CommandResult> {
+export async function resultOf(program: Process): Promise<CommandResult> {
   await program.closed
   return { exitCode: await program.exited, output: program.lines.join('\n').trim() }
 }

@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { comesTrue, patienceMs } from '../../../infra/servers/until.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { faultsOfBooks, readBooks } from '../../hosts/books.ts'
 import { Load } from '../../hosts/load.ts'
 import { Network } from '../../hosts/network.ts'
 import { isCommitted } from '../../hosts/order.ts'
 import { Site } from '../../hosts/site.ts'
-import { patienceMs, until } from '../../hosts/until.ts'
 import { compose } from '../files/files.ts'
 import { natsVersion } from './base-images.ts'
 import { buildImage, type Image } from './build.ts'
@@ -95,7 +95,7 @@ describe('the image', { timeout }, () => {
 
     const replica = start({ environment: { ...n1.environment, VERDICT_SECRET: secret, VERDICT_PEERS: 'n1' } })
     await replica.line(/^\{/)
-    expect(await until(() => workload.isHealthy(replica, host)), replica.lastLines).toBe(true)
+    expect(await comesTrue(() => workload.isHealthy(replica, host)), replica.lastLines).toBe(true)
     expect(await replica.output(['sh', '-c', 'cat /proc/[0-9]*/comm 2>/dev/null; true'])).not.toContain('nats-server')
     await replica.stop()
     expect(await replica.exited).toBe(0)
@@ -122,7 +122,7 @@ describe('the image', { timeout }, () => {
     // The server stops in time, and returns on its volume without a command, and with metrics.
     const { replica } = await site.a.status()
     container.signal('SIGTERM')
-    expect(await until(() => !container.isRunning, 1_000 * workload.graceSeconds)).toBe(true)
+    expect(await comesTrue(() => !container.isRunning, 1_000 * workload.graceSeconds)).toBe(true)
     expect(await container.exited, container.lastLines).toBe(0)
     site.a.launcher = cluster.launcher((spec) => ({
       ...spec,
@@ -140,6 +140,6 @@ describe('the image', { timeout }, () => {
     await site.b.stop()
     await expectOrdersToCommit(site)
     await site.c.stop()
-    expect(await until(async () => !(await cluster.isHealthy(site.a)))).toBe(true)
+    expect(await comesTrue(async () => !(await cluster.isHealthy(site.a)))).toBe(true)
   })
 })

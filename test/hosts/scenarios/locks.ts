@@ -1,10 +1,10 @@
 // Faults of services and databases. Each begins at a chosen statement, while a branch of `stock` has rows locked.
 
+import { comesTrue, patienceMs } from '../../../infra/servers/until.ts'
 import type { Instance } from '../instance.ts'
 import type { Layout } from '../layout.ts'
 import type { Scenario, Scenarios } from '../scenario.ts'
 import type { Site } from '../site.ts'
-import { patienceMs, until } from '../until.ts'
 
 /** The default budget of 10 seconds, the 3 seconds that a database waits beyond it, and time to cause the fault. */
 const budgetLimitMs = 15_500
@@ -25,7 +25,7 @@ function before(text: string, fault: Fault): Scenario['begin'] {
       site.stock.program.signal('SIGCONT')
       return false
     }
-    if (!(await until(freezesAlone, patienceMs, betweenFreezesMs)))
+    if (!(await comesTrue(freezesAlone, patienceMs, betweenFreezesMs)))
       throw new Error(`The service stock never had exactly one branch with locks before "${text}".`)
     await fault(site)
     site.stock.program.signal('SIGCONT')
@@ -38,7 +38,7 @@ function whilePrepared(fault: Fault): Scenario['begin'] {
   return (site, meters) => before(site.layout.stockDatabase ? 'xa commit' : 'commit prepared', fault)(site, meters)
 }
 
-const kill = ({ program }: Instance): Promise<void> => program.stop('SIGKILL')
+const kill = ({ program }: Instance): Promise<void> => program.kill()
 
 /** The machine fails, so its connections are not closed. */
 async function vanish({ network }: Site, instance: Instance): Promise<void> {
@@ -52,7 +52,7 @@ async function vanishWithinStatement(site: Site): Promise<void> {
   const { address } = site.database('stock').host
   network.drop('all', stock)
   stock.program.signal('SIGCONT')
-  await until(() => stock.host.sockets().some((each) => each.remote.address === address && each.isRetransmitting))
+  await comesTrue(() => stock.host.sockets().some((each) => each.remote.address === address && each.isRetransmitting))
   await vanish(site, stock)
 }
 

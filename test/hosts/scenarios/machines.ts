@@ -1,11 +1,11 @@
 // Faults of processes, disks and machines.
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { comesTrue } from '../../../infra/servers/until.ts'
 import type { Positions } from '../arrange.ts'
 import { blockEventLoop, occupyProcessors } from '../procedures.ts'
 import { blockMs } from '../programs/block-on-signal.ts'
 import { promisedPauseMs, type Scenario, type Scenarios } from '../scenario.ts'
-import { until } from '../until.ts'
 
 const allAtC: Positions = { leader: 'c', orders: 'c', stock: 'c' }
 const bLeads: Positions = { leader: 'b', orders: 'a', stock: 'b' }
@@ -53,7 +53,7 @@ export const machineScenarios: Scenarios = {
       const { program } = b
       await b.host.run(['sh', '-c', 'cat /dev/zero > "$1"', 'fill', join(b.data, 'filler')])
       // The store reuses its pages, so some time passes until it needs more room.
-      if (!(await until(() => !program.isRunning))) throw new Error('The server did not stop on its full disk.')
+      if (!(await comesTrue(() => !program.isRunning))) throw new Error('The server did not stop on its full disk.')
     },
     async end({ b }) {
       await b.host.output(['rm', join(b.data, 'filler')])

@@ -1,10 +1,10 @@
 // What operators do on purpose.
 import { writeFileSync } from 'node:fs'
+import { comesTrue } from '../../../infra/servers/until.ts'
 import { restartEachServer } from '../procedures.ts'
 import { currentRelease } from '../release.ts'
 import type { Scenarios } from '../scenario.ts'
 import type { Site } from '../site.ts'
-import { until } from '../until.ts'
 
 const scripts = 5
 
@@ -27,7 +27,7 @@ async function revokeToken(site: Site): Promise<void> {
     (await site.verdict(['status'], { VERDICT_NATS_URL: token })).exitCode === 0
   if (!(await works())) throw new Error('The token does not work before it is revoked.')
   writeFileSync(site.revokedFile, `leaver ${new Date().toISOString()}\n`)
-  if (!(await until(async () => !(await works())))) throw new Error('The revoked token still works.')
+  if (!(await comesTrue(async () => !(await works())))) throw new Error('The revoked token still works.')
   await site.b.restart() // it must find servers that have reloaded their configuration
 }
 

@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util'
 import { isTransactionAborted, type Transaction, type Verdict } from '@verdict/client'
 import { offerMs } from '@verdict/protocol/internal'
 import { z } from 'zod'
-import { Service } from '../../../infra/shop/service-process.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { accounts, openingCents } from './bank.ts'
 import { postgresStore } from './bank-store.ts'
 import type { Link } from './chain-service.ts'
@@ -117,8 +117,13 @@ async function startChain(running: AsyncDisposableStack): Promise<Chain> {
       NATS_URL: await coordinators.addressFor(name),
       ...next,
     }
-    const service = new Service({ name, program: 'test/lab/bench/chain-service.ts', environment, logFolder })
-    running.defer(() => service.stop())
+    const service = new Process({
+      name,
+      command: nodeCommand('test/lab/bench/chain-service.ts'),
+      environment,
+      logFolder,
+    })
+    running.defer(async () => void (await service.terminate()))
     await service.start()
     urls[name] = `http://127.0.0.1:${service.port}`
     databaseUrls.push(database.url)

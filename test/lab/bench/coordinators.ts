@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process'
 import { cpSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { type NatsServer, startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
-import { Service } from '../../../infra/shop/service-process.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { Fleet } from '../../processes/server/servers.ts'
 import { programIn, root } from './checkout.ts'
 
@@ -103,9 +103,9 @@ export async function startReplicas(
   if (replicas > 0) await initialiseGroup(group, names, checkout, retentionMs)
   const services = names.map(
     (name) =>
-      new Service({
+      new Process({
         name: `coordinator-${name}`,
-        program: join(relative(root, checkout), programIn(checkout, 'services/coordinator/src/main.ts')),
+        command: nodeCommand(join(checkout, programIn(checkout, 'services/coordinator/src/main.ts'))),
         environment: {
           ...environment,
           VERDICT_REPLICA: name,
@@ -117,7 +117,7 @@ export async function startReplicas(
         logFolder: folder,
       }),
   )
-  stack.defer(async () => void (await Promise.all(services.map((service) => service.stop()))))
+  stack.defer(async () => void (await Promise.all(services.map((service) => service.terminate()))))
   await Promise.all(services.map((service) => service.start()))
   const healthPorts = new Map(services.map(({ name, port }) => [name, port]))
   if (replicas > 0) await waitForLeader(healthPorts)

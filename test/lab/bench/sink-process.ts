@@ -1,4 +1,4 @@
-import { Service } from '../../../infra/shop/service-process.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 
 /** What the sink has read since it started. */
 export interface Received {
@@ -9,14 +9,14 @@ export interface Received {
 
 /** The sink of all telemetry, whose cost is reported separately. */
 export class Sink implements AsyncDisposable {
-  readonly #service: Service
+  readonly #service: Process
 
-  private constructor(service: Service) {
+  private constructor(service: Process) {
     this.#service = service
   }
 
   static async start(logFolder: string): Promise<Sink> {
-    const service = new Service({ name: 'sink', program: 'test/lab/bench/sink.ts', environment: {}, logFolder })
+    const service = new Process({ name: 'sink', command: nodeCommand('test/lab/bench/sink.ts'), logFolder })
     await service.start()
     return new Sink(service)
   }
@@ -34,6 +34,6 @@ export class Sink implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#service.stop()
+    await this.#service.terminate()
   }
 }

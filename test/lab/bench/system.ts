@@ -1,6 +1,6 @@
 import { mkdtempSync } from 'node:fs'
-import { join, relative } from 'node:path'
-import { Service } from '../../../infra/shop/service-process.ts'
+import { join } from 'node:path'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { banks, callsMade } from './bank.ts'
 import { type BankDatabase, type BankStore, postgresStore } from './bank-store.ts'
 import { programIn, root } from './checkout.ts'
@@ -71,14 +71,14 @@ export interface SystemOptions {
 export class System {
   readonly databases: readonly BankDatabase[]
   readonly #coordinators: Coordinators
-  readonly #services: readonly Service[]
+  readonly #services: readonly Process[]
   readonly #generator: Generator
   readonly #beside: ReadonlyMap<string, number>
 
   private constructor(
     coordinators: Coordinators,
     databases: readonly BankDatabase[],
-    services: readonly Service[],
+    services: readonly Process[],
     generator: Generator,
     beside: ReadonlyMap<string, number>,
   ) {
@@ -109,9 +109,9 @@ export class System {
     }
     const services = await Promise.all(
       banks.map(async (bank, index) => {
-        const service = new Service({
+        const service = new Process({
           name: bank,
-          program: join(relative(root, checkout), programIn(checkout, store.program)),
+          command: nodeCommand(join(checkout, programIn(checkout, store.program))),
           environment: { ...(await environmentOf(store.services?.[index] ?? bank, index)), BANK: bank },
           logFolder: folder,
         })
@@ -212,7 +212,7 @@ export class System {
 
   async stop(): Promise<void> {
     await this.#generator.stop()
-    await Promise.all(this.#services.map((service) => service.stop()))
+    await Promise.all(this.#services.map((service) => service.terminate()))
     await this.#coordinators[Symbol.asyncDispose]()
     await Promise.all(this.databases.map((database) => database.stop()))
   }

@@ -2,16 +2,17 @@
 import { cpSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { natsProgram } from '../../../infra/servers/nats.ts'
+import { freePorts } from '../../../infra/servers/port.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
-import { freePorts, verdict, verdictArguments } from '../../processes/server/servers.ts'
+import { verdict, verdictArguments } from '../../../infra/servers/verdict.ts'
 import type { Disk } from './disk.ts'
 import { type Host, type HostName, hostNames, type Network } from './hosts.ts'
-import { Program, signal, type Target } from './program.ts'
+import { Supervised, signal, type Target } from './supervised.ts'
 
 const replicaProgram = join(import.meta.dirname, '..', '..', '..', 'services', 'coordinator', 'src', 'main.ts')
 
 export interface Replica {
-  readonly program: Program
+  readonly program: Supervised
   /** The base URL of its health endpoints. */
   readonly healthUrl: string
 }
@@ -21,7 +22,7 @@ export interface Coordinators {
   readonly replicas: readonly Replica[]
   readonly nats: readonly Target[]
   /** The NATS servers that no `verdict server` starts. */
-  readonly natsPrograms: readonly Program[]
+  readonly natsPrograms: readonly Supervised[]
   /** Returns the option `servers` for a service on a host. */
   addressFor(service: string, at: HostName): string
 }
@@ -50,6 +51,7 @@ export async function prepareServers({ network, folder, disks, services }: Coord
     VERDICT_SECRET: await verdict({}, 'secret'),
     PATH: [dirname(natsProgram()), process.env['PATH']].join(delimiter),
   }
+  const natsPids = new Map<string, number>()
   const tokens = new Map<string, string>()
   // One after the other, because on a busy machine all commands together exceed the time limit of each.
   for (const service of services) tokens.set(service, await verdict(environment, 'token', service, ...peers))
@@ -60,12 +62,22 @@ export async function prepareServers({ network, folder, disks, services }: Coord
     const command = [process.execPath, ...verdictArguments, 'server', ...peers, ...own, ...health]
     // Its replica may have to wait for the peers, but from this line on the server has no reason to exit.
     const ready = /"natsPid":(\d+)/
-    const program = new Program({ name, host, command, environment, ready, logFolder: folder })
+    const program = Supervised.of({
+      name,
+      host,
+      command,
+      environment,
+      ready,
+      logFolder: folder,
+      onLine: (line) => {
+        if (ready.test(line)) natsPids.set(name, Number(ready.exec(line)?.[1]))
+      },
+    })
     return { program, healthUrl: healthUrlOf(member) }
   })
   return {
     replicas,
-    nats: replicas.map(({ program }) => natsOf(program)),
+    nats: replicas.map(({ program }) => natsOf(program, natsPids)),
     natsPrograms: [],
     addressFor(service) {
       const token = tokens.get(service)
@@ -76,9 +88,9 @@ export async function prepareServers({ network, folder, disks, services }: Coord
 }
 
 /** The `nats-server` that a server has started. When it is killed, the server must exit, so that its supervisor restarts both. */
-function natsOf(server: Program): Target {
+function natsOf(server: Supervised, pids: ReadonlyMap<string, number>): Target {
   const send = (name: NodeJS.Signals): void => {
-    if (server.serves) signal(Number(server.ready?.[1]), name)
+    if (server.serves) signal(Number(pids.get(server.name)), name)
   }
   return {
     name: `nats-${server.host.name}`,
@@ -114,20 +126,27 @@ export async function preparePlainReplicas({ network, folder, disks }: Coordinat
       VERDICT_HTTP_PORT: String(port + 2),
     }
     const command = [process.execPath, ...startOptions, replicaProgram]
-    const program = new Program({ name, host, command, environment, ready: /"msg":"serving"/, logFolder: folder })
+    const program = Supervised.of({ name, host, command, environment, ready: /"msg":"serving"/, logFolder: folder })
     return { program, healthUrl: healthUrlOf(member) }
   })
   const nats = members.map((member) => plainNats(member, members, folder))
   return { replicas, nats, natsPrograms: nats, addressFor: (_, at) => nearestFirst(at) }
 }
 
-function plainNats(member: Member, all: readonly Member[], logFolder: string): Program {
+function plainNats(member: Member, all: readonly Member[], logFolder: string): Supervised {
   const routeOf = ({ host, port }: Member): string => `nats://${host.address}:${port + 1}`
   const routes = all.filter((other) => other !== member).map(routeOf)
   const { host, port } = member
   const own = ['-a', host.address, '-p', String(port), '--name', host.name, '--cluster_name', 'chaos']
   const command = [natsProgram(), ...own, '--cluster', routeOf(member), '--routes', routes.join()]
-  return new Program({ name: `nats-${host.name}`, host, command, environment: {}, ready: /Server is ready/, logFolder })
+  return Supervised.of({
+    name: `nats-${host.name}`,
+    host,
+    command,
+    environment: {},
+    ready: /Server is ready/,
+    logFolder,
+  })
 }
 
 function membersIn({ hosts }: Network): Promise<readonly Member[]> {

@@ -11,7 +11,7 @@ import {
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import type { Disk } from './disk.ts'
 import type { Host } from './hosts.ts'
-import { signal } from './program.ts'
+import { signal } from './supervised.ts'
 
 const restartPauseMs = 500
 const patientLooks = 40 // half a minute: recovery takes a second, on a busy machine ten

@@ -4,7 +4,7 @@ import type { Database } from './database.ts'
 import type { Disk } from './disk.ts'
 import { type HostName, hostNames, type Way } from './hosts.ts'
 import type { FaultKind, PlannedFault } from './plan.ts'
-import type { Program, Target } from './program.ts'
+import type { Supervised, Target } from './supervised.ts'
 import type { System } from './system.ts'
 
 /** A fault that can strike now. */
@@ -180,7 +180,7 @@ function fillDatabase(database: Database, disk: Disk): Fault {
   }
 }
 
-function fillStore(program: Program, disk: Disk): Fault {
+function fillStore(program: Supervised, disk: Disk): Fault {
   const seen = program.watchLog(/No space left on device|Input\/output error/i)
   return {
     target: `the disk of ${program.name}`,
@@ -256,7 +256,7 @@ function resentBy(system: System, host: HostName): number {
 }
 
 /** The leader, as soon as there is one. */
-async function leaders(system: System): Promise<readonly Program[]> {
+async function leaders(system: System): Promise<readonly Supervised[]> {
   for (const endsAtMs = Date.now() + leaderPatienceMs; Date.now() < endsAtMs; ) {
     const leader = await system.leader()
     if (leader !== undefined) return [leader.program]

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { openingCents } from './bank.ts'
 import { readStore } from './books.ts'
-import type { Program } from './program.ts'
+import type { Supervised } from './supervised.ts'
 import type { System } from './system.ts'
 import type { TransferTotals } from './transfer-totals.ts'
 
@@ -30,7 +30,7 @@ export async function waitUntilIdle(system: System, totals: TransferTotals): Pro
   const down = system.programs.filter(({ serves }) => !serves)
   if (down.length > 0) return down.map(({ name }) => `${name} does not serve again`)
   if (!(await getsOn(system, totals, left))) return ['everything serves, and yet transfers and audits do not get on']
-  const callers: readonly Program[] = [...system.clients, ...system.auditors]
+  const callers: readonly Supervised[] = [...system.clients, ...system.auditors]
   const obeyed = await Promise.all(callers.map((program) => program.stop(left())))
   const late = callers.filter((_, index) => !obeyed[index])
   if (late.length > 0)

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process'
+import type { Command } from '../../../infra/servers/process.ts'
 import { ownNames } from './sandbox.ts'
 
 /** One machine of the system, with whatever runs on it. */
@@ -10,6 +11,8 @@ export interface Host {
   readonly ourAddress: string
   /** Words before a command that make it run there. */
   readonly launcher: readonly string[]
+  /** Returns the command that runs `command` there. */
+  enter(command: Command): Command
 }
 
 export const hostNames = ['a', 'b', 'c'] as const
@@ -31,7 +34,7 @@ export interface Network {
 
 /** All hosts are this machine; nothing can be cut. */
 export function oneMachine(): Network {
-  const host = (name: string): Host => ({ name, address: '127.0.0.1', ourAddress: '127.0.0.1', launcher: [] })
+  const host = (name: string): Host => hostOf(name, '127.0.0.1', '127.0.0.1', [])
   const refuse = (): never => {
     throw new Error('All hosts are this machine: nothing can be cut.')
   }
@@ -45,18 +48,18 @@ export function separateHosts(): Network {
   for (const [index, from] of hostNames.entries()) {
     for (const to of hostNames.slice(index + 1)) addLink(from, to)
   }
-  const host = (name: HostName): Host => ({
-    name,
-    address: addressOf(name),
-    ourAddress: ourAddressOf(name, 2),
-    launcher: ['nsenter', `--net=/run/netns/${name}`],
-  })
+  const host = (name: HostName): Host =>
+    hostOf(name, addressOf(name), ourAddressOf(name, 2), ['nsenter', `--net=/run/netns/${name}`])
   return {
     hosts: { a: host('a'), b: host('b'), c: host('c') },
     cut: ([from, to]) =>
       ip(from, 'neigh', 'replace', addressOf(to), 'lladdr', nowhere, 'nud', 'permanent', 'dev', `to-${to}`),
     repair: ([from, to]) => ip(from, 'neigh', 'del', addressOf(to), 'dev', `to-${to}`),
   }
+}
+
+function hostOf(name: string, address: string, ourAddress: string, launcher: Command): Host {
+  return { name, address, ourAddress, launcher, enter: (command) => [...launcher, ...command] }
 }
 
 function addHost(name: HostName): void {

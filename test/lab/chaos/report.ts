@@ -1,13 +1,13 @@
 import { type InjectedFault, seconds } from './fault-injector.ts'
 import { type FaultKind, faultKinds } from './plan.ts'
-import type { Fall, Program } from './program.ts'
+import type { Fall, Supervised } from './supervised.ts'
 import type { TransferTotals } from './transfer-totals.ts'
 
 /** A process whose disk is full may end by itself, a little later. */
 const fallGraceMs = 3_000
 
 /** Processes that ended by themselves, without a full disk as their reason. */
-export function unexplainedFalls(programs: readonly Program[], faults: readonly InjectedFault[]): readonly Fall[] {
+export function unexplainedFalls(programs: readonly Supervised[], faults: readonly InjectedFault[]): readonly Fall[] {
   const disks = faults.filter(({ kind }) => kind === 'fill disk')
   return programs
     .flatMap(({ falls }) => falls)

@@ -1,18 +1,17 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { startOptions } from '../../../infra/servers/process.ts'
+import { nodeCommand } from '../../../infra/servers/process.ts'
 import { openingScript } from './bank.ts'
 import { type Coordinators, preparePlainReplicas, prepareServers, type Replica } from './coordinators.ts'
 import { Database, type DatabaseKind } from './database.ts'
 import { Disk } from './disk.ts'
 import { type HostName, hostNames, type Network } from './hosts.ts'
-import { Program, type Target } from './program.ts'
+import { Supervised, type Target } from './supervised.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 // Not the system's folder for temporary files: that may lie in memory, where nothing is durable.
 const data = join(root, '.tools', 'data')
-const node = [process.execPath, ...startOptions] as const
 const megabyte = 1024 * 1024
 /** Disks that can be filled: room for all of a long run, and little enough to be full within a moment. */
 const diskBytes = { n3: 128 * megabyte, 'bank-b': 320 * megabyte, vault: 128 * megabyte } as const
@@ -65,10 +64,10 @@ export class System implements AsyncDisposable {
   readonly databases: readonly Database[]
   /** The names of the participants, in the order in which transactions lock. */
   readonly banks: readonly string[]
-  readonly replicas: readonly Program[]
-  readonly participants: readonly Program[]
-  readonly clients: readonly Program[]
-  readonly auditors: readonly Program[]
+  readonly replicas: readonly Supervised[]
+  readonly participants: readonly Supervised[]
+  readonly clients: readonly Supervised[]
+  readonly auditors: readonly Supervised[]
   readonly disks: ReadonlyMap<string, Disk>
   /** Why no disk can be filled, if none can. */
   readonly diskHindrance: string | undefined
@@ -96,19 +95,19 @@ export class System implements AsyncDisposable {
     this.#coordinators = parts.coordinators
     this.nats = parts.coordinators.nats
     this.replicas = parts.coordinators.replicas.map(({ program }) => program)
-    const script = (name: string, at: HostName, file: string, settings: object, service: string = name): Program => {
+    const script = (name: string, at: HostName, file: string, settings: object, service: string = name): Supervised => {
       const servers = parts.coordinators.addressFor(service, at)
-      return new Program({
+      return Supervised.of({
         name,
         host: network.hosts[at],
-        command: [...node, join(import.meta.dirname, file)],
+        command: nodeCommand(join(import.meta.dirname, file)),
         ready: /serving/,
         environment: { SETTINGS: JSON.stringify({ name: service, servers, banks: this.banks, ...settings }) },
         logFolder: folder,
       })
     }
     this.vaultFolder = join(this.disks.get('vault')?.folder ?? folder, 'vault')
-    const bank = (name: string, number: number, at: HostName): Program => {
+    const bank = (name: string, number: number, at: HostName): Supervised => {
       const instance = `${name}-${number}`
       const database = this.databases.find((one) => one.name === name)
       const settings = {
@@ -119,7 +118,7 @@ export class System implements AsyncDisposable {
       }
       return script(instance, at, 'bank-service.ts', settings, name)
     }
-    const instances = (number: 1 | 2): Program[] =>
+    const instances = (number: 1 | 2): Supervised[] =>
       this.databases.map(({ name }, index) =>
         bank(name, number, hostNames[(index + number - 1) % hostNames.length] ?? 'a'),
       )
@@ -164,7 +163,7 @@ export class System implements AsyncDisposable {
   }
 
   /** All processes that are started from here, except for the databases. */
-  get programs(): readonly Program[] {
+  get programs(): readonly Supervised[] {
     return [
       ...this.#coordinators.natsPrograms,
       ...this.replicas,
@@ -202,7 +201,7 @@ export class System implements AsyncDisposable {
   }
 
   /** The replica that considers itself leader, with its term. */
-  async leader(): Promise<{ readonly program: Program; readonly status: ReplicaStatus } | undefined> {
+  async leader(): Promise<{ readonly program: Supervised; readonly status: ReplicaStatus } | undefined> {
     return (await this.#statuses())
       .flatMap(({ program, status }) => (status?.role === 'leader' ? [{ program, status }] : []))
       .toSorted((a, b) => b.status.term - a.status.term)[0]
@@ -210,7 +209,7 @@ export class System implements AsyncDisposable {
 
   /** Ends everything at once; what lies on its disks is removed, unless it is to be kept. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.programs.map((program) => program.end()))
+    await Promise.all(this.programs.map((program) => program.kill()))
     await Promise.all(this.databases.map((database) => database[Symbol.asyncDispose]()))
     for (const disk of this.disks.values()) disk[Symbol.dispose]()
   }
@@ -224,7 +223,7 @@ export class System implements AsyncDisposable {
     rmSync(this.folder, { recursive: true, force: true })
   }
 
-  #statuses(): Promise<readonly { readonly program: Program; readonly status: ReplicaStatus | undefined }[]> {
+  #statuses(): Promise<readonly { readonly program: Supervised; readonly status: ReplicaStatus | undefined }[]> {
     return Promise.all(
       this.#coordinators.replicas.map(async (replica) => ({
         program: replica.program,
@@ -234,7 +233,7 @@ export class System implements AsyncDisposable {
   }
 }
 
-async function startAll(programs: readonly Program[]): Promise<void> {
+async function startAll(programs: readonly Supervised[]): Promise<void> {
   await Promise.all(programs.map((program) => program.start()))
 }
 

@@ -3,9 +3,8 @@ import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
-import { ended, startOptions } from '../../../infra/servers/process.ts'
+import { ended, nodeCommand, Process, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { Service } from '../../../infra/shop/service-process.ts'
 import { root } from '../bench/checkout.ts'
 import { startCoordinators } from '../bench/coordinators.ts'
 
@@ -47,8 +46,13 @@ export async function runLockTest(options: {
   const urls = await Promise.all(['north', 'south'].map((name) => makeDatabase(server, name)))
   for (const [index, name] of ['north', 'south'].entries()) {
     const environment = { NAME: name, DATABASE_URL: urls[index] ?? '', NATS_URL: await coordinators.addressFor(name) }
-    const store = new Service({ name, program: 'test/lab/locks/set-store.ts', environment, logFolder: folder.path })
-    resources.defer(() => store.stop())
+    const store = new Process({
+      name,
+      command: nodeCommand('test/lab/locks/set-store.ts'),
+      environment,
+      logFolder: folder.path,
+    })
+    resources.defer(async () => void (await store.terminate()))
     await store.start()
   }
   const access = { VERDICT_NATS_URL: await coordinators.addressFor('writer') }

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { open } from 'lmdb'
 import pg from 'pg'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
-import { Service } from '../../../infra/shop/service-process.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { openAccounts } from '../bench/bank.ts'
 import { startCoordinators } from '../bench/coordinators.ts'
 import { Generator } from '../bench/generator-process.ts'
@@ -36,10 +36,10 @@ export class Shop implements AsyncDisposable {
     const client = new pg.Client(database.url)
     await client.connect()
     stack.defer(() => client.end())
-    const start = async (name: string, program: string, own: Readonly<Record<string, string>>): Promise<Service> => {
+    const start = async (name: string, program: string, own: Readonly<Record<string, string>>): Promise<Process> => {
       const environment = { ...own, NATS_URL: await coordinators.addressFor(name) }
-      const service = new Service({ name, program, environment, logFolder: folder })
-      stack.defer(() => service.stop())
+      const service = new Process({ name, command: nodeCommand(program), environment, logFolder: folder })
+      stack.defer(async () => void (await service.terminate()))
       await service.start()
       return service
     }

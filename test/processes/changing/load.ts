@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { TransactionAborted, type Verdict } from '@verdict/client'
+import { until } from '../../../infra/servers/until.ts'
 import type { Bank } from '../end-to-end/rolling/bank.ts'
-import { until } from '../end-to-end/until.ts'
 
 const pauseMs = 100 // keeps the load light, also while every transfer is refused at once
 const budgetMs = 5_000

@@ -1,5 +1,5 @@
 import { query } from '../../../infra/servers/query.ts'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { at, type System } from './system.ts'
 import { forgotten, movedAway, table } from './table.ts'
 

@@ -1,6 +1,6 @@
 import type { PostgresServer } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { at, type System } from './system.ts'
 
 /** Starts the system, and a standby that follows the server of `payments` asynchronously. */

@@ -13,12 +13,13 @@ import {
   startPostgres,
   unprivilegedAccount,
 } from '../../../infra/servers/postgres.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { Service } from '../../../infra/shop/service-process.ts'
-import { ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
+import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { documentedCommands, documentedScript } from '../end-to-end/documented-commands.ts'
 import { schema } from '../end-to-end/rolling/bank.ts'
-import { until } from '../end-to-end/until.ts'
 import { Address } from './address.ts'
 import { Load } from './load.ts'
 
@@ -46,7 +47,7 @@ export class Stopped extends Error {}
 
 /** A participant with one instance, and the server that it used at first. */
 interface Bank {
-  readonly service: Service
+  readonly service: Process
   readonly address: Address
   readonly old: PostgresServer
 }
@@ -71,7 +72,7 @@ export class System implements AsyncDisposable {
   readonly backupFolder: string = join(this.#root, 'backup')
   readonly #banks = new Map<Name, Bank>()
   #natsUrl = ''
-  #replica: ReplicaProcess | undefined
+  #replica: Process | undefined
   #client: Verdict | undefined
 
   /** Starts everything, and returns when transfers commit. */
@@ -109,19 +110,19 @@ export class System implements AsyncDisposable {
   }
 
   async startReplica(): Promise<void> {
-    const replica = this.#stack.use(ReplicaProcess.inGroup(this.groupFolder, 'n1', this.#environment))
+    const replica = this.#stack.use(replicaInGroup(this.groupFolder, 'n1', this.#environment))
     this.#replica = replica
     await replica.start()
   }
 
   async stopReplica(): Promise<void> {
-    await this.#replica?.end('SIGTERM')
+    await this.#replica?.stop()
   }
 
   /** Starts a bank's instance, unless it is running. @throws Stopped with its output if it ends instead. */
   async startService(name: Name): Promise<void> {
     const { service } = this.bank(name)
-    if (service.running) return
+    if (service.isRunning) return
     await service.start().catch((error: unknown) => {
       throw new Stopped(String(error))
     })
@@ -228,13 +229,13 @@ export class System implements AsyncDisposable {
     await query(old, `create database ${name}`)
     await query(at(old, name), tables)
     const address = this.#stack.use(await Address.of(old))
-    const service = new Service({
+    const service = new Process({
       name,
-      program: 'test/processes/end-to-end/rolling/serve.ts',
+      command: nodeCommand('test/processes/end-to-end/rolling/serve.ts'),
       environment: { VERDICT_NATS_URL: this.#natsUrl, BANK: name, DATABASE_URL: at(address, name).url },
       logFolder: this.#root,
     })
-    this.#stack.defer(() => service.kill().then(() => service.stop()))
+    this.#stack.defer(() => service.kill())
     this.#banks.set(name, { service, address, old })
   }
 }

@@ -147,7 +147,7 @@ const faults: readonly Fault[] = [
 
 const majorityLost: Fault = {
   name: 'majority lost',
-  cause: () => Promise.all(shop.replicas.slice(0, 2).map((replica) => replica.end('SIGKILL'))),
+  cause: () => Promise.all(shop.replicas.slice(0, 2).map((replica) => replica.kill())),
   problem: /cannot commit: 2 of 3 replicas do not answer/,
   action: /Start n1 or n2\./,
   repair: () => Promise.all(shop.replicas.slice(0, 2).map((replica) => replica.start())),

@@ -6,9 +6,10 @@ import { expect, vi } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { memoryFolder } from '../../../infra/servers/memory-folder.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
-import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
+import { cleanEnvironment, ended, Guard, lineOf, type Process, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
+import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { startConsole } from './console-process.ts'
 import { configurationOf, type IsWithdrawn } from './nats-users.ts'
 import type { ServiceAddresses, ShopService } from './shop-services.ts'
@@ -31,7 +32,7 @@ export interface FaultyShop {
   /** The address of NATS with the login of an operator. */
   readonly operatorUrl: string
   readonly consoleLink: string
-  readonly replicas: readonly ReplicaProcess[]
+  readonly replicas: readonly Process[]
   readonly checkout: Verdict
   /** A second client, which places no orders. */
   readonly reports: Verdict
@@ -61,7 +62,7 @@ export async function startFaultyShop(stack: AsyncDisposableStack): Promise<Faul
   const login = (user: string): string => `nats://${user}:secret@127.0.0.1:${nats.port}`
 
   const replicas = ['n1', 'n2', 'n3'].map((name) =>
-    stack.use(ReplicaProcess.inGroup(folder, name, { VERDICT_NATS_URL: login(`main-${name}`) })),
+    stack.use(replicaInGroup(folder, name, { VERDICT_NATS_URL: login(`main-${name}`) })),
   )
   const [server, invoices, archive, consoleLink] = await Promise.all([
     startPostgres().then((started) => stack.use(started)),

@@ -10,9 +10,11 @@ import { afterAll, expect, test } from 'vitest'
 import { z } from 'zod'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
+import type { Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import type { RecordedTransaction } from '../../../packages/cli/src/commands/transaction.ts'
-import { type Ended, ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { type Ended, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { SmallDisk } from '../raft/small-disk.ts'
 import { startChromium } from './chromium.ts'
 import { startConsole } from './console-process.ts'
@@ -84,8 +86,8 @@ test('an operator repairs a series of faults by following the console', async ({
   const nats = end.use(await startConfiguredNats(configurationOf(founded)))
   const login = (user: string): string => `nats://${user}:secret@127.0.0.1:${nats.port}`
   const ops = { VERDICT_NATS_URL: login('ops'), VERDICT_OWNER: 'ops' }
-  const startReplica = async (name: string): Promise<ReplicaProcess> => {
-    const replica = end.use(ReplicaProcess.inGroup(folder.path, name, { VERDICT_NATS_URL: login(`main-${name}`) }))
+  const startReplica = async (name: string): Promise<Process> => {
+    const replica = end.use(replicaInGroup(folder.path, name, { VERDICT_NATS_URL: login(`main-${name}`) }))
     await replica.start()
     return replica
   }
@@ -125,7 +127,7 @@ test('an operator repairs a series of faults by following the console', async ({
       (user, subject, use) => user === 'main-n2' && use === 'publish' && subject.includes('.raft.'),
     ),
   )
-  await third?.discard()
+  await third?.kill()
   rmSync(join(folder.path, 'n3'), { recursive: true })
 
   const page = await browser.newPage()

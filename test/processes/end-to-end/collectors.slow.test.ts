@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Service } from '../../../infra/shop/service-process.ts'
+import type { Process } from '../../../infra/servers/process.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { Collector, type Manner } from './collector.ts'
 import { newKey, submitOrder } from './customer.ts'
@@ -28,7 +28,7 @@ const bad: readonly Manner[] = [
 let collector: Collector
 let shop: Shop
 /** One process of each kind exports telemetry: a replica, a participant, and a client with an HTTP server. */
-let exporting: readonly Service[]
+let exporting: readonly Process[]
 let telemetry: Readonly<Record<string, string>>
 
 beforeAll(async () => {

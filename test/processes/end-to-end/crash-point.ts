@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Message } from '@verdict/protocol'
-import type { Service } from '../../../infra/shop/service-process.ts'
+import type { Process } from '../../../infra/servers/process.ts'
 
 /** A step of the protocol that can be seen at the edge of a process: a message leaves, a statement or a flush is done. */
 export type Step =
@@ -25,17 +25,17 @@ const patienceMs = 20_000 // an order that reaches no crash point within twice i
 /** A crash that waits for its point. */
 export interface ArmedCrash {
   /** Resolves with the service that crashed there. @throws Error when none of them did. */
-  victim(): Promise<Service>
+  victim(): Promise<Process>
 }
 
 /** Makes whichever of these services reaches the point first crash there, once, as `kill -9` does. They run with `crash-points.ts`. */
-export function armCrash(services: readonly Service[], point: CrashPoint): ArmedCrash {
+export function armCrash(services: readonly Process[], point: CrashPoint): ArmedCrash {
   mkdirSync(folder, { recursive: true })
   const token = join(mkdtempSync(join(folder, 'token-')), 'token')
   writeFileSync(token, point)
   const pidFiles = services.map(({ pid }) => pidFile(pid))
   for (const file of pidFiles) writeFileSync(file, token)
-  const gone = Promise.race(services.map((service) => service.gone().then(() => service)))
+  const gone = Promise.race(services.map((service) => service.exited.then(() => service)))
   return {
     victim: async () => {
       let timer: NodeJS.Timeout | undefined

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Ledger } from '../../../infra/demo/ledger.ts'
-import type { Service } from '../../../infra/shop/service-process.ts'
+import type { Process } from '../../../infra/servers/process.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { Books, everyStore } from './books.ts'
 import { armCrash, type CrashPoint } from './crash-point.ts'
@@ -107,7 +107,7 @@ describe.each(shops)('with $api', ({ api, start }) => {
 
 /** Places one order while a service crashes. Checks that all stores match the customer's outcome, and that nothing is left behind. */
 async function placeThroughCrash(
-  services: readonly Service[],
+  services: readonly Process[],
   { point, expected }: Crash,
   { restart }: { restart: 'at once' | 'afterwards' } = { restart: 'at once' },
 ): Promise<void> {

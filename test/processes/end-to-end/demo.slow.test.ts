@@ -7,11 +7,11 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { AuditTally, type Totals } from '../../../infra/demo/audit-tally.ts'
 import { findLoyaltyServer } from '../../../infra/demo/loyalty-server.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { canRunServers } from '../../../infra/shop/coordinators.ts'
 import { importsOf } from '../../repository/sources.ts'
 import { newOrder, newOrders, penniless, soldOut } from './order.ts'
 import { StartedProcesses } from './started-processes.ts'
-import { until } from './until.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const folder = mkdtempSync(join(tmpdir(), 'verdict-orders-'))

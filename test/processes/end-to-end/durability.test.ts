@@ -2,13 +2,12 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ended, lineOf } from '../../../infra/servers/process.ts'
-import type { Service } from '../../../infra/shop/service-process.ts'
+import { ended, lineOf, type Process } from '../../../infra/servers/process.ts'
+import { until } from '../../../infra/servers/until.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { newOrder } from './order.ts'
 import { startPartsShop } from './parts-shop/start.ts'
-import { until } from './until.ts'
 
 const delayMs = 600 // an order takes a tenth of it
 const synchronous = 0o10000 // O_DSYNC, as Linux shows the flags of an open file
@@ -32,7 +31,7 @@ async function placeOrder(): Promise<number> {
   return performance.now() - startedAtMs
 }
 
-async function followers(): Promise<Service[]> {
+async function followers(): Promise<Process[]> {
   const leader = await shop.leader()
   return shop.replicas.filter((replica) => replica !== leader?.service)
 }

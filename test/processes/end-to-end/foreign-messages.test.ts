@@ -9,8 +9,8 @@ import { memoryResource } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
-import { until } from './until.ts'
 
 // A foreign program sends text on Verdict's subjects.
 

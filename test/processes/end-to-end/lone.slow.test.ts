@@ -7,8 +7,8 @@ import { connectNats, systemClock, systemRandom, type World } from '@verdict/run
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { Service } from '../../../infra/shop/service-process.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 import type { Payments } from '../../../services/payments/test/participant.ts'
 import { armCrash, type CrashPoint } from './crash-point.ts'
@@ -20,7 +20,7 @@ let nats: NatsServer
 let database: PostgresServer
 let world: World & { readonly bus: Awaited<ReturnType<typeof connectNats>> }
 let coordinator: Coordinator
-let payments: Service
+let payments: Process
 let verdict: Verdict
 const logFolder = mkdtempSync(join(tmpdir(), 'verdict-lone-'))
 
@@ -29,19 +29,18 @@ beforeAll(async () => {
   ;[nats, database] = await Promise.all([startNats(), startPostgres()])
   world = { clock: systemClock, random: systemRandom, bus: await connectNats({ servers: nats.url, name: 'test' }) }
   coordinator = await startMemoryReplica(world)
-  payments = new Service({
+  payments = new Process({
     name: 'payments',
-    program: partsProgram,
+    command: nodeCommand(partsProgram, `${import.meta.dirname}/crash-points.ts`),
     environment: { SERVICE: 'payments', DATABASE_URL: database.url, VERDICT_NATS_URL: nats.url },
     logFolder,
-    preload: `${import.meta.dirname}/crash-points.ts`,
   })
   await payments.start()
   verdict = await connect({ world, owner: 'teller' })
 })
 afterAll(async () => {
   await verdict.close()
-  await payments.stop()
+  await payments.terminate()
   await coordinator.stop()
   await world.bus.close()
   await Promise.all([nats.stop(), database.stop()])

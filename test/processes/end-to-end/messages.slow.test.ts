@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { placeOrders } from '../../../infra/demo/customers.ts'
 import { Ledger } from '../../../infra/demo/ledger.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
+import { until } from '../../../infra/servers/until.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { Books } from './books.ts'
 import { newKey, submitOrder } from './customer.ts'
@@ -15,7 +16,6 @@ import { frameOf } from './frames.ts'
 import { MessageRecorder } from './message-recorder.ts'
 import { newOrder, newOrders, penniless } from './order.ts'
 import { startPartsShop } from './parts-shop/start.ts'
-import { until } from './until.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const inFlight = 8

@@ -7,7 +7,8 @@ import { memoryResource } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
-import { ReplicaProcess, verdict } from '../../../packages/cli/test/replica/replica.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
+import { verdict } from '../../../packages/cli/test/replica/replica.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-nats-lost-'))
 const resources = new AsyncDisposableStack()
@@ -24,7 +25,7 @@ beforeAll(async () => {
   const group = join(folder.path, 'group')
   await verdict('group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', group)
   nats = resources.use(await startNats())
-  await resources.use(ReplicaProcess.inGroup(group, 'n1', { VERDICT_NATS_URL: nats.url })).start()
+  await resources.use(replicaInGroup(group, 'n1', { VERDICT_NATS_URL: nats.url })).start()
   const common = { servers: nats.url, settings: { drainMs: 10 } }
   serving = resources.use(await north.serve({ ...common, onEvent: (event) => events.push(event) }))
   resources.use(await south.serve(common))

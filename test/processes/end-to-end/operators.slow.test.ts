@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { until } from '../../../infra/servers/until.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { Books } from './books.ts'
@@ -9,7 +10,6 @@ import { newKey, submitOrder } from './customer.ts'
 import { documentedCommands, run } from './documented-commands.ts'
 import { newOrder } from './order.ts'
 import { startPartsShop } from './parts-shop/start.ts'
-import { until } from './until.ts'
 
 let shop: Shop
 let books: Books
@@ -19,7 +19,7 @@ beforeAll(async () => {
   books = new Books(shop)
 })
 afterEach(async () => {
-  const gone = shop.services().filter(({ running }) => !running)
+  const gone = shop.services().filter(({ isRunning }) => !isRunning)
   await Promise.all(gone.map((service) => service.start()))
 })
 afterAll(() => shop.stop())

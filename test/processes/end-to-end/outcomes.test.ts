@@ -3,13 +3,13 @@ import { placeOrders } from '../../../infra/demo/customers.ts'
 import { Ledger } from '../../../infra/demo/ledger.ts'
 import type { Order } from '../../../infra/demo/order.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { until } from '../../../infra/servers/until.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { Books, everyStore } from './books.ts'
 import { armCrash } from './crash-point.ts'
 import { newKey, type OrderReply, submitOrder } from './customer.ts'
 import { newOrder, newOrders, penniless, soldOut } from './order.ts'
 import { shops } from './parts-shop/start.ts'
-import { until } from './until.ts'
 
 const inFlight = 8
 const load = 32 // orders: after the first quarter, enough are left for some to be in flight at the fault and for others to begin after it
@@ -149,7 +149,7 @@ describe.each(shops)('with $api', ({ api, start }) => {
       await placeManyWhile(async () => {
         expect(await crash.victim()).toBe(instance)
       })
-      expect(instance.running).toBe(false)
+      expect(instance.isRunning).toBe(false)
       await instance.start()
     })
   })

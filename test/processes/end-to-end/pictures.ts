@@ -6,12 +6,12 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser, Page } from 'playwright-core'
+import { until } from '../../../infra/servers/until.ts'
 import { type Trace, TraceBackend } from '../../../infra/traces/backend.ts'
 import { startChromium } from '../console/chromium.ts'
 import { photographConsole } from '../console/picture.ts'
 import { startPartsShop } from './parts-shop/start.ts'
 import { committed, recovered, refused, takenUp, takeUpOf, traceOf } from './traced-transactions.ts'
-import { until } from './until.ts'
 
 const folder = join(import.meta.dirname, '..', '..', '..', 'docs', 'pictures')
 const warmUpOrders = 30

@@ -25,7 +25,7 @@ test.for(['raft', 'paxos'] as const)(
     const load = new Load(group.bus, 'load')
     if ((await group.leader()).id !== doomed) await group.change('transfer', doomed)
     load.start(lanes)
-    await group.replica(doomed).service.gone()
+    await group.replica(doomed).service.exited
     await load.progress(someProposals)
     await load.stop()
     const words = group.replica(doomed).exitReport()

@@ -90,7 +90,7 @@ test('an empty replica catches up under load, and replaces a removed replica', a
   expect(stateImages).toBeGreaterThanOrEqual(1)
   expect(stateImages).toBeLessThanOrEqual(leaders)
   expect((await group.change('remove', old)).voters).not.toContain(old)
-  await group.replica(old).service.stop()
+  await group.replica(old).service.terminate()
   group.replicas.delete(old)
   await load.progress(someProposals)
   await group.replica(leader).service.kill()

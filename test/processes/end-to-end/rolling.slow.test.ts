@@ -1,9 +1,9 @@
 import { connect } from '@verdict/client'
 import { beforeEach, expect, test } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { System } from './rolling/system.ts'
 import { Transfers } from './rolling/transfers.ts'
-import { until } from './until.ts'
 
 beforeEach(({ skip }) => {
   const skipReason = whyNoNatsServer()

@@ -3,8 +3,8 @@ import type { GroupStatus } from '@verdict/cli'
 import { connect, SettingChanged, SettingInDoubt, type Verdict } from '@verdict/client'
 import { linearize, type ObservedOperation, type SequentialObject } from '@verdict/testing'
 import { expect, test, vi } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import { Machines } from '../members/machines.ts'
-import { until } from './until.ts'
 
 /** An operation on a setting. `expect` is the expected revision, or 0 if the setting must have no value. */
 type Input = { readonly kind: 'get' } | { readonly kind: 'set'; readonly value: string; readonly expect?: number }

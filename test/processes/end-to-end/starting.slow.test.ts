@@ -15,7 +15,8 @@ import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { ReplicaProcess, replicaEnvironment, runReplica, verdict } from '../../../packages/cli/test/replica/replica.ts'
+import { replicaEnvironment, replicaProcess } from '../../../infra/servers/verdict.ts'
+import { runReplica, verdict } from '../../../packages/cli/test/replica/replica.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 /** A start that fails with the cause and the remedy, and succeeds unchanged after the fix. */
@@ -186,7 +187,7 @@ async function replica(more: Readonly<Record<string, string>> = {}) {
     throw new Error((await runReplica(environment)).err)
   }
   const start = async (): Promise<AsyncDisposable> => {
-    const process = resources.use(new ReplicaProcess(environment))
+    const process = resources.use(replicaProcess(environment))
     await process.start()
     return process
   }

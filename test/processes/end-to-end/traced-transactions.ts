@@ -1,10 +1,10 @@
-import type { Service } from '../../../infra/shop/service-process.ts'
+import type { Process } from '../../../infra/servers/process.ts'
+import { until } from '../../../infra/servers/until.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import type { Trace, TraceBackend } from '../../../infra/traces/backend.ts'
 import { armCrash } from './crash-point.ts'
 import { newKey, submitOrder } from './customer.ts'
 import { newOrder, penniless } from './order.ts'
-import { until } from './until.ts'
 
 const takeUpMs = 30_000 // the budget of an order, and as much again for its spans to arrive
 
@@ -50,13 +50,13 @@ export async function takenUp(shop: Shop, backend: TraceBackend): Promise<string
     () => false,
   )
   await shop.checkout.kill()
-  const gone = [...shop.replicas, shop.checkout].filter(({ running }) => !running)
+  const gone = [...shop.replicas, shop.checkout].filter(({ isRunning }) => !isRunning)
   await Promise.all(gone.map((service) => service.start()))
   await placing
   return isTakenUp ? key : takenUp(shop, backend)
 }
 
-async function leaderOf(shop: Shop): Promise<Service> {
+async function leaderOf(shop: Shop): Promise<Process> {
   return (await until(() => shop.leader())).service
 }
 

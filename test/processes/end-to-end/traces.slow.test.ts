@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 import { type Span, type Trace, TraceBackend } from '../../../infra/traces/backend.ts'
 import { startPartsShop } from './parts-shop/start.ts'
 import { outlineOf } from './trace-outline.ts'
 import { committed, recovered, refused, takenUp, takeUpOf, traceOf } from './traced-transactions.ts'
-import { until } from './until.ts'
 
 const participants = ['inventory', 'orders', 'payments'] as const
 const clockMs = 1 // a span's start is rounded down to a millisecond, so its end may be reported this much too early

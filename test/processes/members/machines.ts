@@ -7,9 +7,10 @@ import type { AddedReplica } from '@verdict/cli'
 import { systemRandom } from '@verdict/runtime'
 import { expect } from 'vitest'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
+import type { Process } from '../../../infra/servers/process.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../../packages/cli/src/requests/connection.ts'
-import { ReplicaProcess } from '../../../packages/cli/test/replica/replica.ts'
 
 /** Commands that send no request. */
 const offline: readonly (string | undefined)[] = ['init', 'save', 'restore']
@@ -20,7 +21,7 @@ export class Machines implements AsyncDisposable {
   readonly nats: NatsServer
   /** Each test has services of the same names. */
   readonly namespace: string = `members-${randomBytes(4).toString('hex')}`
-  readonly #replicas = new Map<string, ReplicaProcess>()
+  readonly #replicas = new Map<string, Process>()
 
   static begin(...names: string[]): Promise<Machines> {
     return Machines.beginOn('raft', ...names)
@@ -64,7 +65,7 @@ export class Machines implements AsyncDisposable {
 
   /** Starts the replica of a name on the store that lies under it, as a supervisor would. */
   async start(name: string): Promise<void> {
-    const replica = ReplicaProcess.inGroup(this.folder, name, {
+    const replica = replicaInGroup(this.folder, name, {
       VERDICT_NAMESPACE: this.namespace,
       VERDICT_NATS_URL: this.nats.url,
     })
@@ -81,7 +82,7 @@ export class Machines implements AsyncDisposable {
 
   /** Ends a replica without a warning. */
   async kill(name: string): Promise<void> {
-    await this.#replicas.get(name)?.discard()
+    await this.#replicas.get(name)?.kill()
   }
 
   /** A replica stands still for so long, and goes on as if nothing had happened. */
@@ -100,7 +101,7 @@ export class Machines implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#replicas.values()].map((replica) => replica.discard()))
+    await Promise.all([...this.#replicas.values()].map((replica) => replica.kill()))
     await this.nats.stop()
     rmSync(this.folder, { recursive: true, force: true })
   }

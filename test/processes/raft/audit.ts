@@ -17,7 +17,7 @@ export const flawless: Audit = { lost: [], twice: [], strange: [], differing: []
 
 /** Compares the ledgers of all running replicas with the replies to proposals, and with each other. */
 export async function audit(group: Group, load: Load): Promise<Audit> {
-  const running = [...group.replicas.values()].filter(({ service }) => service.running)
+  const running = [...group.replicas.values()].filter(({ service }) => service.isRunning)
   const ledgers = await Promise.all(running.map(({ id }) => group.ledgerOf(id)))
   const [first = new Map<string, number>()] = ledgers
   const text = JSON.stringify([...first])

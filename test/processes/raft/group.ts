@@ -103,7 +103,7 @@ export class Group implements AsyncDisposable {
   /** The leader, once all other running members follow it. */
   async leader(): Promise<Status & { readonly id: ReplicaId }> {
     return this.until('one leads, and all others follow it', async () => {
-      const running = [...this.replicas.values()].filter(({ service }) => service.running)
+      const running = [...this.replicas.values()].filter(({ service }) => service.isRunning)
       const all = await Promise.all(running.map(async ({ id }) => ({ id, status: await this.status(id) })))
       const leader = all.find(({ status }) => status?.role === 'leader')
       if (leader?.status === undefined) return undefined
@@ -153,7 +153,7 @@ export class Group implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const replica of this.replicas.values()) replica.resume()
-    await Promise.all([...this.replicas.values()].map(({ service }) => service.stop()))
+    await Promise.all([...this.replicas.values()].map(({ service }) => service.terminate()))
     await this.bus.close()
     await this.nats.stop()
     rmSync(this.#folder, { recursive: true, force: true })

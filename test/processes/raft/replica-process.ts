@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { initLmdbStore, type LmdbStoreOptions, type RaftSettings, type ReplicaId } from '@verdict/raft'
-import { Service } from '../../../infra/shop/service-process.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 
 export interface ReplicaProcessOptions {
   readonly id: ReplicaId
@@ -28,15 +28,15 @@ export interface ExitReport {
 /** A replica as a separate process, with a new store. */
 export class ReplicaProcess {
   readonly id: ReplicaId
-  readonly service: Service
+  readonly service: Process
   readonly #logFile: string
 
   private constructor({ id, members, machine, natsUrl, storeFolder, logFolder, ...more }: ReplicaProcessOptions) {
     this.id = id
     this.#logFile = join(logFolder, `${id}.log`)
-    this.service = new Service({
+    this.service = new Process({
       name: id,
-      program: 'test/processes/raft/replica.ts',
+      command: nodeCommand('test/processes/raft/replica.ts'),
       environment: {
         REPLICA: id,
         MEMBERS: members.join(','),

@@ -1,13 +1,10 @@
-import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { natsVariables } from '@verdict/runtime'
 import { freePort } from '../../../infra/servers/port.ts'
-import { ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
+import { type Environment, Process, startOptions } from '../../../infra/servers/process.ts'
 
 /** The root of the repository. */
 export const root: string = join(import.meta.dirname, '..', '..', '..')
-
-type Environment = Readonly<Record<string, string>>
 
 /** A program that runs until it is stopped. */
 export interface Program extends AsyncDisposable {
@@ -16,23 +13,16 @@ export interface Program extends AsyncDisposable {
 }
 
 /** Starts a program, as its users do, and resolves once it prints a line that matches. */
-export async function startProgram(args: readonly string[], ready: RegExp, env: Environment, cwd = root) {
-  const stdio = ['ignore', 'pipe', 'inherit'] as const
-  const child = spawn(process.execPath, [...startOptions, ...args], {
-    cwd,
-    env: { ...process.env, ...env },
-    stdio: [...stdio],
-  })
-  const guard = new Guard('KILL')
-  guard.watch(child)
-  const stop = async (): Promise<void> => {
-    child.kill('SIGTERM')
-    await ended(child)
-    guard.release()
-  }
-  const [line] = await lineOf(child.stdout, ready, args.join(' '))
-  const program: Program = { line, [Symbol.asyncDispose]: stop }
-  return program
+export async function startProgram(
+  args: readonly string[],
+  ready: RegExp,
+  env: Environment,
+  cwd = root,
+): Promise<Program> {
+  const command = [process.execPath, ...startOptions, ...args]
+  const started = new Process({ command, cwd, environment: { ...process.env, ...env }, showsErrors: true }).spawn()
+  const [line = ''] = ready.exec(await started.line(ready)) ?? []
+  return { line, [Symbol.asyncDispose]: async () => void (await started.stop()) }
 }
 
 /** `verdict dev`, with its data in the folder, and the setting that services find it by. */

@@ -157,7 +157,7 @@ export async function checkReleases(framework: Framework): Promise<void> {
 export async function checkRestartInOutage(framework: Framework): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const { nats, replica, old, orders, startStock, startOrders, expectBalance } = await deploy(framework, stack)
-  await replica.end('SIGKILL')
+  await replica.kill()
   await nats.kill()
   await Promise.all([old.end(), orders.end()])
   const [stock, restarted] = [await startStock('old'), await startOrders()]

@@ -17,9 +17,9 @@ import { memoryDatabase, memoryResource } from '@verdict/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
-import { until } from '../end-to-end/until.ts'
 
 // `orders` may call both services. NATS lets `kiosk` call only stock. NATS lets `desk` call both, but ledger does not list it.
 const names = [

@@ -8,11 +8,11 @@ import { connectNats, type NatsAccess, type NatsStatus, natsVariables, systemRan
 import { afterAll, expect, test } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { makeCertificates, makeNkey } from '../../../infra/servers/nats-keys.ts'
-import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
+import { cleanEnvironment, ended, Guard, lineOf, type Process, startOptions } from '../../../infra/servers/process.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { initGroup } from '../../../packages/cli/src/commands/group-init.ts'
 import { usersOf } from '../../../packages/cli/src/commands/permissions.ts'
-import { ReplicaProcess } from '../../../packages/cli/test/replica/replica.ts'
-import { until } from '../end-to-end/until.ts'
 import type { Accounts } from './account.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-renewal-'))
@@ -84,10 +84,10 @@ function environmentOf(user: string, servers: string): Record<string, string> {
 }
 
 /** Starts a replica, and returns what it logs. */
-async function startReplica(replica: string, home: string, servers: string): Promise<ReplicaProcess['lines']> {
-  const running = end.use(ReplicaProcess.inGroup(home, replica, environmentOf(`main-${replica}`, servers)))
+async function startReplica(replica: string, home: string, servers: string): Promise<Process> {
+  const running = end.use(replicaInGroup(home, replica, environmentOf(`main-${replica}`, servers)))
   await running.start()
-  return running.lines
+  return running
 }
 
 async function startService(name: string, servers: string): Promise<void> {
@@ -115,7 +115,7 @@ test('certificates and logins of all parts are replaced under load, and no trans
   const servers = `tls://127.0.0.1:${nats.port}`
   const home = join(folder.path, 'group')
   await initGroup(manifest, home)
-  const [logs] = await Promise.all([
+  const [running] = await Promise.all([
     Promise.all(replicas.map((replica) => startReplica(replica, home, servers))),
     ...services.map((name) => startService(name, servers)),
   ])
@@ -165,7 +165,7 @@ test('certificates and logins of all parts are replaced under load, and no trans
   await working
 
   for (const account of accounts) expect(await transfer(account, 0)).toEqual([-done[account], done[account]])
-  for (const lines of logs) expect(lines.map(({ msg }) => msg)).toContain('reconnected to NATS')
+  for (const { records } of running) expect(records.map(({ msg }) => msg)).toContain('reconnected to NATS')
   await until(() => errors.some((message) => message.includes('rejected the client certificate')))
   for (const { user } of users) {
     const { nkey } = filesIn('old', user)

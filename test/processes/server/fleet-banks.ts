@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { Service } from '../../../infra/shop/service-process.ts'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import type { Fleet } from './servers.ts'
 
 const banks = ['north', 'south'] as const
@@ -33,7 +33,7 @@ export class Banks implements AsyncDisposable {
   readonly #fleet: Fleet
   readonly #database: PostgresServer
   readonly #results: Result[] = []
-  #services: readonly Service[] = []
+  #services: readonly Process[] = []
   #northPort = 0
   #callers: readonly Promise<void>[] = []
   #isLoaded = true
@@ -62,7 +62,7 @@ export class Banks implements AsyncDisposable {
     this.#northPort = north.port
     if (earlier.length === 0) this.#callers = kinds.map((kind) => this.#call(kind))
     await this.commitsContinue()
-    for (const service of earlier.toReversed()) await service.stop()
+    for (const service of earlier.toReversed()) await service.terminate()
     this.#services = [south, north]
   }
 
@@ -108,7 +108,7 @@ export class Banks implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isLoaded = false
-    await Promise.all(this.#services.map((service) => service.kill().then(() => service.stop())))
+    await Promise.all(this.#services.map((service) => service.kill()))
     await Promise.allSettled(this.#callers)
     await this.#database[Symbol.asyncDispose]()
   }
@@ -118,11 +118,11 @@ export class Banks implements AsyncDisposable {
     await Promise.all(this.#callers)
   }
 
-  async #start(bank: string, settings: Readonly<Record<string, string>>): Promise<Service> {
+  async #start(bank: string, settings: Readonly<Record<string, string>>): Promise<Process> {
     const own = { BANK: bank, DATABASE_URL: this.#databaseOf(bank).url, ...settings }
-    const service = new Service({
+    const service = new Process({
       name: bank,
-      program: 'test/processes/server/fleet-bank.ts',
+      command: nodeCommand('test/processes/server/fleet-bank.ts'),
       environment: { ...own, VERDICT_NATS_URL: await this.#fleet.token(bank) },
       logFolder: this.#fleet.folder,
     })

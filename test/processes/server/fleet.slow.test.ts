@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { verdict } from '../../../infra/servers/verdict.ts'
 import { Banks } from './fleet-banks.ts'
-import { Fleet, type Machine, verdict } from './servers.ts'
+import { Fleet, type Machine } from './servers.ts'
 
 async function leaderOf(fleet: Fleet): Promise<Machine> {
   return await until(async () => {

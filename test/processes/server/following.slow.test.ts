@@ -2,7 +2,8 @@ import { type Bus, connectNats } from '@verdict/runtime'
 import { connectFollowing, eachAddressOf } from '@verdict/runtime/internal'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
-import { Fleet, type Machine, verdict } from './servers.ts'
+import { verdict } from '../../../infra/servers/verdict.ts'
+import { Fleet, type Machine } from './servers.ts'
 
 // The bus of a service against three real servers on loopback. test/hosts breaks the links between them.
 

@@ -3,7 +3,7 @@ import { parseId } from '@verdict/protocol'
 import { connect, defineParticipant, type Resource } from 'verdict'
 import { type MemoryResource, memoryDatabase, memoryResource } from 'verdict/testing'
 import { expect } from 'vitest'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import type { Fleet } from './servers.ts'
 
 const pauseMs = 500

@@ -2,7 +2,7 @@ import { connect, defineParticipant } from 'verdict'
 import { memoryResource } from 'verdict/testing'
 import { expect, test } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { Fleet } from './servers.ts'
 
 test.skipIf(whyNoNatsServer() !== undefined)(

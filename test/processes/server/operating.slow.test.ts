@@ -10,9 +10,10 @@ import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
 import { cleanEnvironment, Guard, lineOf } from '../../../infra/servers/process.ts'
+import { verdictArguments } from '../../../infra/servers/verdict.ts'
 import { logIn } from '../../../packages/cli/test/console-login.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
-import { Fleet, type Machine, verdictArguments } from './servers.ts'
+import { Fleet, type Machine } from './servers.ts'
 
 // What an operator does with one server: commands, the console and backups.
 

@@ -9,13 +9,14 @@ import { createConnection } from 'mysql2/promise'
 import { afterAll, assert, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { verdict } from '../../../infra/servers/verdict.ts'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../../packages/cli/src/requests/connection.ts'
 import { processTerminal } from '../../../packages/cli/src/terminal/terminal.ts'
 import { makeNote } from '../../../packages/participant/test/make-note.ts'
 import { readSecrets } from '../../../packages/server/src/server/access/secret.ts'
 import { makeToken } from '../../../packages/server/src/server/access/tokens.ts'
-import { Fleet, verdict } from './servers.ts'
+import { Fleet } from './servers.ts'
 
 interface Server extends AsyncDisposable {
   readonly url: string

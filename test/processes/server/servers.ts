@@ -1,5 +1,5 @@
 // Processes of `verdict server` on loopback, each with a real `nats-server`. They end with the test's process, however that ends.
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -8,39 +8,13 @@ import { delimiter, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { natsProgram } from '../../../infra/servers/nats.ts'
 import { freePorts } from '../../../infra/servers/port.ts'
-import { cleanEnvironment, ended, Guard, startOptions } from '../../../infra/servers/process.ts'
-import { until } from '../end-to-end/until.ts'
-
-export { freePorts }
-
-/** The arguments with which Node runs the command line. */
-export const verdictArguments: readonly string[] = [
-  ...startOptions,
-  join(import.meta.dirname, '..', '..', '..', 'packages', 'cli', 'src', 'main.ts'),
-]
+import { cleanEnvironment, ended, Guard } from '../../../infra/servers/process.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { verdict, verdictArguments } from '../../../infra/servers/verdict.ts'
 
 const patienceMs = 60_000
 
 type Environment = Readonly<Record<string, string | undefined>>
-
-/** Runs a command of `verdict`, and returns what it printed. @throws Error with its output if it fails */
-export function verdict(environment: Environment, ...args: string[]): Promise<string> {
-  return run(process.execPath, [...verdictArguments, ...args], environment)
-}
-
-/** Runs a shell command in which `verdict` is the command line. @throws Error with its output if it fails */
-export function shell(command: string, environment: Environment = {}): Promise<string> {
-  const program = [process.execPath, ...verdictArguments].map((word) => `'${word}'`).join(' ')
-  return run('sh', ['-c', `verdict() { ${program} "$@"; }; ${command}`], environment)
-}
-
-function run(program: string, args: readonly string[], environment: Environment): Promise<string> {
-  return new Promise((resolve, reject) => {
-    execFile(program, args, { env: cleanEnvironment(environment), timeout: patienceMs }, (error, out, err) =>
-      error ? reject(new Error(`The command ended with ${error.code}: ${out}${err}`)) : resolve(out.trim()),
-    )
-  })
-}
 
 export interface StartOptions {
   /** Default: the secret of the fleet. */

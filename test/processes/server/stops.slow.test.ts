@@ -2,8 +2,9 @@ import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
+import { shell, verdict } from '../../../infra/servers/verdict.ts'
 import { Ledgers } from './ledgers.ts'
-import { Fleet, type Machine, shell, verdict } from './servers.ts'
+import { Fleet, type Machine } from './servers.ts'
 
 /** The wait of production, which is long enough to hear a service with a prepared branch. */
 const fullWait = { args: ['--founding-wait', '20'] }

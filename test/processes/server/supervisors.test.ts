@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { Fleet, type Machine } from './servers.ts'
 
 const patienceMs = 60_000

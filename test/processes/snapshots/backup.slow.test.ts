@@ -15,9 +15,10 @@ import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { type PostgresServer, postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
 import { cleanEnvironment, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { saveGroup } from '../../../packages/cli/src/commands/backup.ts'
 import { documentedFields } from '../../../packages/cli/test/reference.ts'
-import { type Ended, ReplicaProcess, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { type Ended, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { documentedCommands } from '../end-to-end/documented-commands.ts'
 
 // Follows docs/operate/backup-and-restore.md. `orders` has its own database, and `payments` shares one with `ledger`.
@@ -154,7 +155,7 @@ async function follow(marker: string): Promise<string[]> {
 
 async function startReplica(): Promise<void> {
   system = stack.use(new AsyncDisposableStack())
-  await system.use(ReplicaProcess.inGroup(data, 'n1', environment())).start()
+  await system.use(replicaInGroup(data, 'n1', environment())).start()
 }
 
 async function startServices(): Promise<void> {

@@ -10,7 +10,7 @@ import { UndiciInstrumentation } from '@opentelemetry/instrumentation-undici'
 import { joinHttp } from '@verdict/http'
 import { currentSession, defineParticipant } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { seenOf } from './picture.ts'
 import { Recorded } from './recorded.ts'
 

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { trace } from '@opentelemetry/api'
 import type { Snapshot } from '@verdict/client'
 import type { Client } from 'pg'
-import { until } from '../end-to-end/until.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { type Inventory, longMs, type Payments, type Shop, type ShopSettings } from './shop.ts'
 
 /** Something that happens in a shop, and the settings that make it happen soon, or keep other things from happening meanwhile. */

@@ -9,8 +9,9 @@ import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type ConfiguredNats, startConfiguredNats } from '../../../../infra/servers/configured-nats.ts'
 import { makeCertificates, makeNkey } from '../../../../infra/servers/nats-keys.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
-import { startOptions } from '../../../../infra/servers/process.ts'
-import { ReplicaProcess, runReplica, verdict, verdictUnder } from './replica.ts'
+import { logMessage, startOptions } from '../../../../infra/servers/process.ts'
+import { replicaProcess } from '../../../../infra/servers/verdict.ts'
+import { runReplica, verdict, verdictUnder } from './replica.ts'
 
 const secret = 'hunter2'
 const login = { VERDICT_NATS_USER: 'shop', VERDICT_NATS_PASSWORD: secret }
@@ -42,7 +43,7 @@ afterAll(async () => {
 })
 
 test('every role and the command line log in by the same variables, or by the address', async () => {
-  const replica = new ReplicaProcess({ ...settings, ...login, VERDICT_NATS_URL: `nats://${address}` })
+  const replica = replicaProcess({ ...settings, ...login, VERDICT_NATS_URL: `nats://${address}` })
   try {
     await replica.start()
     const variables = { ...login, VERDICT_NATS_URL: `nats://${address}` }
@@ -64,24 +65,24 @@ test('every role and the command line log in by the same variables, or by the ad
     await using client = await connect({ owner: 'test' })
     expect(client.newId()).toContain('main')
   } finally {
-    await replica.discard()
+    await replica.kill()
   }
 })
 
 test('a replica that NATS rejects logs the reason once, and keeps retrying', async () => {
   const port = String(await freePort())
   const servers = `nats://shop:not-${secret}@${address}`
-  const replica = new ReplicaProcess({ ...settings, VERDICT_NATS_URL: servers, VERDICT_HTTP_PORT: port })
+  const replica = replicaProcess({ ...settings, VERDICT_NATS_URL: servers, VERDICT_HTTP_PORT: port })
   try {
-    await replica.start('NATS reported an error')
+    await replica.spawn().line(logMessage('NATS reported an error'))
     const ready = await fetch(`http://127.0.0.1:${port}/readyz`)
     expect(await ready.text()).toMatch(/^failed process: starting: .* rejected the user shop/)
-    const output = JSON.stringify(replica.lines)
+    const output = JSON.stringify(replica.records)
     expect(output).toMatch(/the server rejected the user shop.*VERDICT_NATS_USER/)
     expect(output).not.toContain(secret)
-    expect(await replica.end('SIGTERM')).toBe(0)
+    expect(await replica.stop()).toBe(0)
   } finally {
-    await replica.discard()
+    await replica.kill()
   }
 })
 

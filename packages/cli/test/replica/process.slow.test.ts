@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -11,9 +10,10 @@ import { type Epoch, makeId, ownerName } from '@verdict/protocol'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type NatsServer, startNats } from '../../../../infra/servers/nats.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
-import { cleanEnvironment, ended, lineOf, startOptions } from '../../../../infra/servers/process.ts'
+import { logMessage, Process, startOptions } from '../../../../infra/servers/process.ts'
+import { replicaProcess } from '../../../../infra/servers/verdict.ts'
 import { inquireAboutNewerBranch } from './newer-branch.ts'
-import { ReplicaProcess, runReplica, verdict } from './replica.ts'
+import { healthOf, runReplica, verdict } from './replica.ts'
 
 const names = ['n1', 'n2', 'n3'] as const
 const namespace = `test-${randomBytes(6).toString('hex')}` // the NATS server may serve others, too
@@ -66,14 +66,8 @@ test('the command that `group init` prints for a replica starts it', async () =>
   const servers = `127.0.0.1:${(silent.address() as AddressInfo).port}`
   const program = [process.execPath, ...startOptions, 'packages/cli/src/main.ts'].map((word) => `"${word}"`).join(' ')
   const command = `exec ${replica?.start.replace('npx verdict', program)} --http-port 0 --servers ${servers}`
-  const env = cleanEnvironment()
-  const child = spawn('sh', ['-c', command], { cwd: join(import.meta.dirname, '../../../..'), env })
-  try {
-    await lineOf(child.stdout, /connecting to NATS/, 'the replica')
-  } finally {
-    child.kill('SIGKILL')
-    await ended(child)
-  }
+  await using started = new Process({ command: ['sh', '-c', command], ready: /connecting to NATS/, showsErrors: true })
+  await started.start()
 })
 
 const oneLine = /^[^\n]+\n$/
@@ -125,16 +119,16 @@ test('a lone replica exits if a participant holds a newer branch than its store,
     VERDICT_NATS_URL: nats.url,
     VERDICT_HTTP_PORT: '0',
   }
-  const replica = new ReplicaProcess(environment)
+  const replica = replicaProcess(environment)
   try {
-    await replica.start('leading')
+    await replica.spawn().line(logMessage('leading'))
     await vi.waitFor(async () => {
       await inquireAboutNewerBranch(nats.url, (JSON.parse(made.out) as MadeGroup).group, namespace)
-      expect(replica.exitCode).toBe(1)
+      expect(replica.exitStatus).toBe(1)
     }, patience)
-    expect(replica.lines).toContainEqual(expect.objectContaining({ msg: expect.stringContaining('old copy') }))
+    expect(replica.records).toContainEqual(expect.objectContaining({ msg: expect.stringContaining('old copy') }))
   } finally {
-    await replica.discard()
+    await replica.kill()
   }
   expect(await runReplica(environment)).toMatchObject({
     code: 1,
@@ -143,37 +137,37 @@ test('a lone replica exits if a participant holds a newer branch than its store,
 })
 
 test('a replica that still waits for NATS stops on a signal', async () => {
-  const replica = new ReplicaProcess({ ...environmentOf('n1'), VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
+  const replica = replicaProcess({ ...environmentOf('n1'), VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
   try {
-    await replica.start('connecting to NATS')
-    expect(await replica.end('SIGTERM')).toBe(0)
+    await replica.spawn().line(logMessage('connecting to NATS'))
+    expect(await replica.stop()).toBe(0)
   } finally {
-    await replica.discard()
+    await replica.kill()
   }
 })
 
 test('a replica whose log has no reader any more stops on a signal', async () => {
-  const replica = new ReplicaProcess({ ...environmentOf('n1'), VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
+  const replica = replicaProcess({ ...environmentOf('n1'), VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
   try {
-    await replica.start('connecting to NATS')
-    replica.closeLog()
-    expect(await replica.end('SIGTERM')).toBe(0)
+    await replica.spawn().line(logMessage('connecting to NATS'))
+    replica.closeOutput()
+    expect(await replica.stop()).toBe(0)
   } finally {
-    await replica.discard()
+    await replica.kill()
   }
 })
 
 test('a replica can listen on all addresses, as in its container image', async () => {
   const port = await freePort()
   const everywhere = { VERDICT_HTTP_HOST: '::', VERDICT_HTTP_PORT: String(port) }
-  const replica = new ReplicaProcess({ ...environmentOf('n1'), ...everywhere, VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
+  const replica = replicaProcess({ ...environmentOf('n1'), ...everywhere, VERDICT_NATS_URL: 'nats://127.0.0.1:1' })
   try {
-    await replica.start('connecting to NATS')
+    await replica.spawn().line(logMessage('connecting to NATS'))
     const hasIpv6 = networkInterfaces()['lo']?.some(({ family }) => family === 'IPv6')
     for (const host of ['127.0.0.1', ...(hasIpv6 ? ['[::1]'] : [])])
       expect((await fetch(`http://${host}:${port}/livez`)).status).toBe(200)
   } finally {
-    await replica.discard()
+    await replica.kill()
   }
 })
 
@@ -189,15 +183,15 @@ describe('telemetry of a replica', () => {
   /** Runs a replica with these variables during a callback, and then stops it gracefully. */
   async function serving(
     telemetry: Readonly<Record<string, string>>,
-    observe: (replica: ReplicaProcess) => Promise<void>,
+    observe: (replica: Process) => Promise<void>,
   ): Promise<void> {
-    const replica = new ReplicaProcess({ ...environmentOf('n1'), ...telemetry, VERDICT_NATS_URL: nats.url })
+    const replica = replicaProcess({ ...environmentOf('n1'), ...telemetry, VERDICT_NATS_URL: nats.url })
     try {
       await replica.start()
       await observe(replica)
-      expect(await replica.end('SIGTERM')).toBe(0)
+      expect(await replica.stop()).toBe(0)
     } finally {
-      await replica.discard()
+      await replica.kill()
     }
   }
 
@@ -213,15 +207,15 @@ describe('telemetry of a replica', () => {
     ['OTEL_ATTRIBUTE_COUNT_LIMIT', 'many'],
   ])('%s=%s is reported by name, and the replica serves without telemetry', async (variable, found) => {
     await serving({ OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1', [variable]: found }, async (replica) => {
-      const warnings = replica.lines.filter(({ level }) => Number(level) > 30)
+      const warnings = replica.records.filter(({ level }) => Number(level) > 30)
       expect(warnings).toEqual([expect.objectContaining({ variable, found, expected: expect.any(String) })])
-      expect(await replica.get('/livez')).toEqual({ code: 200, body: 'ok\n' })
+      expect(await healthOf(replica, '/livez')).toEqual({ code: 200, body: 'ok\n' })
     })
   })
 
   test('does not disturb the replica if the collector is down', async () => {
     await serving({ OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1' }, async (replica) => {
-      expect(await replica.get('/livez')).toEqual({ code: 200, body: 'ok\n' })
+      expect(await healthOf(replica, '/livez')).toEqual({ code: 200, body: 'ok\n' })
     })
   })
 
@@ -241,7 +235,7 @@ describe('telemetry of a replica', () => {
 
 describe('three replicas as processes', () => {
   let nats: NatsServer
-  let replicas: ReadonlyMap<string, ReplicaProcess>
+  let replicas: ReadonlyMap<string, Process>
   let connectionArgs: readonly string[]
 
   async function status(): Promise<GroupStatus> {
@@ -260,7 +254,7 @@ describe('three replicas as processes', () => {
     }, patience)
   }
 
-  function replica(name: string): ReplicaProcess {
+  function replica(name: string): Process {
     const found = replicas.get(name)
     if (found === undefined) throw new Error(`there is no replica ${name}`)
     return found
@@ -270,13 +264,13 @@ describe('three replicas as processes', () => {
     nats = await startNats()
     connectionArgs = ['--servers', nats.url, '--namespace', namespace]
     replicas = new Map(
-      names.map((name) => [name, new ReplicaProcess({ ...environmentOf(name), VERDICT_NATS_URL: nats.url })]),
+      names.map((name) => [name, replicaProcess({ ...environmentOf(name), VERDICT_NATS_URL: nats.url })]),
     )
     await Promise.all([...replicas.values()].map((each) => each.start()))
   })
 
   afterAll(async () => {
-    await Promise.all([...replicas.values()].map((each) => each.discard()))
+    await Promise.all([...replicas.values()].map((each) => each.kill()))
     await nats.stop()
   })
 
@@ -287,8 +281,8 @@ describe('three replicas as processes', () => {
     )
     expect(found.filter((each) => each.answered && each.role === 'leader')).toHaveLength(1)
     for (const name of names) {
-      expect(await replica(name).get('/livez')).toEqual({ code: 200, body: 'ok\n' })
-      expect(await replica(name).get('/readyz')).toEqual({ code: 200, body: 'ok\n' })
+      expect(await healthOf(replica(name), '/livez')).toEqual({ code: 200, body: 'ok\n' })
+      expect(await healthOf(replica(name), '/readyz')).toEqual({ code: 200, body: 'ok\n' })
     }
   })
 
@@ -310,7 +304,7 @@ describe('three replicas as processes', () => {
       `${join(folder, 'group', before.leader)} is in use by process ${replica(before.leader).pid} on`,
     )
     expect((await stableStatus()).leader).toBe(before.leader)
-    expect(await replica(before.leader).get('/readyz')).toEqual({ code: 200, body: 'ok\n' })
+    expect(await healthOf(replica(before.leader), '/readyz')).toEqual({ code: 200, body: 'ok\n' })
   })
 
   test('report that an unknown transaction has no record', async () => {
@@ -331,7 +325,7 @@ describe('three replicas as processes', () => {
 
   test('elect another leader if the leader is stopped, and accept it as a member when it returns', async () => {
     const before = await stableStatus()
-    expect(await replica(before.leader).end('SIGTERM')).toBe(0)
+    expect(await replica(before.leader).stop()).toBe(0)
 
     const after = await stableStatus()
     expect(after.leader).not.toBe(before.leader)

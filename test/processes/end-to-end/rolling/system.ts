@@ -2,10 +2,10 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type PostgresServer, startPostgres } from '../../../../infra/servers/postgres.ts'
+import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
 import { query } from '../../../../infra/servers/query.ts'
-import { Service } from '../../../../infra/shop/service-process.ts'
+import { until } from '../../../../infra/servers/until.ts'
 import { verdict } from '../../../../packages/cli/test/replica/replica.ts'
-import { until } from '../until.ts'
 import { schema } from './bank.ts'
 import { NatsCluster } from './nats-cluster.ts'
 
@@ -15,8 +15,8 @@ const accounts = 100
 /** Three replicas, two banks with two instances each, and a cluster of NATS: every process that an operator restarts. */
 export class System implements AsyncDisposable {
   readonly nats: NatsCluster
-  readonly #replicas: readonly Service[]
-  readonly #instances: readonly Service[]
+  readonly #replicas: readonly Process[]
+  readonly #instances: readonly Process[]
   readonly #database: PostgresServer
   readonly #resources: AsyncDisposableStack
 
@@ -24,10 +24,10 @@ export class System implements AsyncDisposable {
     this.nats = nats
     this.#database = database
     this.#resources = resources
-    const service = (name: string, program: string, own: Readonly<Record<string, string>>): Service => {
+    const service = (name: string, program: string, own: Readonly<Record<string, string>>): Process => {
       const environment = { VERDICT_NATS_URL: nats.url, ...own }
-      const made = new Service({ name, program, environment, logFolder: folder })
-      resources.defer(() => made.stop())
+      const made = new Process({ name, command: nodeCommand(program), environment, logFolder: folder })
+      resources.defer(async () => void (await made.terminate()))
       return made
     }
     this.#replicas = ['n1', 'n2', 'n3'].map((name) =>
@@ -96,7 +96,7 @@ export class System implements AsyncDisposable {
   }
 }
 
-async function restart(service: Service): Promise<void> {
+async function restart(service: Process): Promise<void> {
   const code = await service.terminate()
   if (code !== 0) throw new Error(`${service.name} did not stop gracefully: it ended with ${code}.`)
   await service.start()
