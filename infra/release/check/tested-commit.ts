@@ -5,7 +5,13 @@ import { changesMark } from './results.ts'
 export const resultsFolder = '.release-check'
 
 /** The published figures are results too: they are measured on the tested commit, so only a later commit can contain them. */
-const results = [resultsFolder, 'docs/internals/performance.md', 'docs/pictures/growth.svg', 'docs/pictures/soak*.svg']
+const results = [
+  resultsFolder,
+  'docs/internals/performance.md',
+  'test/lab/bench/README.md',
+  'docs/pictures/growth.svg',
+  'docs/pictures/soak*.svg',
+]
 
 /** Returns the last commit that has changed anything but results, followed by `changesMark` if the working tree differs from it. */
 export function testedCommit(cwd = '.'): string {
