@@ -5,10 +5,5 @@ export { type SchemaOptions, schemaSql } from './journal/schema.ts'
 export type { ServiceDatabase } from './libraries/databases.ts'
 export { follow } from './libraries/follow.ts'
 export { postgresJs } from './libraries/postgres-js/postgres-js.ts'
-export {
-  type JoinOptions,
-  type PostgresLibrary,
-  type PostgresOptions,
-  type PostgresSession,
-  postgres,
-} from './resource.ts'
+export type { JoinOptions, PostgresLibrary, PostgresOptions } from './options.ts'
+export { type PostgresSession, postgres } from './resource.ts'

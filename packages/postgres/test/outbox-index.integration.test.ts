@@ -5,8 +5,8 @@ import { callKey } from '@verdict/protocol/internal'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { Connection } from '../src/connection/connection.ts'
 import { schemaSql } from '../src/index.ts'
+import type { PostgresOptions } from '../src/options.ts'
 import { createQueueIndexConcurrently } from '../src/outbox/queue-index.ts'
-import type { PostgresOptions } from '../src/resource.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
 
 const clock = vi.hoisted(() => ({ aheadMs: 0 }))

@@ -7,7 +7,8 @@ import {
   startPostgres,
 } from '../../../infra/servers/postgres.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
-import { type PostgresOptions, type PostgresSession, postgres } from '../src/resource.ts'
+import type { PostgresOptions } from '../src/options.ts'
+import { type PostgresSession, postgres } from '../src/resource.ts'
 
 export { makeNote }
 

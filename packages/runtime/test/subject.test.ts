@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { isFilter, isSubject, matches } from '../src/bus.ts'
+import { isFilter, isSubject, matches } from '../src/subject-syntax.ts'
 
 const token = fc.constantFrom('a', 'b', 'A', 'a-b', '0')
 const subject = fc.array(token, { minLength: 1, maxLength: 4 })

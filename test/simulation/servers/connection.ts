@@ -1,12 +1,13 @@
 import { AsyncResource } from 'node:async_hooks'
 import type { Bus, BusMessage, Clock, PublishOptions, SubscribeOptions, Subscription } from '@verdict/runtime'
-import { assertFilter, assertPublish, PayloadTooLargeError } from '../../../packages/runtime/src/bus.ts'
+import { PayloadTooLargeError } from '../../../packages/runtime/src/bus.ts'
 import type {
   ConnectionChange,
   DrainingSubscription,
   ServerConnection,
 } from '../../../packages/runtime/src/following/server-connection.ts'
 import type { Endpoint, Interest } from '../../../packages/runtime/src/simulated/network.ts'
+import { assertFilter, assertPublish } from '../../../packages/runtime/src/subject-syntax.ts'
 import type { Server, Surroundings } from './server.ts'
 import type { Session } from './session.ts'
 

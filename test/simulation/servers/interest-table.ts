@@ -1,5 +1,5 @@
-import { matches } from '../../../packages/runtime/src/bus.ts'
 import type { Interest } from '../../../packages/runtime/src/simulated/network.ts'
+import { matches } from '../../../packages/runtime/src/subject-syntax.ts'
 
 /** The subscriptions of one server at one moment. A table never changes, so another server can keep it as its stale view. */
 export class InterestTable {

@@ -5,8 +5,9 @@ import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { assign } from '../requests/assign.ts'
 import { requestDetails } from '../requests/instances.ts'
-import { describeHolder, nameOf, readKey, readKeys, type ShownClaim, showClaims } from '../requests/keys.ts'
+import { readKey, readKeys } from '../requests/keys.ts'
 import { escapeControlCharacters } from '../terminal/control-characters.ts'
+import { describeHolder, nameOf, type ShownClaim, showClaims } from '../terminal/keys.ts'
 import { table } from '../terminal/table.ts'
 import {
   type DecisionOptions,

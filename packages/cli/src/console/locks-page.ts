@@ -2,7 +2,7 @@ import type { Viewed } from '@verdict/protocol'
 import { leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
 import { maxLocks } from '../requests/instances.ts'
-import { nameOf } from '../requests/keys.ts'
+import { nameOf } from '../terminal/keys.ts'
 import { age, amount, writeTable } from './elements.ts'
 import type { Page } from './page.ts'
 

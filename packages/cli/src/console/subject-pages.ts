@@ -9,8 +9,8 @@ import { type Markup, markup } from '../markup.ts'
 import { lanesOf, type Picture, textOf } from '../picture/picture.ts'
 import { drawSvg } from '../picture/svg.ts'
 import { writeExampleOf } from './aborts-page.ts'
+import { type ActionName, writeAction } from './actions.ts'
 import { writeFacts, writeTable } from './elements.ts'
-import { type OrderName, writeOrder } from './orders.ts'
 import { type Page, pathOf } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
 import { withClientReport } from './search-page.ts'
@@ -144,7 +144,7 @@ const noCommands: Markup = markup`<p class="effect">Commands are unavailable, be
 
 function writeServiceWithCommands(name: string, { observed, maySendOrders }: SubjectOptions): Markup {
   const service = servicesOf(observed)?.find(({ participant }) => participant === name)
-  const command = maySendOrders ? writeOrder(service?.isRetired ? 'restore' : 'retire') : noCommands
+  const command = maySendOrders ? writeAction(service?.isRetired ? 'restore' : 'retire') : noCommands
   return markup`${writeService(observed, name)}${service && markup`<h2>Commands</h2>${command}`}`
 }
 
@@ -153,7 +153,7 @@ async function writeTransaction(id: string, { run, maySendOrders, observed }: Su
   const picture = await writePicture(id, run)
   const shown = found.out === '' ? undefined : (JSON.parse(found.out) as ShownTransaction)
   if (!shown?.recorded) {
-    const explanation = markup`<p>${reasonOf(found)}</p>${picture}${shown?.found === 'none' && markup`<h2>Commands</h2>${maySendOrders ? writeOrder('abort') : noCommands}`}`
+    const explanation = markup`<p>${reasonOf(found)}</p>${picture}${shown?.found === 'none' && markup`<h2>Commands</h2>${maySendOrders ? writeAction('abort') : noCommands}`}`
     return shown === undefined
       ? explanation
       : markup`${writeExampleOf(observed, id)}${await withClientReport(id, run, explanation)}`
@@ -164,7 +164,7 @@ async function writeTransaction(id: string, { run, maySendOrders, observed }: Su
   const choice = markup`<label>Service <select name="participant">${options}</select></label>
 <label class="check"><input type="checkbox" name="gone"> Its database is permanently lost, so the group may delete its record.</label>`
   return markup`${writeRecord(shown)}${picture}
-${!shown.settled && markup`<h2>Commands</h2>${maySendOrders ? [writeOrder('resolve', {}, choice), writeOrder('retry')] : noCommands}`}`
+${!shown.settled && markup`<h2>Commands</h2>${maySendOrders ? [writeAction('resolve', {}, choice), writeAction('retry')] : noCommands}`}`
 }
 
 /** What happened in a transaction, if the leader has notes of it. */
@@ -230,15 +230,15 @@ async function writeCalls(participant: string, { run, group, maySendOrders }: Su
   if (found.out === '') return markup`<p>${reasonOf(found)}</p>`
   const { waiting, failed, foreign, calls } = JSON.parse(found.out) as CallList
   return markup`<p class="counts">${waiting} waiting · ${failed} failed · ${foreign} of other groups</p>
-${failed > 0 && writeOrder('try-failed')}${calls.map((call) => writeCall(call, maySendOrders))}`
+${failed > 0 && writeAction('try-failed')}${calls.map((call) => writeCall(call, maySendOrders))}`
 }
 
 /** Each client may have a call tried again. Only operators may end it. */
 function writeCall({ key, operation, state, tries, reason }: CallList['calls'][number], mayEnd: boolean): Markup {
-  const ends: readonly OrderName[] = state === 'failed' ? ['undo', 'discard'] : ['stop']
+  const ends: readonly ActionName[] = state === 'failed' ? ['undo', 'discard'] : ['stop']
   const ways = ['try' as const, ...(mayEnd ? ends : [])]
   return markup`<section><h2>${operation}</h2><p>${state === 'failed' ? 'Failed' : 'Waiting'} after ${tries} ${tries === 1 ? 'attempt' : 'attempts'}. <code>${key}</code></p>
-${reason !== null && markup`<blockquote><cite>${operation}</cite> ${reason}</blockquote>`}${ways.map((way) => writeOrder(way, { key }))}</section>`
+${reason !== null && markup`<blockquote><cite>${operation}</cite> ${reason}</blockquote>`}${ways.map((way) => writeAction(way, { key }))}</section>`
 }
 
 async function writeStore(participant: string, { run, group, maySendOrders }: SubjectOptions): Promise<Markup> {
@@ -259,5 +259,5 @@ async function writeStore(participant: string, { run, group, maySendOrders }: Su
   return markup`${writeFacts({
     Database: store,
     Moved: left === null ? 'No' : `Recorded by ${left.by} at ${left.at}: ${left.because}`,
-  })}${left === null && markup`<h2>Commands</h2>${writeOrder('moved')}`}`
+  })}${left === null && markup`<h2>Commands</h2>${writeAction('moved')}`}`
 }

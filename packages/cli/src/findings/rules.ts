@@ -19,7 +19,7 @@ export interface Rule {
   readonly detect: (examination: Examination) => readonly Finding[] | undefined
   /** The name under which `verdict doctor` lists it as passed or skipped. The doctor runs such a rule even without a leader. */
   readonly check?: string
-  /** Its findings that can wait block nothing, so only `verdict doctor` lists them. */
+  /** Only `verdict doctor` shows this rule's warnings. Findings that need action are shown everywhere. */
   readonly isPrecaution?: true
 }
 

@@ -1,6 +1,6 @@
 import type { RunningInstance, StoreCondition } from '@verdict/protocol'
 import { describeAge } from '@verdict/server'
-import { nameOf, showClaims } from '../requests/keys.ts'
+import { nameOf, showClaims } from '../terminal/keys.ts'
 import { describeAffectedByDatabase } from './affected-instances.ts'
 import type { Examination } from './check.ts'
 import { copyAdvice, count, type Finding, urgentBranchMs, urgentCallMs, urgentLockMs } from './finding.ts'

@@ -1,4 +1,5 @@
-import { NatsOptionsError, natsVariables, withoutLogins } from './access.ts'
+import { withoutLogins } from './addresses.ts'
+import { NatsOptionsError, natsVariables } from './options.ts'
 
 const { user, pass, token, nkey, creds, ca, cert, key } = natsVariables
 

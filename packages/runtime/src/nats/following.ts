@@ -2,10 +2,11 @@ import type { Bus, Reach } from '../bus.ts'
 import { hasBeacons, peerNameOf } from '../following/core/beacon.ts'
 import { FollowingBus } from '../following/following-bus.ts'
 import { systemClock, systemRandom } from '../system.ts'
-import { type Access, tokenTiming } from './access.ts'
+import { tokenTiming } from './access.ts'
 import { accessOf, ConnectedBus, connectFirst, type NatsOptions, openConnection, warnings } from './bus.ts'
 import { attemptUntil } from './cancellable-attempt.ts'
 import { readGreeting } from './greeting.ts'
+import type { Access } from './options.ts'
 import { ReachProbe } from './reach-probe.ts'
 
 /**

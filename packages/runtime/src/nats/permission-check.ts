@@ -1,5 +1,5 @@
 import { Empty, headers, type NatsConnection, type PermissionViolationError } from '@nats-io/transport-node'
-import { matches } from '../bus.ts'
+import { matches } from '../subject-syntax.ts'
 import { nowMs, setImmediate, setTimeout } from '../timers.ts'
 
 /** The subjects that a role needs at NATS, with `*` for any token and a last `>` for the rest. */

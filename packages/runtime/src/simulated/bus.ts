@@ -1,6 +1,5 @@
 import { AsyncResource } from 'node:async_hooks'
 import {
-  assertPublish,
   type Bus,
   type BusMessage,
   PayloadTooLargeError,
@@ -8,6 +7,7 @@ import {
   type SubscribeOptions,
   type Subscription,
 } from '../bus.ts'
+import { assertPublish } from '../subject-syntax.ts'
 import type { Endpoint, SimulatedNetwork } from './network.ts'
 import type { Timeline } from './timeline.ts'
 

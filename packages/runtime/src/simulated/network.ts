@@ -1,4 +1,5 @@
-import { assertFilter, type Bus, type BusMessage, matches, type SubscribeOptions, type Subscription } from '../bus.ts'
+import type { Bus, BusMessage, SubscribeOptions, Subscription } from '../bus.ts'
+import { assertFilter, matches } from '../subject-syntax.ts'
 import type { Clock } from '../world.ts'
 import type { SeededRandom } from './random.ts'
 import type { ProcessRun, Timeline } from './timeline.ts'
