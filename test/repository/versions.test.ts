@@ -1,5 +1,6 @@
+import manifest from 'verdict/package.json' with { type: 'json' }
 import { describe, expect, test } from 'vitest'
-import { importsOf, sources, withoutComments } from './sources.ts'
+import { sources } from './sources.ts'
 
 /** These pass on what their callers give them. */
 const passedOn = ['packages/protocol/src/telemetry/tracer.ts', 'packages/telemetry/src/registered-api.ts']
@@ -14,20 +15,9 @@ const instrumented = sources('packages/*/src/**/*.ts').filter(
 const names = [...new Set(instrumented.map(({ path }) => path.split('/')[1] ?? ''))]
 
 describe.each(names)('%s', (name) => {
-  const [manifest] = sources(`packages/${name}/package.json`)
-  const [constant] = sources(`packages/${name}/src/{,telemetry/}version.ts`)
-
-  test('has its version as a constant, and it is that of the package', () => {
-    const { version } = JSON.parse(manifest?.text ?? '{}') as { version: string }
-    expect(withoutComments(constant?.text ?? '').trim()).toBe(`export const version = '${version}'`)
-  })
-
   test('requests tracers and meters by its own name and version', () => {
     for (const { path, text } of instrumented.filter((source) => source.path.startsWith(`packages/${name}/`))) {
-      expect(
-        importsOf(text).some((from) => from.endsWith('/version.ts')),
-        path,
-      ).toBe(true)
+      expect(text, path).toMatch(/\bversion\b[^{}]*\} from '(@verdict\/protocol\/internal|[./\w]*\/version\.ts)'/)
       for (const [, argument] of text.matchAll(naming)) {
         expect(argument, path).toBe(`'@verdict/${name}', version`)
       }
@@ -35,14 +25,12 @@ describe.each(names)('%s', (name) => {
   })
 })
 
-test('protocol has its version as a constant, by which copies in one process recognize each other', () => {
-  const { version } = JSON.parse(sources('packages/protocol/package.json')[0]?.text ?? '{}') as { version: string }
-  expect(sources('packages/protocol/src/version.ts')[0]?.text).toContain(`export const version = '${version}'`)
-})
-
-test('a server reports the version of its package', () => {
-  const { version } = JSON.parse(sources('packages/server/package.json')[0]?.text ?? '{}') as { version: string }
-  expect(sources('packages/server/src/version.ts')[0]?.text).toContain(`export const version = '${version}'`)
+test('every package and every version.ts has the version of the published package', () => {
+  const constants = sources('packages/*/src/**/version.ts')
+  expect(constants.map(({ path }) => path)).toContain('packages/protocol/src/version.ts')
+  for (const { path, text } of constants) expect(text, path).toContain(`export const version = '${manifest.version}'`)
+  for (const { path, text } of sources('packages/*/package.json'))
+    expect(JSON.parse(text), path).toHaveProperty('version', manifest.version)
 })
 
 test('client and log are among them', () => {

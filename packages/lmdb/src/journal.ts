@@ -1,6 +1,7 @@
 import { context, SpanKind, SpanStatusCode, trace as traceApi } from '@opentelemetry/api'
 import type { BranchKey, BranchNote, CommitNote, Mode, NewCall } from '@verdict/participant'
 import { type CallKey, type Digest, groupOf, type Outcome, type TransactionId } from '@verdict/protocol'
+import { version } from '@verdict/protocol/internal'
 import { conventions, otherLabel, spanNames, tracerOf } from '@verdict/protocol/telemetry'
 import { decode, type EndedRow, encode, type PreparedRow } from './codec.ts'
 import type { Change, Environment } from './environment.ts'
@@ -12,7 +13,6 @@ import type { CallOrigin } from './outbox/job-rows.ts'
 import { DeferredCalls } from './outbox/jobs.ts'
 import { Gate } from './snapshots/gate.ts'
 import { Transaction } from './transaction.ts'
-import { version } from './version.ts'
 
 /**
  * The clock that a store uses for lock timeouts and the age of prepared branches. It does not affect the safety of your

@@ -1,9 +1,9 @@
 import { context, trace } from '@opentelemetry/api'
+import { version } from '@verdict/protocol/internal'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Recorded } from '../../participant/test/recorded.ts'
 import { Environment } from '../src/environment.ts'
 import { LmdbBrokenError } from '../src/errors.ts'
-import { version } from '../src/version.ts'
 import { makeNote, TestStore } from './test-store.ts'
 
 let recorded: Recorded

@@ -1,7 +1,7 @@
 import { AlwaysOffSampler, AlwaysOnSampler, ParentBasedSampler } from '@opentelemetry/sdk-trace'
 import type { TraceContext } from '@verdict/protocol'
+import { version } from '@verdict/protocol/internal'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { version } from '../src/telemetry/version.ts'
 import { id, idOf, me, nonceOf, payloadOf, tokenOf } from './names.ts'
 import { Recorded } from './recorded.ts'
 import { TestEnvironment } from './test-environment.ts'

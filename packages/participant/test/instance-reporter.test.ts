@@ -1,8 +1,8 @@
 import { callsOperation, type Epoch, maxStoreFindings, maxTextLength, type StoreFinding } from '@verdict/protocol'
+import { version } from '@verdict/protocol/internal'
 import { describe, expect, test } from 'vitest'
 import { localName } from '../src/context/local-code.ts'
 import { RecentBranches } from '../src/health/recent-branches.ts'
-import { version } from '../src/telemetry/version.ts'
 import { calledList, group, id, idOf, loneList, loneOneShotList, payloadOf, tokenOf } from './names.ts'
 import { declared, of, TestEnvironment, writing } from './test-environment.ts'
 

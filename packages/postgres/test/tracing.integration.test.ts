@@ -1,7 +1,7 @@
 import { context, trace } from '@opentelemetry/api'
+import { version } from '@verdict/protocol/internal'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import { Recorded, spanId } from '../../participant/test/recorded.ts'
-import { version } from '../src/version.ts'
 import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
 
 let testDb: TestDatabase

@@ -1,2 +1,2 @@
-/** This package's version. Copies of Verdict in one process share their state only if it is the same. */
+/** Verdict's version, for telemetry and reports. Copies in one process share their state only if it is the same. */
 export const version = '0.7.0'

@@ -13,9 +13,9 @@ import {
   percentileMs,
   type RecentFailures,
 } from '@verdict/protocol/internal'
+import { BoundedMap } from '@verdict/runtime/internal'
 import { ClientReaches } from './client-reaches.ts'
 import { CommitHistory } from './commit-history.ts'
-import { setBounded } from './set-bounded.ts'
 
 /** The resolution of the charts. A busy client sends three reports in this time. */
 const periodMs = 15_000
@@ -73,8 +73,8 @@ export class ActivityHistory {
   /** By their number since the start. */
   readonly #periods = new Map<number, Period>()
   readonly #recent = new FailureWindow()
-  readonly #participants = new Map<ParticipantName, FailureWindow>()
-  readonly #locks = new Map<Key, FailureWindow>()
+  readonly #participants = new BoundedMap<ParticipantName, FailureWindow>(maxSubjects)
+  readonly #locks = new BoundedMap<Key, FailureWindow>(maxSubjects)
   readonly #commits = new CommitHistory()
   /** A ring buffer. */
   readonly #labelled: (LabelledTransaction & { readonly atMs: number })[] = []
@@ -144,9 +144,9 @@ export class ActivityHistory {
   }
 }
 
-function windowOf<K>(windows: Map<K, FailureWindow>, key: K): FailureWindow {
+function windowOf<K>(windows: BoundedMap<K, FailureWindow>, key: K): FailureWindow {
   const window = windows.get(key) ?? new FailureWindow()
-  setBounded(windows, key, window, maxSubjects)
+  windows.set(key, window)
   return window
 }
 

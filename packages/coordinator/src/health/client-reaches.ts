@@ -1,6 +1,6 @@
 import type { OwnerName } from '@verdict/protocol'
 import type { ActivityReport, ClientReach } from '@verdict/protocol/internal'
-import { setBounded } from './set-bounded.ts'
+import { BoundedMap } from '@verdict/runtime/internal'
 
 /** A report counts for this long. A busy client sends one every 5 s. */
 const shownMs = 15_000
@@ -10,12 +10,12 @@ const maxClients = 32
 
 /** Remembers the clients that cannot reach all servers. A follower also hears those of its own server, which may be cut from the leader. */
 export class ClientReaches {
-  readonly #latest = new Map<string, { readonly reach: ClientReach; readonly atMs: number }>()
+  readonly #latest = new BoundedMap<string, { readonly reach: ClientReach; readonly atMs: number }>(maxClients)
 
   add(nowMs: number, owner: OwnerName, { reach, process, isLast }: ActivityReport): void {
     const key = `${owner} ${process}`
     if (reach === undefined || reach.unreachable.length === 0 || isLast) this.#latest.delete(key)
-    else setBounded(this.#latest, key, { reach: { ...reach, owner }, atMs: nowMs }, maxClients)
+    else this.#latest.set(key, { reach: { ...reach, owner }, atMs: nowMs })
   }
 
   list(nowMs: number): readonly ClientReach[] {

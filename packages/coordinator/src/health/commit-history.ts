@@ -7,7 +7,7 @@ import {
   historyMs,
   otherAborts,
 } from '@verdict/protocol/internal'
-import { setBounded } from './set-bounded.ts'
+import { BoundedMap } from '@verdict/runtime/internal'
 
 /** A client that has been silent for this long has probably been removed. */
 const forgottenMs = 3_600_000
@@ -59,8 +59,8 @@ class Progress {
 
 /** Knows whether each client and each participant still commits. It treats all abort codes alike, so it also notices faults that look like refusals. */
 export class CommitHistory {
-  readonly #clients = new Map<OwnerName, Progress>()
-  readonly #participants = new Map<ParticipantName, Progress>()
+  readonly #clients = new BoundedMap<OwnerName, Progress>(maxIdsPerMessage)
+  readonly #participants = new BoundedMap<ParticipantName, Progress>(maxIdsPerMessage)
   /** The oldest comes first. */
   readonly #examples: (AbortExample & { readonly owner: OwnerName; readonly atMs: number })[] = []
 
@@ -123,10 +123,10 @@ function usualPause({ reportsAtMs, atMs }: Progress): { readonly pauseMs?: numbe
 }
 
 /** Returns the progress of a client or participant that has a new result. */
-function touch<K>(all: Map<K, Progress>, key: K, nowMs: number): Progress {
+function touch<K>(all: BoundedMap<K, Progress>, key: K, nowMs: number): Progress {
   const progress = all.get(key) ?? new Progress()
   if (nowMs - progress.atMs >= forgottenMs) progress.reportsAtMs = []
   progress.atMs = nowMs
-  setBounded(all, key, progress, maxIdsPerMessage)
+  all.set(key, progress)
   return progress
 }

@@ -7,10 +7,10 @@ import {
   type RunningInstance,
 } from '@verdict/protocol'
 import { type KnownService, maxListedSchedules, retiredKey, type ServiceSurvey } from '@verdict/protocol/internal'
+import { BoundedMap } from '@verdict/runtime/internal'
 import { settingAt } from '../core/machine/coordination/settings.ts'
 import { isMarkedStopped, participantsWithStores, storeOf } from '../core/machine/participant-stores.ts'
 import { type LeaderContext, unanswered } from '../leader/leader-context.ts'
-import { setBounded } from './set-bounded.ts'
 
 /** The usual pause between two requests to all instances, however many tools look. Each instance examines its store for a report. */
 const pauseMs = 5_000
@@ -47,7 +47,7 @@ interface Instance {
 }
 
 interface Service {
-  readonly instances: Map<InstanceId, Instance>
+  readonly instances: BoundedMap<InstanceId, Instance>
   heardAtMs?: number
   /** When NATS last reported that no instance is connected. */
   absentAtMs?: number | undefined
@@ -65,7 +65,7 @@ type Context = Pick<LeaderContext, 'clock' | 'announce' | 'announcement' | 'spac
  */
 export class InstanceReports {
   readonly #context: Context
-  readonly #services = new Map<ParticipantName, Service>()
+  readonly #services = new BoundedMap<ParticipantName, Service>(maxServices)
   #requestedMs = -Infinity
   /** When a tool first saw that the last request was answered. */
   #answeredAtMs = Infinity
@@ -81,7 +81,7 @@ export class InstanceReports {
     this.#markStopped(participant, service, false)
     if (instance === undefined || service.instances.has(instance)) return
     service.absentAtMs = undefined
-    setBounded(service.instances, instance, { sinceMs: service.heardAtMs }, maxInstances)
+    service.instances.set(instance, { sinceMs: service.heardAtMs })
   }
 
   /** Keeps a report, if one was requested recently. */
@@ -92,7 +92,7 @@ export class InstanceReports {
     const { sinceMs = atMs } = service.instances.get(facts.instance) ?? {}
     if (facts.hasStopped) this.#stopped(participant, service, facts.instance, sinceMs)
     else if (atMs - this.#requestedMs < shownMs)
-      setBounded(service.instances, facts.instance, { sinceMs, report: { facts, atMs } }, maxInstances)
+      service.instances.set(facts.instance, { sinceMs, report: { facts, atMs } })
   }
 
   /**
@@ -199,8 +199,11 @@ export class InstanceReports {
   #serviceOf(participant: ParticipantName): Service {
     const known = this.#services.get(participant)
     if (known !== undefined) return known
-    const service = { instances: new Map(), hasStopped: isMarkedStopped(this.#context.space, participant) }
-    setBounded(this.#services, participant, service, maxServices)
+    const service: Service = {
+      instances: new BoundedMap(maxInstances),
+      hasStopped: isMarkedStopped(this.#context.space, participant),
+    }
+    this.#services.set(participant, service)
     return service
   }
 }

@@ -7,7 +7,7 @@ import {
   type ObservableResult,
 } from '@opentelemetry/api'
 import type { DecisionRecord, HazardKind, Outcome, ParticipantName, TroubleKind, Vote } from '@verdict/protocol'
-import { type BackupReport, isBackupFailing, type ServerReport } from '@verdict/protocol/internal'
+import { type BackupReport, isBackupFailing, type ServerReport, version } from '@verdict/protocol/internal'
 import {
   BoundedLabel,
   codeLabel,
@@ -19,7 +19,6 @@ import {
 } from '@verdict/protocol/telemetry'
 import type { ReplicaId } from '@verdict/raft'
 import type { CoordinatorSettings } from '../core/settings.ts'
-import { version } from './version.ts'
 
 /** Values that are read whenever metrics are collected. */
 export interface CoordinatorGauges {

@@ -6,11 +6,10 @@ import {
   maxStoreFindings,
   type StoreCondition,
 } from '@verdict/protocol'
-import { reachField } from '@verdict/protocol/internal'
+import { reachField, version } from '@verdict/protocol/internal'
 import { withTimeLimit } from '@verdict/runtime/internal'
 import type { FailedAttempt, OutboxBacklog } from '../core/job-types.ts'
 import type { InstanceContext } from '../instance/instance-context.ts'
-import { version } from '../telemetry/version.ts'
 import { FailingJobs } from './failing-jobs.ts'
 
 /** How long a report waits for the store, so that a store that hangs does not delay an operator's command. */

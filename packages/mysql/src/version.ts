@@ -1,2 +1,0 @@
-/** This package's version: its tracer carries it. */
-export const version = '0.7.0'

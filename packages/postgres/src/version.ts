@@ -1,2 +1,0 @@
-/** This package's version: tracers and meters carry it. */
-export const version = '0.7.0'
