@@ -54,7 +54,7 @@ export function writeFlags(paths: readonly string[], { page }: Context): string 
 }
 
 export function writeExits(_: readonly string[], { page, declarations }: Context): string {
-  const codes = declarations.valuesOf('packages/server/src/process/exit-codes.ts', 'exitCodes')
+  const codes = declarations.valuesOf('packages/admin/src/process/exit-codes.ts', 'exitCodes')
   return table(
     ['code', 'meaning'],
     codes.map(({ type, doc }) => [type, cell(doc, page)]),

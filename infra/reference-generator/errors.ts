@@ -5,7 +5,7 @@ import { anchorOf, code, paragraphs } from './markdown.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 /** The server's errors are private, and one has the name of a public class. */
-const text = globSync('packages/*/src/**/*.ts', { cwd: root, exclude: ['packages/server'] })
+const text = globSync('packages/*/src/**/*.ts', { cwd: root, exclude: ['packages/admin', 'packages/server'] })
   .map((path) => readFileSync(`${root}/${path}`, 'utf8'))
   .join('\n')
 

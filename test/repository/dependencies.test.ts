@@ -21,8 +21,10 @@ const mayKnow: Readonly<Record<string, readonly string[]>> = {
   telemetry: [],
   testing: ['client', 'context', 'coordinator', 'lmdb', 'participant', 'postgres', 'protocol', 'raft', 'runtime'],
   broker: [],
-  server: ['client', 'coordinator', 'protocol', 'raft', 'runtime', 'telemetry'],
+  admin: ['client', 'protocol', 'runtime'],
+  server: ['admin', 'coordinator', 'protocol', 'raft', 'runtime', 'telemetry'],
   cli: [
+    'admin',
     'broker',
     'client',
     'coordinator',

@@ -1,7 +1,7 @@
 import type { SimulatedWorld } from '@verdict/runtime/simulated'
+import { type ExitCode, exitCodes } from '../../packages/admin/src/process/exit-codes.ts'
+import type { GroupClient } from '../../packages/admin/src/requests/group-client.ts'
 import { runProgram } from '../../packages/cli/src/program.ts'
-import { type ExitCode, exitCodes } from '../../packages/server/src/process/exit-codes.ts'
-import type { GroupClient } from '../../packages/server/src/requests/group-client.ts'
 
 /** Result of a command line. */
 interface CommandResult {

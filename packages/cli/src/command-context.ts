@@ -1,6 +1,6 @@
+import { findGroup, type GroupClient } from '@verdict/admin'
 import { type GroupId, groupName } from '@verdict/protocol'
 import type { Random } from '@verdict/runtime'
-import { findGroup, type GroupClient } from '@verdict/server'
 import type { ConnectionOptions, withGroupClient } from './requests/connection.ts'
 import { escapeControlCharacters } from './terminal/control-characters.ts'
 import type { Terminal } from './terminal/terminal.ts'

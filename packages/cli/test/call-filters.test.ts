@@ -1,3 +1,4 @@
+import { GroupClient } from '@verdict/admin'
 import { type DeferredCallStore, defineParticipant, type NewCall } from '@verdict/participant'
 import {
   type CallKey,
@@ -12,7 +13,6 @@ import { callKey, decodeCallsRequest, maxCallsPerPage } from '@verdict/protocol/
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
-import { GroupClient } from '../../server/src/requests/group-client.ts'
 import type { CallList } from '../src/commands/call-list.ts'
 import { runProgram } from '../src/program.ts'
 

@@ -1,9 +1,9 @@
+import { GroupClient } from '@verdict/admin'
 import { defineParticipant, type OpenCall, refuse } from '@verdict/participant'
 import { namespace, ownerName } from '@verdict/protocol'
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { GroupClient } from '../../server/src/requests/group-client.ts'
 import { runProgram } from '../src/program.ts'
 
 const resource = memoryResource()

@@ -1,3 +1,4 @@
+import { type ExitCode, GroupClient } from '@verdict/admin'
 import { groupIdOf, type Manifest, makeManifest } from '@verdict/coordinator'
 import {
   type Answer,
@@ -29,8 +30,6 @@ import {
 import type { ActivitySummary, ServiceSurvey } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
 import { SeededRandom, Simulation } from '@verdict/runtime/simulated'
-import type { ExitCode } from '../../server/src/process/exit-codes.ts'
-import { GroupClient } from '../../server/src/requests/group-client.ts'
 import type { CommandContext } from '../src/command-context.ts'
 import { runProgram } from '../src/program.ts'
 

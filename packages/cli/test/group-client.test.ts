@@ -1,3 +1,4 @@
+import { GroupClient, type GroupReply } from '@verdict/admin'
 import {
   type Answer,
   answerSubject,
@@ -14,7 +15,6 @@ import {
 } from '@verdict/protocol'
 import { Simulation } from '@verdict/runtime/simulated'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { GroupClient, type GroupReply } from '../../server/src/requests/group-client.ts'
 
 const group: GroupId = groupId(groupName('main'), makeIncarnation(new Uint8Array(8)))
 const welcome: Answer = {

@@ -1,6 +1,6 @@
+import { GroupClient } from '@verdict/admin'
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { GroupClient } from '../../server/src/requests/group-client.ts'
 import { GroupWatch, type GroupWatchOptions } from '../src/console/group-watch.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import type { Observation } from '../src/findings/observation.ts'

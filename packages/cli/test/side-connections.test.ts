@@ -1,10 +1,9 @@
+import { GroupClient, requestStatus } from '@verdict/admin'
 import { answerSubject, decodePacket, encodePacket, namespace, ownerName, subjects } from '@verdict/protocol'
 import { type Bus, noopBus } from '@verdict/runtime'
 import { Simulation } from '@verdict/runtime/simulated'
 import { expect, test, vi } from 'vitest'
-import { requestStatus } from '../../server/src/requests/group.ts'
-import { GroupClient } from '../../server/src/requests/group-client.ts'
-import { SideConnections } from '../../server/src/requests/side-connections.ts'
+import { SideConnections } from '../../admin/src/requests/side-connections.ts'
 import { FakeGroup, group } from './fake-group.ts'
 
 /** Requests the status of n1, and returns whether it answered, and whether the side connections were used. */

@@ -1,5 +1,5 @@
+import { describeAge } from '@verdict/admin'
 import { expect, test } from 'vitest'
-import { describeAge } from '../../server/src/process/age.ts'
 import { table } from '../src/terminal/table.ts'
 
 const columns = [{ title: 'NAME' }, { title: 'COUNT', align: 'right' }, { title: 'NOTE' }] as const

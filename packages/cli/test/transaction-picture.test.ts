@@ -1,3 +1,4 @@
+import { GroupClient } from '@verdict/admin'
 import { defineParticipant } from '@verdict/participant'
 import {
   type InstanceId,
@@ -13,7 +14,6 @@ import { systemRandom } from '@verdict/runtime'
 import { SeededRandom } from '@verdict/runtime/simulated'
 import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { GroupClient } from '../../server/src/requests/group-client.ts'
 import { pictureOfNotes } from '../src/picture/notes.ts'
 import { drawText } from '../src/picture/text.ts'
 import { runProgram } from '../src/program.ts'

@@ -5,8 +5,8 @@ import { systemRandom } from '@verdict/runtime'
 import { type InProcess, memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
+import { GroupClient } from '../../admin/src/requests/group-client.ts'
 import { runProgram } from '../../cli/src/program.ts'
-import { GroupClient } from '../../server/src/requests/group-client.ts'
 
 const money = memoryResource({ balance: 0 })
 const bank = defineParticipant({

@@ -1,6 +1,6 @@
 import { namespace, ownerName } from '@verdict/protocol'
 import type { SimulatedProcess } from '@verdict/runtime/simulated'
-import { GroupClient } from '../../../packages/server/src/requests/group-client.ts'
+import { GroupClient } from '../../../packages/admin/src/requests/group-client.ts'
 import type { Stage } from '../attacks/stage.ts'
 import { runCommand } from '../run-command.ts'
 

@@ -1,6 +1,7 @@
+import type { GroupClient } from '@verdict/admin'
 import type { GroupId } from '@verdict/protocol'
 import type { Random } from '@verdict/runtime'
-import { type GroupClient, joinGroup, type NewReplica } from '@verdict/server'
+import { joinGroup, type NewReplica } from '@verdict/server'
 import { startCommand } from './start-command.ts'
 
 /** What `verdict group add --json` prints. */

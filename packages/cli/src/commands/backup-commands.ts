@@ -1,13 +1,6 @@
+import { CommandError, describeAge, leaderStatus } from '@verdict/admin'
 import { groupName, maxIdsPerMessage, type Unaccounted } from '@verdict/protocol'
-import {
-  CommandError,
-  describeAge,
-  isServerVolume,
-  leaderStatus,
-  replicaName,
-  settings,
-  storeOfMachine,
-} from '@verdict/server'
+import { isServerVolume, replicaName, settings, storeOfMachine } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { type RestoredReplica, restoreReplica, type SavedGroup, type SavedReplica, saveGroup } from './backup.ts'

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve, sep } from 'node:path'
+import { CommandError } from '@verdict/admin'
 import { groupIdOf, lastDecidedAtMs, type Manifest, restoreGroup } from '@verdict/coordinator'
 import {
   copyLmdbStore,
@@ -13,7 +14,6 @@ import {
 } from '@verdict/raft'
 import { describeDiskError, type Random } from '@verdict/runtime'
 import {
-  CommandError,
   checkLocation,
   ignoreMissing,
   installStore,

@@ -1,6 +1,6 @@
+import { CommandError } from '@verdict/admin'
 import type { CallEnd, CallFilter, CallKey } from '@verdict/protocol'
 import { type CallPage, maxCallsPerPage, severalCalls } from '@verdict/protocol/internal'
-import { CommandError } from '@verdict/server'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { type CallReader, callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
 import { operationAdvice } from './call-filter.ts'

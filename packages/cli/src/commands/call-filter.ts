@@ -1,7 +1,7 @@
+import { typedName } from '@verdict/admin'
 import type { CallFilter } from '@verdict/protocol'
 import { maxDueForMs } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
-import { typedName } from '@verdict/server'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 
 type State = NonNullable<CallFilter['state']>

@@ -1,6 +1,6 @@
+import { describeAge } from '@verdict/admin'
 import { type CallFilter, type CallKey, type MatchingCall, maxReportedCalls } from '@verdict/protocol'
 import { maxCallsPerPage } from '@verdict/protocol/internal'
-import { describeAge } from '@verdict/server'
 import { type CommandContext, print } from '../command-context.ts'
 import { type CallReader, callTarget, withCallReader } from '../requests/calls.ts'
 import { typedCallKey } from '../requests/typed-ids.ts'

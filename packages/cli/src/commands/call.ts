@@ -1,3 +1,4 @@
+import { CommandError, typedName } from '@verdict/admin'
 import {
   type CallEnd,
   type CallKey,
@@ -8,7 +9,6 @@ import {
   type ShownCall,
 } from '@verdict/protocol'
 import { transactionOfCall } from '@verdict/protocol/internal'
-import { CommandError, typedName } from '@verdict/server'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'

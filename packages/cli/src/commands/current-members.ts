@@ -1,16 +1,7 @@
+import { CommandError, findGroup, findReplicas, type KnownGroup, requestMembers } from '@verdict/admin'
 import { groupIdOf } from '@verdict/coordinator'
 import { type GroupName, groupName, parseGroupId } from '@verdict/protocol'
-import {
-  CommandError,
-  findGroup,
-  findReplicas,
-  hasName,
-  isNameCut,
-  type KnownGroup,
-  nameOf,
-  readManifest,
-  requestMembers,
-} from '@verdict/server'
+import { hasName, isNameCut, nameOf, readManifest } from '@verdict/server'
 import type { CommandContext } from '../command-context.ts'
 import type { GroupOptions } from './options.ts'
 import type { FoundingMembers } from './permissions.ts'

@@ -1,3 +1,4 @@
+import { CommandError, type GroupClient, noReplyError, typedName } from '@verdict/admin'
 import { defaultSettings } from '@verdict/coordinator'
 import {
   groupOf,
@@ -11,7 +12,6 @@ import {
   type Unaccounted,
 } from '@verdict/protocol'
 import { type DecisionRisk, unconfirmedRisks } from '@verdict/protocol/internal'
-import { CommandError, type GroupClient, noReplyError, typedName } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { findTransaction, findUndecided, readRecord, type TransactionView } from '../requests/records.ts'

@@ -1,4 +1,4 @@
-import { describeAge } from '@verdict/server'
+import { describeAge } from '@verdict/admin'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { readKeys } from '../requests/keys.ts'

@@ -1,8 +1,9 @@
 import { mkdir, mkdtemp, readdir, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
+import { CommandError } from '@verdict/admin'
 import { groupIdOf, type Manifest } from '@verdict/coordinator'
 import { initLmdbStore } from '@verdict/raft'
-import { CommandError, ignoreMissing, manifestFile, moveIntoPlace, withStagingFolder } from '@verdict/server'
+import { ignoreMissing, manifestFile, moveIntoPlace, withStagingFolder } from '@verdict/server'
 import { startCommand } from './start-command.ts'
 
 /** What `verdict group init --json` prints. */

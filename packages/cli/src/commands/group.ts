@@ -1,7 +1,7 @@
+import { CommandError, findGroup } from '@verdict/admin'
 import { defaultSettings, type Manifest, ManifestError, makeManifest } from '@verdict/coordinator'
 import { groupName } from '@verdict/protocol'
 import type { Random } from '@verdict/runtime'
-import { CommandError, findGroup } from '@verdict/server'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { addBackupCommands } from './backup-commands.ts'

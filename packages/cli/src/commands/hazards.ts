@@ -1,3 +1,4 @@
+import { describeAge, leaderStatus } from '@verdict/admin'
 import {
   groupName,
   type HazardKind,
@@ -6,7 +7,6 @@ import {
   type StatusReport,
   type TroubleKind,
 } from '@verdict/protocol'
-import { describeAge, leaderStatus } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { table } from '../terminal/table.ts'

@@ -1,5 +1,5 @@
+import { CommandError, describeAge, noReplyError } from '@verdict/admin'
 import type { Revision, Viewed } from '@verdict/protocol'
-import { CommandError, describeAge, noReplyError } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { readKey, readKeys, typedKey } from '../requests/keys.ts'

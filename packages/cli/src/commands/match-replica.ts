@@ -1,4 +1,5 @@
-import { CommandError, type GroupMembers, hasName, nameOf, typedName } from '@verdict/server'
+import { CommandError, type GroupMembers, typedName } from '@verdict/admin'
+import { hasName, nameOf } from '@verdict/server'
 
 /**
  * Finds a replica by its id or its name.

@@ -1,18 +1,17 @@
-import { groupName, type MemberChange, maxReplicas } from '@verdict/protocol'
 import {
   type AcceptedChange,
   CommandError,
   findGroup,
   type GroupClient,
   type GroupMembers,
-  hasName,
   type RetryOptions,
   reconfigure,
-  replicaName,
   requestMembers,
   requestStatus,
   waitForLog,
-} from '@verdict/server'
+} from '@verdict/admin'
+import { groupName, type MemberChange, maxReplicas } from '@verdict/protocol'
+import { hasName, replicaName } from '@verdict/server'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { type AddedReplica, addReplica } from './add-replica.ts'

@@ -1,7 +1,8 @@
+import { CommandError, defaultTimeoutMs, typedName } from '@verdict/admin'
 import { maxLabelLength, maxTextLength, type Revision } from '@verdict/protocol'
 import { natsVariables } from '@verdict/runtime'
 import { nameInToken } from '@verdict/runtime/internal'
-import { CommandError, defaultTimeoutMs, tokenOfMachine, typedName } from '@verdict/server'
+import { tokenOfMachine } from '@verdict/server'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { ConnectionOptions } from '../requests/connection.ts'
 

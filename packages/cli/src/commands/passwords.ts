@@ -1,7 +1,7 @@
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
+import { CommandError } from '@verdict/admin'
 import { messageOf } from '@verdict/protocol/internal'
 import { type Random, readText } from '@verdict/runtime'
-import { CommandError } from '@verdict/server'
 
 const secretBytes = 24
 

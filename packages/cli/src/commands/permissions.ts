@@ -1,3 +1,4 @@
+import { CommandError } from '@verdict/admin'
 import type { Manifest } from '@verdict/coordinator'
 import {
   type GroupName,
@@ -10,7 +11,7 @@ import {
   type Role,
 } from '@verdict/protocol'
 import { relayOwnerOf } from '@verdict/protocol/internal'
-import { CommandError, hasName, nameOf, serverOwner, sharedLoginPermissions } from '@verdict/server'
+import { hasName, nameOf, serverOwner, sharedLoginPermissions } from '@verdict/server'
 
 /** Owner of the commands that log in as a replica, for example inside its container. */
 const commandsOfReplicas = ownerName('replica')

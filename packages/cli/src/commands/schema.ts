@@ -1,6 +1,6 @@
+import { CommandError } from '@verdict/admin'
 import { schemaSql as mysqlSchema } from '@verdict/mysql/internal'
 import { schemaSql as postgresSchema } from '@verdict/postgres/internal'
-import { CommandError } from '@verdict/server'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { CommandContext } from '../command-context.ts'
 

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path'
+import { CommandError, typedName } from '@verdict/admin'
 import { ownerName, participantName } from '@verdict/protocol'
 import { envOf, natsVariables } from '@verdict/runtime'
 import {
   addressOf,
-  CommandError,
   type ConfigurationOptions,
   findSelf,
   formatSecret,
@@ -20,7 +20,6 @@ import {
   settings,
   storeLocation,
   tokenRoles,
-  typedName,
 } from '@verdict/server'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandContext } from '../command-context.ts'

@@ -1,6 +1,6 @@
+import { CommandError, describeAge, leaderStatus, typedName } from '@verdict/admin'
 import { encodePayload, groupName, participantName } from '@verdict/protocol'
 import { retiredKey } from '@verdict/protocol/internal'
-import { CommandError, describeAge, leaderStatus, typedName } from '@verdict/server'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { assign } from '../requests/assign.ts'

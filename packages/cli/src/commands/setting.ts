@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { CommandError } from '@verdict/admin'
 import {
   decodePayload,
   encodePayload,
@@ -9,7 +10,6 @@ import {
 } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
-import { CommandError } from '@verdict/server'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { assign, type WantedChange } from '../requests/assign.ts'

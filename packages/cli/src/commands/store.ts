@@ -1,3 +1,4 @@
+import { CommandError, type GroupClient, noReplyError, typedName } from '@verdict/admin'
 import {
   type GroupId,
   type KnownStore,
@@ -6,7 +7,6 @@ import {
   participantName,
   type RememberedStore,
 } from '@verdict/protocol'
-import { CommandError, type GroupClient, noReplyError, typedName } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import type { Paint } from '../terminal/terminal.ts'

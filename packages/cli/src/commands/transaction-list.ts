@@ -1,5 +1,5 @@
+import { describeAge } from '@verdict/admin'
 import { isOpen, type Outcome, type StatusReport } from '@verdict/protocol'
-import { describeAge } from '@verdict/server'
 import { manualFinishWarning } from '../findings/finding.ts'
 import { table } from '../terminal/table.ts'
 import type { Paint } from '../terminal/terminal.ts'

@@ -1,4 +1,5 @@
 import { writeFile } from 'node:fs/promises'
+import { CommandError, describeAge, leaderStatus } from '@verdict/admin'
 import {
   type Actor,
   type DecidedBranch,
@@ -10,7 +11,6 @@ import {
   type Reason,
   type Resolution,
 } from '@verdict/protocol'
-import { CommandError, describeAge, leaderStatus } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { pictureOfNotes } from '../picture/notes.ts'

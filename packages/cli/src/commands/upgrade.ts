@@ -1,4 +1,3 @@
-import type { StatusReport } from '@verdict/protocol'
 import {
   CommandError,
   type GroupClient,
@@ -6,7 +5,8 @@ import {
   noReplyError,
   requestMembers,
   requestStatus,
-} from '@verdict/server'
+} from '@verdict/admin'
+import type { StatusReport } from '@verdict/protocol'
 
 /** What `verdict group upgrade --json` prints. */
 export interface UpgradedGroup {

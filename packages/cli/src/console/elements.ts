@@ -1,4 +1,4 @@
-import { describeAge } from '@verdict/server'
+import { describeAge } from '@verdict/admin'
 import { type Markup, markup } from '../markup.ts'
 
 /** An age, whose number and unit stay on one line. */

@@ -1,6 +1,6 @@
+import { CommandError, findReplicas, GroupClient, type KnownGroup } from '@verdict/admin'
 import type { GroupName, StatusReport } from '@verdict/protocol'
 import type { Clock, Timer } from '@verdict/runtime'
-import { CommandError, findReplicas, GroupClient, type KnownGroup } from '@verdict/server'
 import {
   leaderReport,
   type Observation,

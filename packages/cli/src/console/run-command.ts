@@ -1,4 +1,4 @@
-import type { ExitCode } from '@verdict/server'
+import type { ExitCode } from '@verdict/admin'
 
 /** What a command has printed, and how it ended. */
 export interface CommandResult {

@@ -1,6 +1,6 @@
+import { CommandError, type ExitCode, exitCodes, findGroup, type GroupClient, type KnownGroup } from '@verdict/admin'
 import { type GroupId, type GroupName, participantName } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
-import { CommandError, type ExitCode, exitCodes, findGroup, type GroupClient, type KnownGroup } from '@verdict/server'
 import type { CommandContext } from '../command-context.ts'
 import type { ObservedCalls } from '../findings/observation.ts'
 import { Console, type ConsoleOptions } from './console.ts'

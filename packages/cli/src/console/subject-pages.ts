@@ -1,4 +1,4 @@
-import { describeAge } from '@verdict/server'
+import { describeAge } from '@verdict/admin'
 import type { CallList } from '../commands/call-list.ts'
 import type { ShownStore } from '../commands/store.ts'
 import { describeOnePhase, type RecordedTransaction, type ShownTransaction } from '../commands/transaction.ts'

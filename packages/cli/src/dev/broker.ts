@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
+import { CommandError } from '@verdict/admin'
 import { startBroker } from '@verdict/broker'
 import { envOf, natsVariables } from '@verdict/runtime'
-import { CommandError, findNatsServer, startNatsProcess } from '@verdict/server'
+import { findNatsServer, startNatsProcess } from '@verdict/server'
 
 /** Number of ports that are tried, from the wanted one on. */
 const maxPorts = 100

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { CommandError } from '@verdict/admin'
 import { groupIdOf, type Manifest, makeManifest, parseManifest } from '@verdict/coordinator'
 import { OwnedElsewhereError, Ownership, type Random } from '@verdict/runtime'
-import { CommandError } from '@verdict/server'
 import { initGroup } from '../commands/group-init.ts'
 
 /** The wanted group. An omitted number of replicas stays as it is. */

@@ -1,7 +1,8 @@
 // The scheduled backups of the group. Every server with `--backups` makes its own.
 
+import { describeAge } from '@verdict/admin'
 import { isBackupFailing } from '@verdict/protocol/internal'
-import { type BackupStatus, backupStateOf, describeAge, describeBackupState, nameOf } from '@verdict/server'
+import { type BackupStatus, backupStateOf, describeBackupState, nameOf } from '@verdict/server'
 import type { Finding } from './finding.ts'
 import type { Observation } from './observation.ts'
 

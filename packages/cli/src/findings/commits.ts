@@ -1,6 +1,6 @@
+import { describeAge } from '@verdict/admin'
 import { protocolErrors, reasonCodes } from '@verdict/protocol'
 import { type ActivityPeriod, type ClientProgress, type CommitProgress, historyMs } from '@verdict/protocol/internal'
-import { describeAge } from '@verdict/server'
 import { count, type Finding } from './finding.ts'
 import type { Observation } from './observation.ts'
 import { findingsOfService, servicesOf } from './services.ts'

@@ -1,5 +1,5 @@
+import { describeAge } from '@verdict/admin'
 import type { RecentDeadlocks } from '@verdict/protocol/internal'
-import { describeAge } from '@verdict/server'
 import { count } from './finding.ts'
 
 /** The page that explains how to avoid deadlocks, from the root of the package. */

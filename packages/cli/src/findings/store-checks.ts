@@ -1,5 +1,5 @@
+import { describeAge } from '@verdict/admin'
 import type { RunningInstance, StoreCondition } from '@verdict/protocol'
-import { describeAge } from '@verdict/server'
 import { nameOf, showClaims } from '../terminal/keys.ts'
 import { describeAffectedByDatabase } from './affected-instances.ts'
 import type { Examination } from './check.ts'

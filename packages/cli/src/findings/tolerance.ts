@@ -1,5 +1,6 @@
 // How many more replicas may fail before the group stops, and why that is fewer than planned.
-import { describeAge, hasName, stalledMsOf } from '@verdict/server'
+import { describeAge } from '@verdict/admin'
+import { hasName, stalledMsOf } from '@verdict/server'
 import { count, type Finding, list } from './finding.ts'
 import { canLead, type Network, networkOf } from './network.ts'
 import { leaderReport, type Observation, type ObservedReplica } from './observation.ts'

@@ -1,5 +1,5 @@
+import { CommandError, type GroupClient, noReplyError } from '@verdict/admin'
 import { type GroupId, type Key, minLeaseMs, type Revision, type SessionOperation } from '@verdict/protocol'
-import { CommandError, type GroupClient, noReplyError } from '@verdict/server'
 
 /** Without a value the setting is deleted. */
 export type WantedChange = Pick<Extract<SessionOperation, { kind: 'set' }>, 'value' | 'order'>

@@ -1,7 +1,7 @@
+import { CommandError } from '@verdict/admin'
 import { examineServer, faultInAddress, honouringClient, tlsOfClient, unreached } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
-import { CommandError } from '@verdict/server'
 import type { Client } from 'pg'
 import type { ExaminedDatabase } from '../findings/check.ts'
 

@@ -1,6 +1,6 @@
+import { CommandError, type GroupClient, requestStatus } from '@verdict/admin'
 import type { GroupId, StatusReport } from '@verdict/protocol'
 import { sleep } from '@verdict/runtime/internal'
-import { CommandError, type GroupClient, requestStatus } from '@verdict/server'
 import type { Observation } from '../findings/observation.ts'
 import { listKeys, readKey } from './keys.ts'
 

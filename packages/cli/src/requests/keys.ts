@@ -1,3 +1,4 @@
+import { type GroupClient, type GroupReply, noReplyError } from '@verdict/admin'
 import {
   type GroupId,
   type Key,
@@ -8,7 +9,6 @@ import {
   type Viewed,
 } from '@verdict/protocol'
 import { envText } from '@verdict/runtime'
-import { type GroupClient, type GroupReply, noReplyError } from '@verdict/server'
 
 /**
  * Parses the name of a key that the user has entered. It may contain capital letters.

@@ -1,3 +1,4 @@
+import { CommandError, type GroupClient, leaderStatus, noLeaderError } from '@verdict/admin'
 import {
   type Found,
   groupOf,
@@ -7,7 +8,6 @@ import {
   type Unaccounted,
 } from '@verdict/protocol'
 import { searchFor } from '@verdict/protocol/internal'
-import { CommandError, type GroupClient, leaderStatus, noLeaderError } from '@verdict/server'
 
 /**
  * Reads the record of a transaction, or finds its one-phase commit at a participant.

@@ -1,12 +1,5 @@
+import { CommandError, exitCodes, findReplicas, type GroupClient, type KnownGroup, requestStatus } from '@verdict/admin'
 import { type GroupId, parseGroupId, type StatusReport } from '@verdict/protocol'
-import {
-  CommandError,
-  exitCodes,
-  findReplicas,
-  type GroupClient,
-  type KnownGroup,
-  requestStatus,
-} from '@verdict/server'
 
 /** The replies of a group's replicas to a request for their status. */
 export interface GroupReports {

@@ -1,5 +1,5 @@
+import { CommandError } from '@verdict/admin'
 import { type CallKey, ProtocolError, type TransactionId, transactionId } from '@verdict/protocol'
-import { CommandError } from '@verdict/server'
 
 /**
  * Reads a transaction id as users paste it: with quotes or a comma around it, broken over two lines, or in capitals.

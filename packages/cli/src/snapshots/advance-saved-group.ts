@@ -1,11 +1,11 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { CommandError } from '@verdict/admin'
 import { lastDecidedAtMs } from '@verdict/coordinator'
 import { type ReplayResult, replayLog } from '@verdict/coordinator/internal'
 import type { LogPosition } from '@verdict/protocol/internal'
 import { identifyLmdbStore, type LogStore, openLmdbStore } from '@verdict/raft'
 import { timers } from '@verdict/runtime'
-import { CommandError } from '@verdict/server'
 import { type SavedReplica, saveGroup, storeFolder, toIsoTime } from '../commands/backup.ts'
 
 // A group that is saved before the snapshot lacks settings that belong to the dumps, and one that is saved after it has commits and settings that the

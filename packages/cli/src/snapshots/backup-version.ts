@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { CommandError } from '@verdict/admin'
 import { messageOf } from '@verdict/protocol/internal'
-import { CommandError } from '@verdict/server'
 
 /** The file that describes a backup of the whole system. */
 export const backupFile = 'backup.json'

@@ -1,9 +1,10 @@
 // The entry point of `verdict doctor --trial`. It is imported on demand, because it loads the conformance suite.
+
+import { CommandError } from '@verdict/admin'
 import { faultInAddress as faultInMysqlAddress } from '@verdict/mysql/internal'
 import { faultInAddress as faultInPostgresAddress } from '@verdict/postgres/internal'
 import { messageOf } from '@verdict/protocol/internal'
 import { envText } from '@verdict/runtime'
-import { CommandError } from '@verdict/server'
 import { type CommandContext, print } from '../command-context.ts'
 import { isMysqlUrl } from '../requests/database.ts'
 import { describeTrial } from './report.ts'

@@ -1,5 +1,5 @@
+import { describeAge } from '@verdict/admin'
 import type { BackupReport } from '@verdict/protocol/internal'
-import { describeAge } from '../process/age.ts'
 
 /** The scheduled backups of one server, in the output of `verdict status --json` and `verdict doctor --json`. */
 export interface BackupStatus {

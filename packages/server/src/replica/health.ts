@@ -1,9 +1,9 @@
 import { createServer, type Server } from 'node:http'
+import { describeAge } from '@verdict/admin'
 import type { Coordinator } from '@verdict/coordinator'
 import type { StatusReport } from '@verdict/protocol'
 import { isBackupFailing, type ServerReport } from '@verdict/protocol/internal'
 import type { NatsBus } from '@verdict/runtime'
-import { describeAge } from '../process/age.ts'
 import { describeBackups } from './backup-status.ts'
 
 /** A server that was heard within this time is running. */

@@ -1,7 +1,6 @@
+import { CommandError, typedName } from '@verdict/admin'
 import { withoutLogin } from '@verdict/protocol/internal'
 import type { Random } from '@verdict/runtime'
-import { CommandError } from '../process/exit-codes.ts'
-import { typedName } from '../process/typed-names.ts'
 
 const digits = '234567'
 

@@ -1,7 +1,7 @@
+import { CommandError } from '@verdict/admin'
 import { version } from '@verdict/protocol/internal'
 import { labels } from '@verdict/protocol/telemetry'
 import { createLog, startTelemetry } from '@verdict/telemetry'
-import { CommandError } from '../process/exit-codes.ts'
 import { type Configuration, type ConfigurationOptions, readConfiguration } from './configuration.ts'
 import type { ReplicaContext } from './running-replica.ts'
 

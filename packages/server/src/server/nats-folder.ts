@@ -2,7 +2,7 @@
 import { lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { CommandError } from '../process/exit-codes.ts'
+import { CommandError } from '@verdict/admin'
 
 const prefix = 'verdict-nats-'
 

@@ -1,9 +1,8 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
+import { CommandError, typedName } from '@verdict/admin'
 import { withoutLogin } from '@verdict/protocol/internal'
-import { CommandError } from '../process/exit-codes.ts'
-import { typedName } from '../process/typed-names.ts'
 import { maxNameLength, replicaName } from '../replica/replica-id.ts'
 
 const defaultPort = 4222

@@ -1,11 +1,16 @@
+import {
+  type AcceptedChange,
+  CommandError,
+  exitCodes,
+  type GroupClient,
+  reconfigure,
+  type WantedChange,
+} from '@verdict/admin'
 import { parseManifest } from '@verdict/coordinator'
 import { type GroupId, parseGroupId } from '@verdict/protocol'
 import { initLmdbStore, type ReplicaId } from '@verdict/raft'
 import { describeDiskError, type Random } from '@verdict/runtime'
-import { CommandError, exitCodes } from '../process/exit-codes.ts'
 import { newReplicaId } from '../replica/replica-id.ts'
-import type { GroupClient } from '../requests/group-client.ts'
-import { type AcceptedChange, reconfigure, type WantedChange } from '../requests/members.ts'
 import { checkLocation, installStore, type StoreLocation, storeLocation, withStagedStore } from './store-location.ts'
 
 /** The name and folder of a replica that does not exist yet. */

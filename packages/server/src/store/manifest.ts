@@ -1,7 +1,7 @@
+import { CommandError } from '@verdict/admin'
 import { type Manifest, parseManifest } from '@verdict/coordinator'
 import { messageOf } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
-import { CommandError } from '../process/exit-codes.ts'
 
 /** Name of the manifest's file inside a group's folder. */
 export const manifestFile = 'manifest.json'

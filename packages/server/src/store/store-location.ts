@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import { chown, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { CommandError } from '@verdict/admin'
 import { groupIdOf, type Manifest } from '@verdict/coordinator'
 import type { GroupId } from '@verdict/protocol'
 import { describeDiskError } from '@verdict/runtime'
-import { CommandError } from '../process/exit-codes.ts'
 import { manifestFile, readManifest } from './manifest.ts'
 import { withStagingFolder } from './staging-folder.ts'
 

@@ -1,6 +1,6 @@
+import { CommandError } from '@verdict/admin'
 import { messageOf, withoutLogin } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
-import { CommandError } from '../../process/exit-codes.ts'
 import type { Revocations } from './tokens.ts'
 
 /** A time without a zone would mean something else on each server. */

@@ -1,6 +1,6 @@
 import { hkdfSync } from 'node:crypto'
+import { CommandError } from '@verdict/admin'
 import type { Random } from '@verdict/runtime'
-import { CommandError } from '../../process/exit-codes.ts'
 
 export const secretVariable = 'VERDICT_SECRET'
 
