@@ -152,7 +152,7 @@ export const snapshotMutants: readonly Mutant[] = [
     otherRead('with strict, a read of another database ends the snapshot, unless it is made in outside'),
   ),
   mutant(
-    'protocol',
+    'context',
     'a GET bypasses a strict snapshot',
     'refusesReads ? mayUseData(method) : mayWrite(method)',
     'mayWrite(method)',

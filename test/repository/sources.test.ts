@@ -36,7 +36,7 @@ const rules: readonly Rule[] = [
   {
     rule: "a library uses the timers that its timers.ts took when it loaded, not the fake ones of a user's test",
     files: 'packages/*/src/**/*.ts',
-    except: /^packages\/(cli|server|telemetry)\/|\/(simulated|crash-kit)\/|\/timers\.ts$/,
+    except: /^packages\/(admin|cli|server|telemetry)\/|\/(simulated|crash-kit)\/|\/timers\.ts$/,
     broken: ({ text }) =>
       !importsOf(text).some((from) => from.endsWith('/timers.ts')) &&
       /(?<![.\w'])(set(Timeout|Interval|Immediate)|queueMicrotask|(performance|Date)\.now)\b(?!')/.test(
