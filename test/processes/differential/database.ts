@@ -121,7 +121,7 @@ function programsOf(name: ServerName): ReturnType<typeof mysqlPrograms> {
 export async function startServer(name: ServerName): Promise<Server> {
   const isPostgres = name === 'postgres'
   const programs = isPostgres ? undefined : programsOf(name)
-  if (!isPostgres && programs === undefined) throw new Error(`${name} is not installed: see CONTRIBUTING.md.`)
+  if (!isPostgres && programs === undefined) throw new Error(`${name} is not installed: see infra/servers/README.md.`)
   const server = await (programs ? startMysql(programs) : startPostgres())
   const connect = isPostgres ? connectToPostgres : connectToMysql
   const root = connect(server.url)

@@ -1,4 +1,4 @@
-// The command for long runs of the differential test. CONTRIBUTING.md explains the test.
+// The command for long runs of the differential test. README.md explains the test.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
