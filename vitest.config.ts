@@ -100,6 +100,7 @@ export default function configure({ mode }: ConfigEnv): ViteUserConfig {
       projects: [...Map.groupBy(files, projectOf)].map(([name, include]) => project(name, include, limits)),
       globalSetup: './infra/test-runner/setup.ts',
       setupFiles: [
+        './infra/test-runner/quiet-stderr.ts',
         './infra/test-runner/seeded-properties.ts',
         './infra/test-runner/stalls.ts',
         './infra/test-runner/wait-timeout.ts',

@@ -242,12 +242,11 @@ export class Process implements AsyncDisposable {
 
   /** Starts it without waiting. */
   spawn(): this {
-    const { command, host, environment, cwd = root, showsErrors } = this.#options
+    const { command, host, environment, cwd = root } = this.#options
     const [program = '', ...args] = host?.enter(command) ?? command
     const child = spawn(program, args, {
       cwd,
       env: cleanEnvironment(environment),
-      stdio: ['pipe', 'pipe', showsErrors ? 'inherit' : 'pipe'],
       detached: true, // Ctrl-C in a terminal must reach only this process, which stops its children in order
     })
     const guard = new Guard('KILL')
@@ -354,7 +353,9 @@ export class Process implements AsyncDisposable {
       this.#options.onLine?.(line)
       for (const listener of listeners) listener(line)
     }
-    for (const input of [child.stdout, child.stderr]) if (input) createInterface({ input }).on('line', receive)
+    if (child.stdout) createInterface({ input: child.stdout }).on('line', receive)
+    if (this.#options.showsErrors) child.stderr?.on('data', (chunk: Buffer) => process.stderr.write(chunk))
+    else if (child.stderr) createInterface({ input: child.stderr }).on('line', receive)
     child.on('error', ({ message }) => lines.push(message))
     child.once('close', () => file?.end())
   }

@@ -12,7 +12,7 @@ const ranks: Readonly<Record<string, number>> = { unit: -1, simulation: 1 }
 const rankOf = ({ project }: TestSpecification): number => ranks[project.name] ?? 0
 
 /**
- * The order in which the files of `npm test` are started. Vitest's own runs one part after the other. Here the longest of the files that only compute
+ * The order in which the files of CI are started. Vitest's own runs one part after the other. Here the longest of the files that only compute
  * run beside those that wait for servers, which would leave a third of the processors idle.
  */
 export class OrderOfFiles extends BaseSequencer {

@@ -29,7 +29,7 @@ export class MutantChecker {
   async check(runner: Runner, mutant: Mutant, catcher: Catcher): Promise<CatchResult> {
     if (catcher.kind === 'test') return this.#checkWithTests(runner, mutant, catcher)
     if (catcher.kind === 'histories') return checkWithHistories(runner, mutant, catcher)
-    // `npm test` runs the searches without a mutant.
+    // CI runs the searches without a mutant.
     const search = () => runner.runProgram('test/protocol/model.ts', [catcher.scenario])
     const { output } = await runMutated(runner, mutant, search)
     if (output.includes('COUNTEREXAMPLE')) return { isCaught: true }

@@ -27,7 +27,8 @@ const fixedText = [
 ]
 
 /** Old public names, programs and data of earlier releases, and the lists above. */
-const fixedFiles = /\/old-names\.ts$|^test\/(released|processes\/upgrade)\/|^test\/repository\/(wording|public-names)\./
+const fixedFiles =
+  /\/old-names\.ts$|^test\/compatibility\/(programs|data)\/|^test\/repository\/(wording|public-names)\./
 
 function findings(text: string): readonly string[] {
   const words = fixedText

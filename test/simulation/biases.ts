@@ -6,7 +6,7 @@ export interface Bias {
   /** The first of the seeds. The mutants that name this mix fail at one of them. */
   readonly from: number
   readonly seeds: number
-  /** Seeds that `npm test` runs besides the first ones, because they reach a state or a fault that its other seeds lack. */
+  /** Seeds that CI runs besides the first ones, because they reach a state or a fault that its other seeds lack. */
   readonly rareSeeds?: readonly number[]
 }
 
@@ -24,7 +24,7 @@ const appending = [
 ] as const
 
 /**
- * Mixes that reach what few histories reach. `npm test` runs the first seeds of each, and `npm run mutants` all of them without the rules
+ * Mixes that reach what few histories reach. CI runs the first seeds of each, and `npm run mutants` all of them without the rules
  * that they guard.
  */
 export const biases = {

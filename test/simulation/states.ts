@@ -127,7 +127,7 @@ export const states: Readonly<Record<string, readonly string[]>> = {
   R34: ['stopped', 'undone', 'discarded'].map((how) => `call ${how} by an operator`),
 }
 
-/** States that the seeds of `npm test` may miss, and what leads to them. A long run may reach them. */
+/** States that the seeds of CI may miss, and what leads to them. A long run may reach them. */
 export const rareStates: Readonly<Record<string, string>> = {
   'R1 answered pending': 'two lists of one id, of which one only reads, at the same leader',
   'R1 decided again, otherwise':

@@ -28,3 +28,7 @@ test('one history of the whole system keeps every promise, and is the same when 
 test('one history of the log keeps every promise, and is the same when it is run again', async () => {
   expect(await runHistoryOfTheLog(7)).toEqual(await runHistoryOfTheLog(7))
 })
+
+test.each([1, 2, 3, 4])('the history of the whole system with seed %i keeps every promise', async (seed) => {
+  await expect(runHistory(seed)).resolves.toHaveProperty('committed')
+})

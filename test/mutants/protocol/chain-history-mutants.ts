@@ -2,7 +2,7 @@ import { manyCopies } from '../../simulation/biases.ts'
 import type { Overrides } from '../../simulation/history-config.ts'
 import type { Catcher, Mutant } from '../mutant.ts'
 
-/** Some histories of call chains. `npm test` runs them without a mutant. */
+/** Some histories of call chains. CI runs them without a mutant. */
 function chains(from: number, count = 10, rates: Overrides = []): readonly Catcher[] {
   return [
     { kind: 'histories', simulator: 'test/simulation/simulate.ts', from, count, given: [['chains', 1], ...rates] },

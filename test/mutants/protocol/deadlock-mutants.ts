@@ -1,6 +1,6 @@
 import { type Catcher, type Mutant, test } from '../mutant.ts'
 
-/** The histories of deadlocks that `npm test` runs without a mutant. */
+/** The histories of deadlocks that CI runs without a mutant. */
 const caughtBy: readonly Catcher[] = [
   { kind: 'histories', simulator: 'test/simulation/simulate.ts', from: 1, count: 40, given: [['deadlocks', 1]] },
 ]

@@ -1,18 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Ledger } from '../../../infra/demo/ledger.ts'
-import type { Process } from '../../../infra/servers/process.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
-import { Books, everyStore } from './books.ts'
-import { armCrash, type CrashPoint } from './crash-point.ts'
-import { newKey, submitOrder } from './customer.ts'
-import { newOrder } from './order.ts'
+import { Books } from './books.ts'
 import { shops } from './parts-shop/start.ts'
-
-interface Crash {
-  readonly point: CrashPoint
-  /** The outcome that the customer finally receives. */
-  readonly expected: 'committed' | 'refused'
-}
+import { type Crash, placeThroughCrash } from './place-through-crash.ts'
 
 /** Crash points of a replica. The customer retries, so an undecided order is requested again. */
 const ofTheLeader: readonly Crash[] = [
@@ -69,34 +60,34 @@ describe.each(shops)('with $api', ({ api, start }) => {
     test.each(crashes)('$point: $expected', async (crash) => {
       const leader = await shop.leader()
       if (leader === undefined) throw new Error('There is no leader.')
-      await placeThroughCrash([leader.service], crash)
+      await placeThroughCrash(shop, ledger, [leader.service], crash)
     })
   })
 
   describe('kill -9 of payments, whose other instance lives on', () => {
     test.each(ofPostgres)('$point: $expected', (crash) =>
-      placeThroughCrash(shop.payments, crash, { restart: 'afterwards' }),
+      placeThroughCrash(shop, ledger, shop.payments, crash, { restart: 'afterwards' }),
     )
   })
 
   test('the last instance of payments finishes its prepared branch after kill -9 and a restart', async () => {
     const [last, other] = shop.payments
     await other.kill()
-    await placeThroughCrash([last], { point: 'after vote', expected: 'committed' })
+    await placeThroughCrash(shop, ledger, [last], { point: 'after vote', expected: 'committed' })
     await other.start()
   })
 
   describe('kill -9 of the only instance of orders', () => {
-    test.each(ofPostgres)('$point: $expected', (crash) => placeThroughCrash([shop.orders], crash))
+    test.each(ofPostgres)('$point: $expected', (crash) => placeThroughCrash(shop, ledger, [shop.orders], crash))
   })
 
   describe('kill -9 of inventory', () => {
-    test.each(ofLmdb)('$point: $expected', (crash) => placeThroughCrash([shop.inventory], crash))
+    test.each(ofLmdb)('$point: $expected', (crash) => placeThroughCrash(shop, ledger, [shop.inventory], crash))
   })
 
   describe('kill -9 of checkout', () => {
     test.each(ofTheCustomersSide)('$point: a retry with the same key places the order once', (crash) =>
-      placeThroughCrash([shop.checkout], crash),
+      placeThroughCrash(shop, ledger, [shop.checkout], crash),
     )
   })
 
@@ -104,25 +95,3 @@ describe.each(shops)('with $api', ({ api, start }) => {
     expect(await books.audit(ledger)).toMatchObject({ code: 0 })
   })
 })
-
-/** Places one order while a service crashes. Checks that all stores match the customer's outcome, and that nothing is left behind. */
-async function placeThroughCrash(
-  services: readonly Process[],
-  { point, expected }: Crash,
-  { restart }: { restart: 'at once' | 'afterwards' } = { restart: 'at once' },
-): Promise<void> {
-  const order = newOrder()
-  const before = await books.balance(order.customer)
-  const key = await newKey(shop)
-  const crash = armCrash(services, point)
-  const placing = submitOrder(shop, key, order)
-  const victim = await crash.victim()
-  if (restart === 'at once') await victim.start()
-  const { outcome } = await placing
-  ledger.record({ order, outcome }, 0)
-  await books.closed()
-  if (restart === 'afterwards') await victim.start()
-  expect(outcome).toBe(expected)
-  expect(await books.storesWith(order.orderId)).toEqual(expected === 'committed' ? everyStore : [])
-  expect(await books.balance(order.customer)).toBe(before - (expected === 'committed' ? order.cents : 0))
-}

@@ -1,6 +1,6 @@
 import type { Catcher } from '../../../../test/mutants/mutant.ts'
 
-/** The log's histories, one of which fails without the rule. `npm test` runs the first of them. */
+/** The log's histories, one of which fails without the rule. CI runs the first of them. */
 export const histories: Extract<Catcher, { kind: 'histories' }> = {
   kind: 'histories',
   simulator: 'packages/raft/test/simulation/simulate.ts',

@@ -7,7 +7,7 @@ function firstSeeds(count: number): number[] {
   return Array.from({ length: count }, (_, index) => 1 + index)
 }
 
-/** The seeds that `npm test` runs. Seed 21 has a thin link, and seed 34 a silent follower. `npm run simulate:raft` runs others. */
+/** The seeds that CI runs. Seed 21 has a thin link, and seed 34 a silent follower. `npm run simulate:raft` runs others. */
 const seeds = firstSeeds(40)
 
 /** Events that the seeds must reach, because they would prove little otherwise. */
@@ -55,7 +55,7 @@ describe('groups of replicas, each from one seed', () => {
   })
 })
 
-/** How many histories of Paxos `npm test` runs. */
+/** How many histories of Paxos CI runs. */
 const paxosSeeds = 20
 
 describe('histories of Paxos, each from one seed', () => {
