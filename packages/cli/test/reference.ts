@@ -2,20 +2,22 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { namesIn, tablesOf } from '../../../test/repository/tables.ts'
 
-const reference = readFileSync(join(import.meta.dirname, '../../../docs/reference/cli.md'), 'utf8')
+const reference = ['cli.md', 'json-output.md']
+  .map((page) => readFileSync(join(import.meta.dirname, '../../../docs/reference', page), 'utf8'))
+  .join('\n')
 
 /** The example in the reference that stands under `<!-- name -->`, or that is generated as the output of this command. */
 export function documented(name: string): unknown {
   const marker = `<!-- (?:${name}|reference: output ${name.replace(' ', '/')}) -->`
   const example = new RegExp(`${marker}\n+\`\`\`json\n([^]*?)\n\`\`\``).exec(reference)?.[1]
-  if (example === undefined) throw new Error(`docs/reference/cli.md has no example of ${name}`)
+  if (example === undefined) throw new Error(`the reference has no example of ${name}`)
   return JSON.parse(example)
 }
 
 /** The fields in the table of a type. */
 export function documentedFields(type: string): readonly string[] {
   const table = tablesOf({ text: reference }).find(({ columns }) => columns[0] === `\`${type}\``)
-  if (table === undefined) throw new Error(`docs/reference/cli.md has no table of ${type}`)
+  if (table === undefined) throw new Error(`the reference has no table of ${type}`)
   return table.rows.flatMap(([name]) => namesIn(name))
 }
 
