@@ -20,6 +20,9 @@ import { writeWireMessages } from './wire.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
+/** The pages that may have generated parts. */
+const pagePatterns = ['docs/**/*.md', 'packages/testing/test/conformance/README.md']
+
 /** What writes a part, by the first word of its marker: the others are its subjects. */
 const writers: Readonly<Record<string, (subjects: readonly string[], context: Context) => string>> = {
   contents: writeContents,
@@ -51,7 +54,7 @@ const part = /^(<!-- reference: (\w+)(.*) -->)\n[\s\S]*?^(<!-- end -->)$/gm
 
 /** Every picture and data file, and every page with generated parts, by its path, as the code has them now. */
 export async function writePages(): Promise<ReadonlyMap<string, string>> {
-  const paths = globSync('docs/**/*.md', { cwd: root }).map((path) => path.replaceAll('\\', '/'))
+  const paths = globSync(pagePatterns, { cwd: root }).map((path) => path.replaceAll('\\', '/'))
   const pages = paths.map((path) => [path, readFileSync(`${root}/${path}`, 'utf8')] as const)
   const sections = new Map(pages.flatMap(([path, text]) => sectionsOf(path, text)))
   const outputs = await runCommands()

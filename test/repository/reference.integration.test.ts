@@ -13,7 +13,7 @@ const pages = new Map(sources('docs/**/*.{md,svg,json}').map(({ path, text }) =>
 
 test('pages have what `npm run reference` writes from the code', async () => {
   for (const [path, text] of await writePages()) {
-    expect(pages.get(path), `run \`npm run reference\`: ${path} is not what the code says`).toBe(text)
+    expect(sources(path)[0]?.text, `run \`npm run reference\`: ${path} is not what the code says`).toBe(text)
   }
 })
 

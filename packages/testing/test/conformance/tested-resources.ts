@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type Capability, checkRule, describeResource, type ResourceHarness, type TestRunner } from '@verdict/testing'
 import type { Rule } from '../../src/conformance/rule.ts'
 
-/** A resource that the suite runs against, in the words of the table in docs/reference/resources.md. */
+/** A resource that the suite runs against, in the words of the table in README.md. */
 export interface TestedResource {
   readonly title: string
   /** How a rule is tested. */
