@@ -4,7 +4,16 @@
 export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
   ServiceOptions: ['name', 'database', 'http', 'routes', 'callers', 'calls', 'operations', 'migrate', 'paused'],
   TransactionOptions: ['id', 'budgetMs', 'retry', 'about', 'signal'],
-  ParticipantSettings: ['lockTimeoutMs', 'idleMs', 'drainMs', 'callsAtOnce', 'callBudgetMs'],
+  ParticipantSettings: [
+    'lockTimeoutMs',
+    'idleMs',
+    'drainMs',
+    'callerGoneMs',
+    'maxWaitingForRoom',
+    'callsAtOnce',
+    'totalCallsAtOnce',
+    'callBudgetMs',
+  ],
   PostgresOptions: ['db', 'pool', 'connectionString', 'capacity', 'strict'],
   MysqlOptions: ['db', 'pool', 'uri', 'capacity', 'strict'],
 }

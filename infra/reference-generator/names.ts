@@ -26,31 +26,24 @@ const maxTypeLength = 100
 /** The options that `startService` has besides those of `ServiceOptions`, because their types depend on each other. */
 const operationOptions = ['operations', 'refusals', 'schedules', 'outbox']
 
-/** The names that a package exports. A function or a constant is described here unless it has its own section. Types are only listed. */
-export function writeNames([home = '']: readonly string[], { page, sections, declarations }: Context): string {
-  const exported = declarations.exportsOf(indexOf(home)).toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
-  const values = exported.filter(({ isType }) => !isType)
-  const linked = values.flatMap(({ name }) => {
-    const section = sections.get(name)
-    return section === undefined ? [] : [link(code(name), section, page)]
+/** The values that some packages export, and that no page describes. Each of them must have a doc comment. */
+export function writeNames(homes: readonly string[], { sections, declarations }: Context): string {
+  const rows = homes.flatMap((home) => {
+    const others = declarations.exportsOf(indexOf(home)).filter(({ name, isType }) => !isType && !sections.has(name))
+    const unexplained = others.find(({ doc }) => doc === '')
+    if (unexplained !== undefined) throw new Error(`${unexplained.name} of ${home} has no doc comment`)
+    const names = others.map(({ name }) => code(name)).toSorted((a, b) => a.localeCompare(b, 'en'))
+    return names.length === 0 ? [] : [[code(`verdict/${home}`), names.join(', ')]]
   })
-  const rows = values
-    .filter(({ name }) => !sections.has(name))
-    .map((one) => [code(one.usage), cell(docOf(one, home).split('\n\n')[0] ?? '', page)])
-  const types = exported.filter(({ isType }) => isType).map(({ name }) => code(name))
-  return [
-    ...(linked.length > 0 ? [`Described on other pages: ${linked.join(', ')}.`] : []),
-    ...(rows.length > 0 ? [table(['name', 'description'], rows)] : []),
-    ...(types.length > 0 ? [`Types: ${types.join(', ')}.`] : []),
-  ].join('\n\n')
+  return table(['entry', 'names'], rows)
 }
 
 /** The entries of `verdict` that begin with a doc comment: services do not need them. */
 export function writeEntries(_: readonly string[], { page }: Context): string {
   const names = globSync('**/*.ts', { cwd: entries }).map((path) => path.replaceAll('\\', '/').replace(/\.ts$/, ''))
   const rows = names.toSorted().flatMap((name) => {
-    const [, doc] = /^\/\*\* (.*) \*\//.exec(readFileSync(`${entries}/${name}.ts`, 'utf8')) ?? []
-    return doc === undefined ? [] : [[code(`verdict/${name}`), cell(doc, page)]]
+    const [, doc] = /^\/\*\*(.*?)\*\//s.exec(readFileSync(`${entries}/${name}.ts`, 'utf8')) ?? []
+    return doc === undefined ? [] : [[code(`verdict/${name}`), cell(doc.replaceAll(/^ \*/gm, ''), page)]]
   })
   return table(['entry', 'description'], rows)
 }
@@ -65,20 +58,23 @@ export function writeOptions(types: readonly string[], { page, declarations }: C
   const usual = rows.filter(([name = '']) => essential.includes(name))
   if (usual.length !== essential.length) throw new Error(`${type} lacks one of ${essential.join(', ')}`)
   const advanced = rows.filter((row) => !usual.includes(row))
+  if (type in defaults) {
+    // An editor shows what a setting means, but not a default that is data.
+    const list = advanced.map(([name, , value]) => `${name} (${value})`).join(', ')
+    const others = 'The other settings rarely need a change, and their doc comments explain them.'
+    return `${table(columns, usual)}\n\n${others} Their defaults are: ${list}.`
+  }
   return [table(columns, usual), 'Most services do not need the advanced options:', table(columns, advanced)].join(
     '\n\n',
   )
 }
 
-/**
- * The options of a type that another type lacks, and the names of those that both have: `ServeOptions ServiceOptions`. Further subjects name options that
- * both have with different meanings.
- */
-export function writeDifferences([type = '', base = '', ...different]: readonly string[], context: Context): string {
+/** The options of a type that another type lacks, and the names of those that both have: `LeadOptions LockOptions`. */
+export function writeDifferences([type = '', base = '']: readonly string[], context: Context): string {
   const { page, declarations, sections } = context
   const known = membersOf([base], declarations).map(({ name }) => name)
   const members = membersOf([type], declarations)
-  const common = members.filter(({ name }) => known.includes(name) && !different.includes(name))
+  const common = members.filter(({ name }) => known.includes(name))
   const own = members.filter((one) => !common.includes(one))
   const names = common.map(({ name }) => code(name)).join(', ')
   return [

@@ -1,16 +1,21 @@
-// The examples of docs/reference/options.md. The type check compiles them, and `npm run reference` copies the body of each method into the page.
+// The examples of docs/reference. The type check compiles them, and `npm run reference` copies the body of each method into the page.
 import type { EventEmitter } from 'node:events'
+import http from 'node:http'
 import { Injectable } from '@nestjs/common'
 import type { Express } from 'express'
 import type { Pool as MysqlPool } from 'mysql2/promise'
 import type { Pool } from 'pg'
 import { DataSource } from 'typeorm'
+import * as undici from 'undici'
 import {
   afterCommit,
   type Contract,
+  explain,
   type InDoubt,
+  inTransaction,
   isInDoubt,
   isTransactionAborted,
+  logEvents,
   outside,
   type RunningService,
   refuse,
@@ -18,7 +23,7 @@ import {
   type Transaction,
   type Verdict,
 } from 'verdict'
-import { bindHttp } from 'verdict/http'
+import { bindHttp, joinAgent, joinDispatcher } from 'verdict/http'
 import { lmdb } from 'verdict/lmdb'
 import { mysql } from 'verdict/mysql'
 import { InjectVerdict, VerdictModule } from 'verdict/nestjs'
@@ -41,6 +46,7 @@ declare const pool: Pool
 declare const mysqlPool: MysqlPool
 declare const events: EventEmitter
 declare const queue: { add<T>(work: () => Promise<T>): Promise<T> }
+declare const cache: Map<string, number>
 declare const error: unknown
 declare const inDoubt: InDoubt
 declare const sku: string
@@ -113,6 +119,24 @@ export const examples = {
   },
   async isInDoubt() {
     if (isInDoubt(error)) await verdict.outcome(error.doubt)
+  },
+  inTransaction() {
+    const cached = inTransaction() ? undefined : cache.get(sku)
+    return cached
+  },
+  async explain() {
+    const { receipt } = await verdict.transaction((tx) => tx.on('stock').reserve({ sku }))
+    console.log(explain(receipt))
+  },
+  async logEvents() {
+    await startService({ name: 'orders', database: pool, onEvent: logEvents(console) })
+  },
+  joinAgent() {
+    const agent = joinAgent(new http.Agent({ keepAlive: true }))
+    return agent
+  },
+  joinDispatcher() {
+    undici.setGlobalDispatcher(joinDispatcher(new undici.Agent({ connections: 50 })))
   },
   async bindHttp() {
     const { fetch } = bindHttp()
