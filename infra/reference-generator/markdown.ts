@@ -41,6 +41,28 @@ export function paragraphs(doc: string, page: string): string {
     .join('\n\n')
 }
 
+const proseWidth = 100
+
+/** A code block, or a line that is a heading, a row of a table or an item of a list. Any other line is captured. */
+const blockOrProse = /^```[\s\S]*?^```$|^(?:#|\||- ).*|^(.+)/gm
+
+/** A word, with its code spans and links whole, and with any following word that would begin a list or a heading. */
+const unbreakable = /(?:`[^`]*`|\[[^\]]*\]\([^)]*\)|\S| (?=(?:\d+[.)]|[-+*>#|]+)(?: |$)))+/g
+
+/** Wraps the paragraphs of a generated part, each of which is one line. */
+export function wrapProse(text: string): string {
+  return text.replaceAll(blockOrProse, (block, prose: string | undefined) => {
+    if (prose === undefined) return block
+    const lines: string[] = []
+    for (const [word] of prose.matchAll(unbreakable)) {
+      const last = lines.at(-1)
+      if (last === undefined || last.length + 1 + word.length > proseWidth) lines.push(word)
+      else lines[lines.length - 1] = `${last} ${word}`
+    }
+    return lines.join('\n')
+  })
+}
+
 /** A link from a page to a file of the repository, which may name a heading of it. */
 export function link(text: string, target: string, page: string): string {
   const [path = '', anchor] = target.split('#')

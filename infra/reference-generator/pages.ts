@@ -10,7 +10,7 @@ import { writeFaults } from './faults.ts'
 import { writeFunction } from './functions.ts'
 import { writeGuarantees } from './guarantees.ts'
 import { writeLimits } from './limits.ts'
-import { anchorOf } from './markdown.ts'
+import { anchorOf, wrapProse } from './markdown.ts'
 import { writeDifferences, writeEntries, writeFields, writeMethods, writeNames, writeOptions } from './names.ts'
 import { runCommands, writeOutput } from './outputs.ts'
 import { drawPictures, writePicture } from './pictures.ts'
@@ -76,7 +76,7 @@ function writeParts(context: Context): string {
   return context.text.replaceAll(part, (_, begin: string, kind: string, subjects: string, end: string) => {
     const write = writers[kind]
     if (write === undefined) throw new Error(`${context.page}: nothing writes a part "${kind}"`)
-    return `${begin}\n\n${write(subjects.trim().split(' '), context)}\n\n${end}`
+    return `${begin}\n\n${wrapProse(write(subjects.trim().split(' '), context))}\n\n${end}`
   })
 }
 

@@ -81,7 +81,8 @@ export function receiptOf(found: Extract<Found, { kind: 'recorded' }>): Receipt 
  * payments decided it, because orders had only read.
  * ```
  */
-export function explain({ path, participants, why, cost }: Receipt): string {
+export function explain(receipt: Receipt): string {
+  const { path, participants, why, cost } = receipt
   const deciding = path === 'lone' ? participants.slice(0, 1) : participants
   const where = participants.length === 0 ? path : `${path} at ${deciding.join(', ')}`
   if (cost === undefined) return `${where}: committed by an earlier run, whose cost is not known`
