@@ -34,6 +34,11 @@ jobs:
         run: |
           expected="git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
           [ "$(node -p 'require("./package.json").repository?.url')" = "$expected" ] || { echo "Set repository.url in package.json to $expected."; exit 1; }
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Check that no test will be skipped for a missing server
+        run: node infra/bootstrap.mjs node --conditions=@verdict/source infra/release/check/requirements.ts servers
       - run: bash .ci/run
       - run: npm run pack
       - uses: actions/upload-artifact@v7
@@ -42,9 +47,12 @@ jobs:
           path: packed/*.tgz
           if-no-files-found: error
 
+  check:
+    uses: ./.github/workflows/release-check.yml
+
   # Each image is built and tried on its own kind of processor, without emulation.
   image:
-    needs: pack
+    needs: [pack, check]
     strategy:
       matrix:
         include:
@@ -96,7 +104,7 @@ jobs:
 
   # Only this job can publish to npm. It runs no code of the package or of its dependencies.
   publish:
-    needs: image
+    needs: [check, image]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     environment: release

@@ -4,12 +4,12 @@ import { randomInt } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { type Part, parts } from './parts.ts'
+import { fingerprintOf, readTree, type Tree } from './fingerprint.ts'
+import type { Command, Part } from './part.ts'
+import { candidateParts, longParts } from './parts.ts'
 import {
   addCounts,
-  changesMark,
   formatTable,
-  fullSearchMinutes,
   hasPassed,
   haveAllPassed,
   noCounts,
@@ -18,28 +18,29 @@ import {
   statusOf,
 } from './results.ts'
 import { runCommand } from './run-command.ts'
-import { resultsFolder as folder, testedCommit } from './tested-commit.ts'
 
 const maxPartMinutes = 30
 /** Leaves a search time to start its servers, and to finish its last history or its audit. */
 const maxSearchMinutes = 25
 
-const usage = `npm run test:release -- [PART ...] [--minutes 10] [--seed N] [--missing] [--list | --table]
+const usage = `npm run test:release -- [--long] [PART ...] [--minutes N] [--seed N] [--missing] [--list | --table]
 
-Runs the named parts, or all, and prints a table of all parts. A prefix such as "simulate" names a group. A part fails after ${maxPartMinutes} minutes.
-Different parts can run at the same time. Results and logs are kept in ${folder}/. Commit the results to continue in another clone.
-The exit code is 0 only if all named parts have passed on the current commit, without uncommitted changes.
+Runs the named parts of a release candidate's check, or all, and prints a table. A prefix such as "simulate" names a
+group. A part fails after ${maxPartMinutes} minutes. Results and logs are kept in .release-check/.
+The exit code is 0 only if all named parts have passed on the files as they are now.
 
---minutes N  the time for each search, at most ${maxSearchMinutes}. A search of less than ${fullSearchMinutes} minutes does not count as passed
+--long       uses the parts of the long run instead
+--minutes N  the time for each search, at most ${maxSearchMinutes}. A search that is shorter than its default does not count as passed
 --seed N     the first seed. Default: a random one, or the seed of the part's last run if that did not pass
---missing    leaves out the parts that have passed on this commit
+--missing    leaves out the parts that have passed on these files
 --list       only prints the names of the parts
 --table      only prints the table`
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    minutes: { type: 'string', default: String(fullSearchMinutes) },
+    long: { type: 'boolean' },
+    minutes: { type: 'string' },
     seed: { type: 'string' },
     missing: { type: 'boolean' },
     list: { type: 'boolean' },
@@ -47,6 +48,11 @@ const { values, positionals } = parseArgs({
     help: { type: 'boolean' },
   },
 })
+
+const folder = join('.release-check', values.long ? 'long' : 'candidate')
+/** The parts are made from these files, so this process records results for no others. */
+const treeAtStart = readTree()
+const parts = values.long ? longParts(treeAtStart) : candidateParts(treeAtStart)
 
 function fail(problem: string): never {
   console.error(`${problem}\n\n${usage}`)
@@ -58,9 +64,10 @@ function partsNamed(word: string): Part[] {
   return found.length > 0 ? found : fail(`There is no part ${word}. --list prints the names.`)
 }
 
-function readRow({ name, unit }: Part): Row {
-  const file = join(folder, `${name}.json`)
-  return { name, unit, result: existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Result) : undefined }
+function readRow(part: Part, tree: Tree = treeAtStart): Row {
+  const file = join(folder, `${part.name}.json`)
+  const result = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Result) : undefined
+  return { ...part, fingerprint: fingerprintOf(tree, part.entries), result }
 }
 
 function save({ name }: Part, result: Result): void {
@@ -77,32 +84,50 @@ function chooseSeed(part: Part): number {
   return Number(values.seed ?? kept ?? randomInt(10_000_000, 1_000_000_000))
 }
 
-async function runPart(part: Part, interrupted: AbortSignal): Promise<void> {
-  const [seed, commit, startMs] = [chooseSeed(part), testedCommit(), Date.now()]
-  const log = join(folder, `${part.name}.${commit}.${startMs}.log`)
-  const settings = { ...(part.usesSeed && { seed }), ...(part.isTimed && { searchMinutes }) }
-  let state: Result['state'] = 'unfinished'
+/** Checks the part's requirements, and then runs its commands until one fails. */
+async function runCommands(
+  part: Part,
+  commands: Iterable<Command>,
+  options: { readonly log: string; readonly signal: AbortSignal },
+): Promise<Pick<Result, 'state' | 'counts'>> {
   let counts = noCounts
-  save(part, { ...settings, state, counts, commit, minutes: 0 })
+  if (part.needs !== undefined) {
+    const args = [...process.execArgv, join(import.meta.dirname, 'requirements.ts'), ...part.needs]
+    const { exitCode, output } = await runCommand([process.execPath, ...args], { ...options, env: {} })
+    process.stdout.write(output)
+    if (exitCode !== 0) return { state: 'failed', counts }
+  }
+  for (const { script, args, env = {}, count } of commands) {
+    const command = ['npm', 'run', '--silent', script, '--', ...args.map(String)] as const
+    const { exitCode, output } = await runCommand(command, { ...options, env })
+    const found = count(output)
+    counts = addCounts(counts, found)
+    if (!hasPassed(exitCode, found, part.maySkip)) return { state: 'failed', counts }
+  }
+  return { state: counts.passed > 0 ? 'passed' : 'failed', counts }
+}
+
+async function runPart(part: Part, interrupted: AbortSignal): Promise<void> {
+  const fingerprint = fingerprintOf(treeAtStart, part.entries)
+  const hasChanged = (): boolean => fingerprintOf(readTree(), part.entries) !== fingerprint
+  if (hasChanged()) return console.log(`${part.name}: not started, because its files have changed during this run`)
+  const seed = chooseSeed(part)
+  const searchMinutes = Number(values.minutes ?? part.searchMinutes ?? 0)
+  const startMs = Date.now()
+  const log = join(folder, `${part.name}.${fingerprint}.${startMs}.log`)
+  const settings = { ...(part.usesSeed && { seed }), ...(part.searchMinutes !== undefined && { searchMinutes }) }
+  save(part, { ...settings, state: 'unfinished', counts: noCounts, fingerprint, minutes: 0 })
   console.log(`${part.name}: started${part.usesSeed ? ` from seed ${seed}` : ''}, log in ${log}`)
   const timeout = AbortSignal.timeout(maxPartMinutes * 60_000)
   const signal = AbortSignal.any([timeout, interrupted])
-  for (const { script, args, env = {}, count } of part.commands(seed, searchMinutes)) {
-    const command = ['npm', 'run', '--silent', script, '--', ...args.map(String)] as const
-    const { exitCode, output } = await runCommand(command, { env, log, signal })
-    const found = count(output)
-    counts = addCounts(counts, found)
-    state = hasPassed(exitCode, found) ? 'passed' : 'failed'
-    if (state === 'failed') break
-  }
+  let { state, counts } = await runCommands(part, part.commands(seed, searchMinutes), { log, signal })
   if (signal.aborted) state = timeout.aborted ? 'timed out' : 'unfinished'
-  const tested = testedCommit() === commit ? commit : commit.replace(changesMark, '') + changesMark
-  save(part, { ...settings, state, counts, commit: tested, minutes: (Date.now() - startMs) / 60_000 })
+  const minutes = (Date.now() - startMs) / 60_000
+  save(part, { ...settings, state, counts, fingerprint: hasChanged() ? 'changed' : fingerprint, minutes })
   console.log(`${part.name}: ${state}`)
 }
 
-const searchMinutes = Number(values.minutes)
-if (!(searchMinutes > 0 && searchMinutes <= maxSearchMinutes))
+if (values.minutes !== undefined && !(Number(values.minutes) > 0 && Number(values.minutes) <= maxSearchMinutes))
   fail(`--minutes must be above 0, and at most ${maxSearchMinutes}.`)
 if (!/^[1-9]\d{0,8}$/.test(values.seed ?? '1')) fail('--seed must be a whole number from 1 to 999999999.')
 const chosen = positionals.length === 0 ? parts : [...new Set(positionals.flatMap(partsNamed))]
@@ -112,12 +137,12 @@ else if (values.list) console.log(chosen.map(({ name }) => name).join('\n'))
 else {
   const interrupted = new AbortController()
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupted.abort())
-  if (testedCommit().endsWith(changesMark)) console.log('There are uncommitted changes, so all results count as stale.')
   for (const part of values.table ? [] : chosen) {
-    const isDone = values.missing && statusOf(readRow(part).result, testedCommit()) === 'passed'
+    const isDone = values.missing && statusOf(readRow(part)) === 'passed'
     if (!isDone && !interrupted.signal.aborted) await runPart(part, interrupted.signal)
   }
-  const commit = testedCommit()
-  console.log(`\n${formatTable(parts.map(readRow), commit)}`)
-  process.exitCode = haveAllPassed(chosen.map(readRow), commit) ? 0 : 1
+  const tree = readTree()
+  const rows = parts.map((part) => readRow(part, tree))
+  console.log(`\n${formatTable(rows, values.long ? 'The long run' : "The candidate's check")}`)
+  process.exitCode = haveAllPassed(rows.filter((row) => chosen.some(({ name }) => name === row.name))) ? 0 : 1
 }

@@ -11,7 +11,8 @@ export interface Counts {
 export interface Result {
   readonly state: 'passed' | 'failed' | 'timed out' | 'unfinished'
   readonly counts: Counts
-  readonly commit: string
+  /** Identifies the files that were tested. */
+  readonly fingerprint: string
   readonly minutes: number
   /** The first seed of a search. */
   readonly seed?: number
@@ -22,24 +23,22 @@ export interface Result {
 export interface Row {
   readonly name: string
   readonly unit: string
+  /** Identifies the part's files as they are now. */
+  readonly fingerprint: string
+  /** How long the part must search. */
+  readonly searchMinutes?: number
   readonly result: Result | undefined
 }
 
 export const noCounts: Counts = { passed: 0, failed: 0, skipped: 0 }
-
-/** Follows the name of a commit if the working tree differs from it. */
-export const changesMark = '+changes'
-
-/** A shorter search can find faults, but does not count for a release. */
-export const fullSearchMinutes = 10
 
 export function addCounts(one: Counts, other: Counts): Counts {
   return { passed: one.passed + other.passed, failed: one.failed + other.failed, skipped: one.skipped + other.skipped }
 }
 
 /** Whether a command has passed. An exit code of 0 is not enough, because the command may have checked nothing. */
-export function hasPassed(exitCode: number | null, { passed, failed }: Counts): boolean {
-  return exitCode === 0 && passed > 0 && failed === 0
+export function hasPassed(exitCode: number | null, { passed, failed, skipped }: Counts, maySkip = false): boolean {
+  return exitCode === 0 && passed > 0 && failed === 0 && (maySkip || skipped === 0)
 }
 
 function lastNumbers(output: string, pattern: RegExp): number[] {
@@ -86,22 +85,22 @@ export function countLockedWrites(output: string): Counts {
   return { passed: all - failed, failed, skipped: 0 }
 }
 
-/** Returns `passed` only for a part that has passed at its full length on exactly this commit, without uncommitted changes. */
-export function statusOf(result: Result | undefined, commit: string): string {
+/** Returns `passed` only for a part that has passed at its full length, on its files as they are now. */
+export function statusOf({ result, fingerprint, searchMinutes = 0 }: Row): string {
   if (result === undefined) return 'not run'
-  const isCurrent = result.commit === commit && !commit.endsWith(changesMark)
-  const isShort =
-    result.searchMinutes !== undefined && Math.min(result.searchMinutes, result.minutes) < fullSearchMinutes
+  const isCurrent = result.fingerprint === fingerprint
+  const isShort = Math.min(result.searchMinutes ?? 0, result.minutes) < searchMinutes
   const state = result.state === 'passed' && isShort ? 'too short' : result.state
   return isCurrent ? state : `stale (${state})`
 }
 
-export function haveAllPassed(rows: readonly Row[], commit: string): boolean {
-  return rows.length > 0 && rows.every(({ result }) => statusOf(result, commit) === 'passed')
+export function haveAllPassed(rows: readonly Row[]): boolean {
+  return rows.length > 0 && rows.every((row) => statusOf(row) === 'passed')
 }
 
-function cellsOf({ name, unit, result }: Row, commit: string): string[] {
-  const status = statusOf(result, commit)
+function cellsOf(row: Row): string[] {
+  const { name, unit, result } = row
+  const status = statusOf(row)
   if (result === undefined) return [name, status, '', '', '', '']
   const { counts, seed, minutes, searchMinutes } = result
   return [
@@ -110,20 +109,20 @@ function cellsOf({ name, unit, result }: Row, commit: string): string[] {
     `${counts.passed} ${unit}, ${counts.failed} failed, ${counts.skipped} skipped`,
     seed === undefined ? '' : `from ${seed}`,
     `${minutes.toFixed(1)}${searchMinutes === undefined ? '' : ` (${searchMinutes} given)`}`,
-    result.commit,
+    result.fingerprint,
   ]
 }
 
 /** Returns a Markdown table of all parts, and a closing line. */
-export function formatTable(rows: readonly Row[], commit: string): string {
-  const head = ['Part', 'Result', 'Counts', 'Seeds', 'Minutes', 'Commit']
-  const lines = [head, head.map(() => '---'), ...rows.map((row) => cellsOf(row, commit))]
+export function formatTable(rows: readonly Row[], title: string): string {
+  const head = ['Part', 'Result', 'Counts', 'Seeds', 'Minutes', 'Fingerprint']
+  const lines = [head, head.map(() => '---'), ...rows.map(cellsOf)]
   const widths = head.map((_, column) => Math.max(...lines.map((cells) => cells[column]?.length ?? 0)))
-  const passed = rows.filter(({ result }) => statusOf(result, commit) === 'passed').length
-  const conclusion = haveAllPassed(rows, commit) ? 'has passed' : 'has NOT passed'
+  const passed = rows.filter((row) => statusOf(row) === 'passed').length
+  const conclusion = haveAllPassed(rows) ? 'has passed' : 'has NOT passed'
   return [
     ...lines.map((cells) => `| ${cells.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(' | ')} |`),
     '',
-    `${passed} of ${rows.length} parts have passed on ${commit}. The release check ${conclusion}.`,
+    `${passed} of ${rows.length} parts have passed. ${title} ${conclusion}.`,
   ].join('\n')
 }

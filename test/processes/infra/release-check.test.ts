@@ -1,9 +1,12 @@
-import { execFileSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { copyFileSync, mkdirSync, mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { parts } from '../../../infra/release/check/parts.ts'
+import { parse } from 'yaml'
+import { fingerprintOf, readTree, type Tree } from '../../../infra/release/check/fingerprint.ts'
+import type { Part } from '../../../infra/release/check/part.ts'
+import { candidateParts, longParts } from '../../../infra/release/check/parts.ts'
 import {
   countChaos,
   countLockedWrites,
@@ -18,15 +21,31 @@ import {
   statusOf,
 } from '../../../infra/release/check/results.ts'
 import { runCommand } from '../../../infra/release/check/run-command.ts'
-import { resultsFolder, testedCommit } from '../../../infra/release/check/tested-commit.ts'
 import { testFiles } from '../../../infra/test-runner/test-sets.ts'
+import { expandFamilies, shareOf } from '../../hosts/all-scenarios.ts'
 
-const good: Result = { state: 'passed', counts: { passed: 5, failed: 0, skipped: 2 }, commit: 'abc', minutes: 11.23 }
-const row = (result?: Result): Row => ({ name: 'part', unit: 'tests', result })
-const argsOf = (group: string): unknown[] =>
-  parts
-    .filter(({ name }) => name.startsWith(group))
-    .flatMap(({ commands }) => [...commands(1, 0)].flatMap(({ args }) => args))
+const good: Result = {
+  state: 'passed',
+  counts: { passed: 5, failed: 0, skipped: 2 },
+  fingerprint: 'abc',
+  searchMinutes: 10,
+  minutes: 11.23,
+}
+const row = (result?: Result): Row => ({ name: 'part', unit: 'tests', fingerprint: 'abc', searchMinutes: 10, result })
+
+const tree = readTree()
+const candidate = candidateParts(tree)
+const long = longParts(tree)
+const both = [...candidate, ...long]
+const named = (parts: readonly Part[], ...groups: string[]): Part[] =>
+  parts.filter(({ name }) => groups.some((group) => name.startsWith(group)))
+const argsOf = (parts: readonly Part[], ...groups: string[]): string[] =>
+  named(parts, ...groups).flatMap(({ commands }) => [...commands(1, 0)].flatMap(({ args }) => args.map(String)))
+
+function countsFor(files: Tree, entries: readonly string[], path: string): boolean {
+  const changed = new Map(files).set(path, { text: files.get(path)?.text ?? '', digest: 'changed' })
+  return fingerprintOf(changed, entries) !== fingerprintOf(files, entries)
+}
 
 test.each<[string, Result | undefined]>([
   ['not run', undefined],
@@ -35,61 +54,81 @@ test.each<[string, Result | undefined]>([
   ['unfinished', { ...good, state: 'unfinished' }],
   ['too short', { ...good, searchMinutes: 9 }],
   ['too short', { ...good, searchMinutes: 10, minutes: 4 }],
-  ['stale (passed)', { ...good, commit: 'def' }],
+  ['stale (passed)', { ...good, fingerprint: 'def' }],
 ])('the release check fails if one part shows "%s"', (status, result) => {
-  expect(statusOf(result, 'abc')).toBe(status)
-  expect(haveAllPassed([row(good), row(result)], 'abc')).toBe(false)
+  expect(statusOf(row(result))).toBe(status)
+  expect(haveAllPassed([row(good), row(result)])).toBe(false)
 })
 
-test('the release check passes only with at least one part, and without uncommitted changes', () => {
-  expect(haveAllPassed([row(good)], 'abc')).toBe(true)
-  expect(haveAllPassed([], 'abc')).toBe(false)
-  expect(haveAllPassed([row({ ...good, commit: 'abc+changes' })], 'abc+changes')).toBe(false)
+test('the release check passes only with at least one part', () => {
+  expect(haveAllPassed([row(good)])).toBe(true)
+  expect(haveAllPassed([])).toBe(false)
 })
 
-test('committed results count in another clone until any other file changes', () => {
+test('a fingerprint follows new, changed and deleted files, but neither the index of Git nor results', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-release-'))
-  const [first, second] = [join(folder.path, 'first'), join(folder.path, 'second')]
-  const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgsign=false'].flatMap((one) => [
-    '-c',
-    one,
-  ])
-  const git = (cwd: string, ...args: string[]) => execFileSync('git', [...settings, ...args], { cwd, stdio: 'ignore' })
-  const commit = (cwd: string) => {
-    git(cwd, 'add', '.')
-    git(cwd, 'commit', '-m', 'A change')
-  }
-  mkdirSync(join(first, resultsFolder), { recursive: true })
-  copyFileSync('.gitignore', join(first, '.gitignore'))
-  git(first, 'init')
-  commit(first)
-  const frozen = testedCommit(first)
-  expect(frozen).toMatch(/^[\da-f]{8}$/)
-
-  for (const file of ['part.json', 'part.log']) writeFileSync(join(first, resultsFolder, file), '{}')
-  expect(testedCommit(first)).toBe(frozen)
-  commit(first)
-  git(first, 'clone', '.', second)
-  expect([testedCommit(second), readdirSync(join(second, resultsFolder))]).toEqual([frozen, ['part.json']])
-
-  mkdirSync(join(second, 'docs', 'internals'), { recursive: true })
-  writeFileSync(join(second, 'docs', 'internals', 'performance.md'), '')
-  commit(second)
-  expect(testedCommit(second)).toBe(frozen)
-
-  writeFileSync(join(second, 'README.md'), '')
-  expect(testedCommit(second)).toBe(`${frozen}+changes`)
-  commit(second)
-  expect(testedCommit(second)).not.toContain(frozen)
+  const cwd = folder.path
+  const current = (): string => fingerprintOf(readTree(cwd), [])
+  execFileSync('git', ['init'], { cwd, stdio: 'ignore' })
+  copyFileSync('.gitignore', join(cwd, '.gitignore'))
+  const empty = current()
+  writeFileSync(join(cwd, 'source.ts'), 'one')
+  const first = current()
+  expect(first).not.toBe(empty)
+  mkdirSync(join(cwd, '.release-check'))
+  writeFileSync(join(cwd, '.release-check', 'part.json'), '{}')
+  execFileSync('git', ['add', '.'], { cwd })
+  expect(current()).toBe(first)
+  writeFileSync(join(cwd, 'source.ts'), 'two')
+  expect(current()).not.toBe(first)
+  rmSync(join(cwd, 'source.ts'))
+  expect(current()).toBe(empty)
 })
 
-test('the table shows counts, seeds, the time that a search was given, and the commit', () => {
-  const table = formatTable([row({ ...good, seed: 7, searchMinutes: 10 }), row()], 'abc')
+const pages = ['README.md', 'docs/one.md', 'docs/two.md']
+
+test.each([
+  ['// See docs/one.md.', []],
+  ["read('docs/one.md')", ['docs/one.md']],
+  ["read('../docs/one.md')", ['docs/one.md']],
+  ["read(root, 'docs', name)", pages],
+  ["read(folder, 'README.md')", pages],
+  ["read('test/other.test.ts')", ['test/other.test.ts']],
+  ["run('vitest.mjs', folder)", [...pages, 'test/other.test.ts']],
+])('a test whose helper has %s also depends on %j', (helper, expected) => {
+  const texts: Record<string, string> = { 'test/own.test.ts': "import './helper.ts'", 'test/helper.ts': helper }
+  const always = [...Object.keys(texts), 'packages/a/src/a.ts', 'pnpm-lock.yaml', 'test/program.ts', 'docs/wire.json']
+  const paths = [...always, ...pages, 'test/other.test.ts']
+  const files = new Map(paths.map((path) => [path, { text: texts[path] ?? '', digest: '' }]))
+  expect(paths.filter((path) => countsFor(files, ['test/own.test.ts'], path))).toEqual([...always, ...expected])
+})
+
+test('a changed page invalidates the part that runs it, but no search, scenario or other slow test', () => {
+  const stale = candidate.filter(({ entries }) => countsFor(tree, entries, 'docs/guides/outbox.md'))
+  expect(argsOf(stale, 'manual')).toContain('test/processes/readme/after-commit.slow.test.ts')
+  expect(stale.map(({ name }) => name).filter((name) => !/^(?:manual|nats|previous)-/.test(name))).toEqual([])
+})
+
+test('the requirements fail on a machine that cannot get MySQL', () => {
+  const args = ['--conditions=@verdict/source', 'infra/release/check/requirements.ts', 'servers']
+  const { status, stderr } = spawnSync(process.execPath, args, { env: { PATH: '' }, encoding: 'utf8' })
+  expect(stderr).toContain('Missing: MySQL.')
+  expect(status).toBe(1)
+})
+
+test('a skip fails a part, unless the part has checked its servers', () => {
+  expect([hasPassed(0, good.counts), hasPassed(0, good.counts, true)]).toEqual([false, true])
+  expect(both.filter(({ maySkip, needs }) => maySkip && !needs?.includes('servers'))).toEqual([])
+  expect(named(both, 'hosts', 'chaos', 'image', 'chart').filter(({ maySkip }) => maySkip)).toEqual([])
+})
+
+test('the table shows counts, seeds, the time that a search was given, and the fingerprint', () => {
+  const table = formatTable([row({ ...good, seed: 7, searchMinutes: 10 }), row()], 'The release check')
   expect(table.replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
     '| part | passed | 5 tests, 0 failed, 2 skipped | from 7 | 11.2 (10 given) | abc |',
     '| part | not run | | | | |',
     '',
-    '1 of 2 parts have passed on abc. The release check has NOT passed.',
+    '1 of 2 parts have passed. The release check has NOT passed.',
   ])
 })
 
@@ -117,21 +156,61 @@ test('the summary of each command gives its counts', () => {
   expect(countPrograms(pairs, ['equal'])).toEqual(counts)
 })
 
-test('the parts run every slow test once, and every kind of history', () => {
-  const files = ['slow-', 'chart', 'trial']
-    .flatMap(argsOf)
-    .map(String)
-    .filter((arg) => arg !== '--mode=slow')
-  expect(files.toSorted()).toEqual(testFiles('slow').toSorted())
+test('the two checks together run each test that CI leaves out once, and both installers', () => {
+  const files = argsOf(both, 'slow', 'manual', 'chart', 'upgrades', 'trial', 'versions', 'image')
+  expect(files.toSorted()).toEqual(testFiles('slow', 'versions', 'image'))
+  expect(argsOf(both, 'previous')).toEqual(['npm', 'pnpm'])
+})
+
+test('a new major version of a package cannot block a candidate', () => {
+  expect(new Set(argsOf(candidate, '')).intersection(new Set(testFiles('versions')))).toEqual(new Set())
+})
+
+test.each(['2.9.10', '2.15'])('the two checks together run the NATS tests and all scenarios on %s', (version) => {
+  expect(argsOf(both, `nats-${version}`)).toContain('packages/runtime/test/nats-bus.integration.test.ts')
+  expect(argsOf(both, `nats-slow-${version}`)).toContain('test/processes/security/renewal.slow.test.ts')
+  const shares = named(long, `hosts-${version}`)
+  expect(argsOf(shares, '')).toEqual(
+    shares.flatMap((_, index) => ['all', `--nats=${version}`, `--share=${index + 1}/${shares.length}`]),
+  )
+  const all = expandFamilies(['all'])
+  expect(shares.flatMap((_, index) => shareOf(all, index + 1, shares.length))).toEqual(all)
+  const chosen = expandFamilies(argsOf(candidate, `hosts-${version}`).filter((arg) => !arg.startsWith('--')))
+  expect(all).toEqual(expect.arrayContaining(chosen))
+})
+
+test('the long run has all mutants, and the property tests', () => {
+  expect(argsOf(long, 'mutants')).toEqual(Array.from({ length: 8 }, (_, index) => `--share=${index + 1}/8`))
+  expect(argsOf(long, 'properties')).toContain('packages/lmdb/test/job-index.test.ts')
+})
+
+test.each([
+  ['simulate', 'system mixes chains http deadlocks bursts snapshots short-path servers raft paxos forming'],
+  ['differential', 'strict default layers releases-postgres releases-mysql releases-mariadb http'],
+  ['chaos', 'calls mysql plain-nats locks'],
+])('the long run gives ten minutes to each search of the group %s', (group, names) => {
+  const full = long.filter(({ searchMinutes }) => searchMinutes === 10).map(({ name }) => name)
+  expect(full).toEqual(expect.arrayContaining(names.split(' ').map((name) => `${group}-${name}`)))
+})
+
+test("the jobs that publish need the candidate's check", () => {
+  const needsCheck = { needs: expect.arrayContaining(['check']) }
+  expect(parse(readFileSync('.github/workflows/release.yml', 'utf8'))).toMatchObject({
+    jobs: { check: { uses: './.github/workflows/release-check.yml' }, image: needsCheck, publish: needsCheck },
+  })
+})
+
+test('both checks simulate every kind of history', () => {
   const kinds = readFileSync('test/simulation/simulate.ts', 'utf8').match(/(?<=--with )\w+=1/g)
-  expect(argsOf('simulate-')).toEqual(expect.arrayContaining(kinds ?? ['no kinds']))
+  for (const parts of [candidate, long])
+    expect(argsOf(parts, 'simulate-')).toEqual(expect.arrayContaining(kinds ?? ['no kinds']))
 })
 
 test('a search in batches uses all of its time, even if the smallest batch takes minutes', () => {
   let nowMs = 0
   using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
   const firstSeeds: unknown[] = []
-  for (const { args } of parts.find(({ name }) => name === 'differential-strict')?.commands(1, 10) ?? []) {
+  for (const { args } of long.find(({ name }) => name === 'differential-strict')?.commands(1, 10) ?? []) {
     firstSeeds.push(args[args.indexOf('--from') + 1])
     nowMs += 4 * 60_000
   }
