@@ -77,7 +77,7 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
       run: 'hosts -- --costs',
       what: 'compares idle CPU and throughput through `verdict server` with the previous release (needs root)',
     },
-    { run: 'bench -- rest', what: 'measures the resource use of an idle group' },
+    { run: 'bench -- idle', what: 'measures the resource use of an idle group' },
   ],
   Other: [
     { run: 'build', what: 'builds a separate `dist/` for each package in packages/' },

@@ -7,14 +7,14 @@ const benchmarks = new Map<string, () => Promise<unknown>>([
   ['coordination', () => import('./coordination.ts')],
   ['failover', () => import('./failover.ts')],
   ['growth', () => import('./growth.ts')],
+  ['idle', () => import('./idle.ts')],
   ['prisma', () => import('./prisma.ts')],
   ['raft', () => import('./raft.ts')],
-  ['rest', () => import('./rest.ts')],
   ['statements', () => import('./statements.ts')],
   ['telemetry', () => import('./telemetry.ts')],
 ])
 
-const [, , name] = argv
+const name = argv[2] === 'rest' ? 'idle' : argv[2] // its name up to 0.6.0
 if (name === undefined || name.startsWith('-')) await import('./bench.ts')
 else if (benchmarks.has(name)) {
   argv.splice(2, 1) // the benchmark reads the other arguments

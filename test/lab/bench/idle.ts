@@ -1,4 +1,4 @@
-/** What a group costs that does nothing: three replicas and NATS. `npm run bench -- rest --help`. */
+/** What an idle group costs: three replicas and NATS. `npm run bench -- idle --help`. */
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util'
 import { startCoordinators } from './coordinators.ts'
 import { type Ran, watchProcesses } from './machine.ts'
 
-const usage = `npm run bench -- rest [--json] [--seconds 20] [--after 15] [--plain-nats]
+const usage = `npm run bench -- idle [--json] [--seconds 20] [--after 15] [--plain-nats]
 
 Starts three processes of verdict server, leaves them alone for a while (--after), and prints for each process what it took of
 a core meanwhile, and its wake-ups per second. Linux only.
@@ -29,7 +29,7 @@ else await bench(Number(values.seconds), Number(values.after))
 
 async function bench(seconds: number, after: number): Promise<void> {
   await using stack = new AsyncDisposableStack()
-  const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-rest-')))
+  const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-idle-')))
   const { pids } = await startCoordinators(stack, folder, values['plain-nats'])
   await new Promise((resolve) => setTimeout(resolve, after * 1_000))
   const ran = await watchProcesses(pids, seconds)
