@@ -255,7 +255,7 @@ async function showTraces(backend: TraceBackend): Promise<void> {
 
 async function leaveRunning(shop: Shop, backend: TraceBackend | undefined): Promise<void> {
   const addressFile = join(shop.folder, 'operator.url') // a token is too long for the screen
-  writeFileSync(addressFile, await shop.coordinators.addressFor('operator', 'operator'), { mode: 0o600 })
+  writeFileSync(addressFile, await shop.coordinators.addressFor('operator', '--role', 'operator'), { mode: 0o600 })
   screen.title('The shop is still running. Press Ctrl-C to stop everything')
   screen.print(
     `checkout          ${shop.checkoutUrl}   (POST /keys, then POST /orders with the header Idempotency-Key)`,

@@ -1,13 +1,13 @@
 // `npm run example -- NAME`: starts PostgreSQL and a coordinator, runs a project of examples/, and stops everything.
 import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { join } from 'node:path'
+import { Cluster, canRunServers } from '../servers/cluster.ts'
 import { mariaDbPrograms, startMysql } from '../servers/mysql.ts'
 import { startNats } from '../servers/nats.ts'
 import { freePort } from '../servers/port.ts'
 import { startPostgres } from '../servers/postgres.ts'
 import { nodeCommand, Process } from '../servers/process.ts'
 import { cliProgram } from '../servers/verdict.ts'
-import { Coordinators, canRunServers } from '../shop/coordinators.ts'
 import { createDatabases, databasesOf, listExamples, needsMariaDb, runExample } from './example.ts'
 
 const root = join(import.meta.dirname, '..', '..')
@@ -19,7 +19,9 @@ const root = join(import.meta.dirname, '..', '..')
 async function startServer(folder: string, running: AsyncDisposableStack): Promise<string> {
   console.log('Starting the message broker NATS, and a coordinator with `verdict server`.')
   const { url } = running.use(await startNats())
-  await running.use(await Coordinators.ofServers({ names: ['n1'], folder, environment: {} }, url)).start()
+  const cluster = await Cluster.create(['n1'], { folder: join(folder, 'group'), logFolder: folder })
+  running.defer(() => cluster.stop())
+  await cluster.start({ environment: { VERDICT_OWN_NATS: url }, args: ['--founding-wait', '1'] })
   return url
 }
 

@@ -1,13 +1,13 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ServiceUrls } from '../../services/checkout/src/checkout.ts'
+import { Cluster, canRunServers, type Leader } from '../servers/cluster.ts'
 import type { MysqlPrograms } from '../servers/mysql.ts'
 import type { MysqlDatabase } from '../servers/mysql-database.ts'
 import { type NatsServer, startNats } from '../servers/nats.ts'
 import { freePorts } from '../servers/port.ts'
 import { type PostgresServer, startPostgres } from '../servers/postgres.ts'
 import { Guard, nodeCommand, Process } from '../servers/process.ts'
-import { Coordinators, canRunServers, type ReplicaStatus } from './coordinators.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 // Not the system's folder for temporary files: that may be in memory, where no vote is durable.
@@ -45,7 +45,7 @@ interface Servers {
 
 interface Parts extends Servers {
   readonly folder: string
-  readonly coordinators: Coordinators
+  readonly coordinators: Cluster
   /** The value of `VERDICT_NATS_URL` for each service. */
   readonly addresses: Readonly<Record<string, string>>
   /** The HTTP port of each process, which it keeps after a restart. */
@@ -60,7 +60,7 @@ export class Shop implements AsyncDisposable {
   readonly paymentsDatabase: PostgresServer
   readonly ordersDatabase: PostgresServer
   readonly loyaltyDatabase: MysqlDatabase | undefined
-  readonly coordinators: Coordinators
+  readonly coordinators: Cluster
   /** Two instances behind one name. */
   readonly payments: readonly [Process, Process]
   readonly orders: Process
@@ -133,15 +133,17 @@ export class Shop implements AsyncDisposable {
   }
 
   get replicas(): readonly Process[] {
-    return this.coordinators.processes
+    return this.coordinators.members.map((member) => member.process)
   }
 
   services(): Process[] {
     return [...this.replicas, ...this.#participants(), this.checkout]
   }
 
-  leader(): Promise<ReplicaStatus | undefined> {
-    return this.coordinators.leader()
+  /** The leader's status, with its process as `service`. */
+  async leader(): Promise<(Leader & { readonly service: Process }) | undefined> {
+    const leader = await this.coordinators.leader()
+    return leader && { ...leader, service: leader.member.process }
   }
 
   /** Stops everything that was started and removes its data. */
@@ -178,14 +180,12 @@ async function startParts(options: ShopOptions): Promise<Parts> {
   signal?.throwIfAborted()
 
   onProgress(`starting three coordinators ${isPlain ? 'on one message broker' : 'with `verdict server`'}`)
-  const group = { names: replicaNames, folder, environment, ...(preload && { preload }) }
-  const coordinators = running.use(
-    await (servers.nats ? Coordinators.ofReplicas(group, servers.nats.url, consensus) : Coordinators.ofServers(group)),
-  )
+  const group = { folder: join(folder, 'group'), logFolder: folder, natsUrl: servers.nats?.url, consensus }
+  const coordinators = running.adopt(await Cluster.create(replicaNames, group), (cluster) => cluster.stop())
   const [addresses, ports] = await Promise.all([
     mapNames([...singleServices, 'payments'], (name) => coordinators.addressFor(name)),
     mapNames([...singleServices, 'payments-1', 'payments-2'], freePorts),
-    coordinators.start(),
+    coordinators.start({ environment, preload, args: ['--founding-wait', '1'] }),
   ])
   return { ...servers, folder, coordinators, addresses, ports, running: running.move() }
 }

@@ -46,8 +46,8 @@ async function measureIdle({ orders, stock, c }: Site): Promise<Figures> {
   const pids = {
     orders: orders.program.runningPid,
     stock: stock.program.runningPid,
-    leader: c.program.runningPid,
-    'its NATS': c.natsPid(),
+    leader: c.process.runningPid,
+    'its NATS': c.natsPid,
   }
   await sleep(restMs)
   const before = Object.entries(pids).map(([name, pid]) => ({ name, pid, usedMs: processorMs(pid) }))

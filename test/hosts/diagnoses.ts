@@ -10,5 +10,6 @@ export async function showDiagnoses(site: Site): Promise<void> {
     const { exitCode, output } = await site.verdict([command])
     show(`verdict ${command}, exit code ${exitCode}:`, output)
   }
-  for (const server of site.servers) show(`/readyz?verbose of ${server.name}:`, await server.get('/readyz?verbose'))
+  for (const server of site.servers)
+    show(`/readyz?verbose of ${server.name}:`, (await server.get('/readyz?verbose')).text)
 }

@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Cluster } from '../../infra/servers/cluster.ts'
+import { type HealthResponse, Member } from '../../infra/servers/member.ts'
 import type { Environment, Process } from '../../infra/servers/process.ts'
-import { comesTrue } from '../../infra/servers/until.ts'
+import { Supervisor } from '../../infra/servers/supervisor.ts'
 import type { Host } from './host.ts'
 import type { ServerLauncher } from './server-launcher.ts'
 
@@ -16,94 +18,65 @@ const invalidSettings = 2
 
 export interface ServerOptions {
   readonly launcher: ServerLauncher
-  readonly folder: string
   /** Further arguments of `verdict server`. */
   readonly args: readonly string[]
-  /** Returns the variables for the next start. */
-  readonly env: () => Environment
+  /** Further variables. */
+  readonly env: Environment
 }
 
-/** The fields of a server's `/status` that the hosts use. */
-interface ReplicaStatus {
-  readonly replica?: string
-  readonly role?: string
-}
-
-/** `verdict server` on a host, with a supervisor like systemd. */
-export class Server implements Disposable {
+/** A member as the manual deploys it: with the default ports, the name of its host, and a supervisor like systemd. */
+export class Server extends Member implements Disposable {
   readonly host: Host
-  readonly name: string
-  readonly data: string
   /** What the next start uses. */
   launcher: ServerLauncher
+  readonly #cluster: Cluster
   readonly #options: ServerOptions
-  #program: Process | undefined
-  #restart: NodeJS.Timeout | undefined
+  readonly #supervisor: Supervisor
 
-  constructor(host: Host, options: ServerOptions) {
+  constructor(cluster: Cluster, host: Host, options: ServerOptions) {
+    super(cluster, host.name, { host, port: clientPort, data: join(cluster.folder, `data-${host.name}`) })
     this.host = host
-    this.name = host.name
-    this.data = join(options.folder, `data-${host.name}`)
     this.launcher = options.launcher
+    this.#cluster = cluster
     this.#options = options
+    this.#supervisor = new Supervisor(
+      () => super.start(),
+      ({ exitStatus }) => (exitStatus === 0 || exitStatus === invalidSettings ? undefined : restartMs),
+    )
   }
 
-  get program(): Process {
-    if (this.#program === undefined) throw new Error(`The server ${this.name} is stopped.`)
-    return this.#program
+  override get peer(): string {
+    return this.host.fullName
   }
 
-  start(): void {
-    const { folder, env } = this.#options
-    const args = ['server', '--data', this.data, '--backups', `${this.data}-backups`, ...this.#options.args]
-    const program = this.launcher({ host: this.host, args, env: env(), folder })
-    this.#program = program
-    void program.exited.then((exitCode) => {
-      if (this.#program !== program || exitCode === 0 || exitCode === invalidSettings) return
-      this.#restart = setTimeout(() => this.start(), restartMs)
-    })
+  override start(): Process {
+    return this.#supervisor.start()
   }
 
-  async stop(signal?: NodeJS.Signals): Promise<void> {
-    const { program } = this
-    this[Symbol.dispose]()
-    await program.stop(signal)
+  override stop(signal?: NodeJS.Signals): Promise<number | null> {
+    this.#supervisor.release()
+    return super.stop(signal)
   }
 
-  /** Stops the server as an operator does, starts it, and waits until it is ready. */
-  async restart(): Promise<void> {
-    await this.stop()
-    this.start()
-    await this.ready()
-  }
-
-  /** The process of its nats-server. */
-  natsPid(): number {
+  /** Found on the host, because a server in a container logs another id. */
+  override get natsPid(): number {
     const pid = this.host.namespace.pids().find((each) => commandOf(each) === 'nats-server')
     if (pid === undefined) throw new Error(`No nats-server runs on ${this.name}.`)
     return pid
   }
 
-  /** The body of a health endpoint, requested on the host itself, or else the error of the request. */
-  async get(path: string): Promise<string> {
+  /** Requests a health endpoint on the host itself. Without a response, the text is the error of the request. */
+  override async get(path: string): Promise<HealthResponse> {
     // Bash needs a small part of the processor time that a start of Node would.
     const script = `exec 3<>/dev/tcp/127.0.0.1/${healthPort} && printf 'GET %s HTTP/1.0\\r\\n\\r\\n' "$1" >&3 && exec cat <&3`
     const { exitCode, output } = await this.host.run(['bash', '--norc', '-c', script, 'get', path], {}, healthLimitMs)
-    return exitCode === 0 ? output.slice(output.indexOf('\n\n')).trim() : output || 'no answer'
+    if (exitCode !== 0) return { code: 0, text: output || 'no answer' }
+    return { code: Number(output.split(' ')[1] ?? 0), text: output.slice(output.indexOf('\n\n')).trim() }
   }
 
-  async status(): Promise<ReplicaStatus> {
-    const body = await this.get('/status')
-    return body.startsWith('{') ? JSON.parse(body) : {}
-  }
-
-  async isReady(): Promise<boolean> {
-    return (await this.get('/readyz')) === 'ok'
-  }
-
-  async ready(): Promise<void> {
-    if (await comesTrue(() => this.isReady())) return
-    throw new Error(`The server ${this.name} is not ready: ${await this.get('/readyz')}\n${this.program.lastLines}`)
+  /** Asks only `/readyz`, as an operator does between two restarts. */
+  override async isReady(): Promise<boolean> {
+    return (await this.readiness()).text === 'ok'
   }
 
   /** Whether its NATS has a route to the other server, on which no packet is overdue. */
@@ -116,8 +89,17 @@ export class Server implements Disposable {
 
   /** Ends the supervision. The process ends with the network. */
   [Symbol.dispose](): void {
-    clearTimeout(this.#restart)
-    this.#program = undefined
+    this.#supervisor.release()
+  }
+
+  protected override get isDown(): boolean {
+    return super.isDown && !this.#supervisor.isActive
+  }
+
+  protected override launch(): Process {
+    const { folder, environment } = this.#cluster
+    const args = ['server', '--data', this.data, '--backups', `${this.data}-backups`, ...this.#options.args]
+    return this.launcher({ host: this.host, args, env: { ...environment, ...this.#options.env }, folder })
   }
 }
 

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Cluster } from '../../infra/servers/cluster.ts'
 import type { Environment } from '../../infra/servers/process.ts'
 import { type Database, startDatabase, startStandby } from './database.ts'
 import { Disk, stallingEnvironment } from './disk.ts'
@@ -35,6 +36,7 @@ export class Site implements AsyncDisposable {
   readonly network: Network
   /** Starts a server of this checkout. */
   readonly launcher: ServerLauncher
+  readonly cluster: Cluster
   readonly servers: Server[] = []
   readonly instances: Instance[] = []
   readonly disks: Disk[] = []
@@ -44,8 +46,6 @@ export class Site implements AsyncDisposable {
   readonly history: Order[] = []
   /** The servers' list of revoked tokens. */
   readonly revokedFile: string
-  /** The value of `VERDICT_SECRET` for later commands and starts. */
-  secret = ''
   readonly #hosts = new Map<string, Host>()
   readonly #databases = new Map<string, Database>()
   readonly #tokens = new Map<string, string>()
@@ -58,6 +58,10 @@ export class Site implements AsyncDisposable {
     this.layout = layout
     this.launcher = options.launcher ?? launcherOf(currentRelease)
     this.network = this.#end.use(new Network(options.parentFolder ?? tmpdir(), options.logs))
+    this.cluster = new Cluster({
+      folder: this.network.folder,
+      verdict: (env, ...args) => this.desk.output([...this.#oldest.verdict, ...args], { ...this.#oldest.env, ...env }),
+    })
     this.revokedFile = join(this.network.folder, 'revoked')
     this.stallFlag = join(this.network.folder, 'stalled')
   }
@@ -138,18 +142,13 @@ export class Site implements AsyncDisposable {
 
   /** Runs `verdict` of this checkout with the secret and the peers, by default on the desk. */
   verdict(args: readonly string[], env: Environment = {}, host: Host = this.desk): Promise<CommandResult> {
-    return host.run([...currentRelease.verdict, ...args], { ...this.#settings(), ...env })
+    return host.run([...currentRelease.verdict, ...args], { ...this.cluster.environment, ...env })
   }
 
   /** Makes new tokens, which the services use from their next start on. */
   async makeTokens(): Promise<void> {
     const peers = this.layout.hasBalancer ? ['--peers', this.host('balancer').fullName] : []
-    const { verdict, env } = this.#oldest
-    for (const name of serviceNames)
-      this.#tokens.set(
-        name,
-        await this.desk.output([...verdict, 'token', name, ...peers], { ...env, ...this.#settings() }),
-      )
+    for (const name of serviceNames) this.#tokens.set(name, await this.cluster.addressFor(name, ...peers))
   }
 
   /** Gives a service a token that was made elsewhere, from its next start on. */
@@ -159,8 +158,8 @@ export class Site implements AsyncDisposable {
 
   /** The servers that take themselves for the leader. */
   async leaders(): Promise<Server[]> {
-    const statuses = await Promise.all(this.servers.map((server) => server.status()))
-    return this.servers.filter((_, index) => statuses[index]?.role === 'leader')
+    const leaders = await this.cluster.leaders()
+    return this.servers.filter((server) => leaders.some(({ member }) => member === server))
   }
 
   async transferTo(server: Server): Promise<CommandResult> {
@@ -181,19 +180,16 @@ export class Site implements AsyncDisposable {
     await this.#end.disposeAsync()
   }
 
-  #settings(): Environment {
-    const peers = serverNamesOf(this.layout).map((name) => this.host(name).fullName)
-    return { VERDICT_PEERS: peers.join(), VERDICT_SECRET: this.secret }
-  }
-
   async #start(): Promise<void> {
     const { layout, network } = this
     if (usesPreviousRelease(layout))
       this.#oldest = checkOutPreviousRelease(join(network.folder, 'previous'), previousCommitOf(layout))
     await this.#addHosts()
-    this.secret = await this.desk.output([...this.#oldest.verdict, 'secret'], this.#oldest.env)
+    await this.cluster.prepare()
     writeFileSync(this.revokedFile, '')
-    for (const name of serverNamesOf(layout)) await this.#startServer(name)
+    for (const name of serverNamesOf(layout)) await this.#addServer(name)
+    this.cluster.members = this.servers
+    for (const server of this.servers) server.start()
     for (const service of serviceNames) {
       await this.#startDatabase(service)
       for (const name of this.#hostNamesOf(service)) this.#addInstance(service, this.host(name))
@@ -205,7 +201,7 @@ export class Site implements AsyncDisposable {
         .line(/^listening$/)
     }
     await this.makeTokens()
-    for (const server of this.servers) await server.ready()
+    await this.cluster.ready()
   }
 
   #hostNamesOf(service: ServiceName): string[] {
@@ -248,14 +244,13 @@ export class Site implements AsyncDisposable {
     this.disks.push(disk)
   }
 
-  async #startServer(name: ServerName): Promise<void> {
+  async #addServer(name: ServerName): Promise<void> {
     const { previousServers = [], previousNats, hasDefaultFoundingWait, smallVolume, stallingDisk } = this.layout
     const stalling = name === stallingDisk ? stallingEnvironment(this.network.folder, this.stallFlag) : {}
-    const server = new Server(this.host(name), {
+    const server = new Server(this.cluster, this.host(name), {
       launcher: previousServers.includes(name) ? launcherOf(this.#oldest, previousNats) : this.launcher,
-      folder: this.network.folder,
       args: ['--revoked', this.revokedFile, ...(hasDefaultFoundingWait ? [] : ['--founding-wait', '1'])],
-      env: () => ({ ...this.#settings(), ...stalling }),
+      env: stalling,
     })
     this.servers.push(this.#end.use(server))
     if (name === smallVolume) {
@@ -263,7 +258,6 @@ export class Site implements AsyncDisposable {
       await server.host.output(['mount', '-t', 'tmpfs', '-o', 'size=32m', 'volume', server.data])
     }
     if (this.layout.hasDisks) await this.#addDisk(server)
-    server.start()
   }
 
   #addInstance(service: ServiceName, host: Host): void {

@@ -68,7 +68,7 @@ async function measure(site: Site, title: string): Promise<void> {
 }
 
 function usageOf(server: Server): Usage {
-  const pids = [server.program.runningPid, server.natsPid()]
+  const pids = [server.process.runningPid, server.natsPid]
   const files = readdirSync(server.data, { recursive: true, encoding: 'utf8' }).map((name) => join(server.data, name))
   return {
     processorMs: sum(pids.map(processorMs)),

@@ -36,10 +36,10 @@ async function placeOrders(shop: MixedShop, orders: Version, stock: Version): Pr
 
 /** A round that a busy machine has slowed down is repeated, but a failed order fails the test at once. */
 async function expectPromptOrders(shop: MixedShop): Promise<void> {
-  const { services, fleet } = shop
+  const { services, cluster } = shop
   const logs = (): (readonly string[])[] => [
     ...services.map(({ lines }) => lines),
-    ...fleet.servers.map((one) => one.complaints),
+    ...cluster.members.map((one) => one.complaints),
   ]
   const before = logs().map(({ length }) => length)
   for (const orders of versions) {
@@ -70,16 +70,16 @@ describe.skipIf(cannotRun).each(versionsWithServers)('beside release %s', (oldVe
   test('every mix of services and servers commits, without a warning or a delay', { timeout: 600_000 }, async () => {
     await using end = new AsyncDisposableStack()
     const shop = await MixedShop.create(commits[oldVersion], end)
-    await shop.fleet.start(shop.serverOf('old'))
+    await shop.cluster.start(shop.serverOf('old'))
     await Promise.all(versions.flatMap((version) => [shop.startOrders(version), shop.startStock(version)]))
     await expectPromptOrders(shop)
     await untilShortPath(shop)
     await expectPromptOrders(shop)
 
-    for (const server of shop.fleet.servers) {
+    for (const server of shop.cluster.members) {
       expect(await server.stop()).toBe(0)
       server.start(shop.serverOf('new'))
-      await shop.fleet.ready()
+      await shop.cluster.ready()
       await untilShortPath(shop)
       await expectPromptOrders(shop)
     }

@@ -1,11 +1,12 @@
 // The README's services and three servers as real processes on loopback, each of this version or of an earlier release.
 import { join } from 'node:path'
 import type { Receipt } from '@verdict/client'
+import { Cluster } from '../../../infra/servers/cluster.ts'
+import type { StartOptions } from '../../../infra/servers/member.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
-import { Fleet, type StartOptions } from '../../processes/server/servers.ts'
 
 export type Version = 'old' | 'new'
 export const versions: readonly Version[] = ['old', 'new']
@@ -14,7 +15,7 @@ export const versions: readonly Version[] = ['old', 'new']
 type ServiceName = 'orders' | `stock-${Version}`
 
 export class MixedShop {
-  readonly fleet: Fleet
+  readonly cluster: Cluster
   readonly services: Process[] = []
   readonly #postgres: PostgresServer
   readonly #end: AsyncDisposableStack
@@ -25,21 +26,21 @@ export class MixedShop {
 
   /** Makes the databases and the tokens. No server or service runs until it is started. */
   static async create(oldCommit: string, end: AsyncDisposableStack): Promise<MixedShop> {
-    const fleet = end.use(await Fleet.create('a', 'b', 'c'))
-    const shop = new MixedShop(fleet, end.use(await startPostgres()), oldCommit, end)
+    const cluster = end.use(await Cluster.create(['a', 'b', 'c']))
+    const shop = new MixedShop(cluster, end.use(await startPostgres()), oldCommit, end)
     for (const name of ['orders', 'stock-old', 'stock-new'] as const) {
       await query(shop.#postgres, `create database "${name}"`)
       await query({ url: shop.urlOf(name) }, 'create table book (id int primary key)')
-      shop.#tokens.set(name, await fleet.token(name))
+      shop.#tokens.set(name, await cluster.addressFor(name))
     }
     return shop
   }
 
-  private constructor(fleet: Fleet, postgres: PostgresServer, oldCommit: string, end: AsyncDisposableStack) {
-    this.fleet = fleet
+  private constructor(cluster: Cluster, postgres: PostgresServer, oldCommit: string, end: AsyncDisposableStack) {
+    this.cluster = cluster
     this.#postgres = postgres
     this.#end = end
-    this.#releases = { old: checkOutPreviousRelease(join(fleet.folder, 'old'), oldCommit), new: currentRelease }
+    this.#releases = { old: checkOutPreviousRelease(join(cluster.folder, 'old'), oldCommit), new: currentRelease }
   }
 
   urlOf(name: ServiceName): string {

@@ -4,12 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { GroupStatus } from 'verdict/cli'
 import { expect, test } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
+import type { StartOptions } from '../../../infra/servers/member.ts'
 import { startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { type Environment, Process } from '../../../infra/servers/process.ts'
 import { replicaEnvironment } from '../../../infra/servers/verdict.ts'
 import { version } from '../../../packages/cli/src/version.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
-import { Fleet, type StartOptions } from '../../processes/server/servers.ts'
 import { BusyShop } from './busy-shop.ts'
 import { commits, hasCommit, versionsWithServers } from './released-sources.ts'
 
@@ -48,33 +49,36 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).eac
   options,
   async (oldVersion) => {
     await using end = new AsyncDisposableStack()
-    const fleet = end.use(await Fleet.create('a', 'b', 'c'))
-    const old = checkOutPreviousRelease(join(fleet.folder, 'old'), commits[oldVersion])
-    const backupsOf = (release: Release) => join(fleet.folder, release === old ? 'old-backups' : 'new-backups')
+    const cluster = end.use(await Cluster.create(['a', 'b', 'c']))
+    const old = checkOutPreviousRelease(join(cluster.folder, 'old'), commits[oldVersion])
+    const backupsOf = (release: Release) => join(cluster.folder, release === old ? 'old-backups' : 'new-backups')
     const serverOf = (release: Release): StartOptions => ({
       program: release.verdict.slice(1),
       environment: release.env,
       args: ['--backups', backupsOf(release), '--backup-every', '0.1'],
     })
     const firstLine = (text: string) => text.split('\n')[0] ?? ''
-    fleet.secret = firstLine(await verdict(old, {}, 'secret'))
-    const peers = fleet.servers.map(({ name, port }) => `${name}=127.0.0.1:${port}`).join()
+    cluster.secret = firstLine(await verdict(old, {}, 'secret'))
+    const peers = cluster.members.map(({ name, port }) => `${name}=127.0.0.1:${port}`).join()
     const token = (...args: string[]) =>
-      verdict(old, { VERDICT_SECRET: fleet.secret }, 'token', ...args, '--peers', peers).then(firstLine)
+      verdict(old, { VERDICT_SECRET: cluster.secret }, 'token', ...args, '--peers', peers).then(firstLine)
     const operator = { VERDICT_NATS_URL: await token('ops', '--role', 'operator') }
     const addresses = { orders: await token('orders', '--calls', 'stock'), stock: await token('stock') }
-    await fleet.start(serverOf(old))
+    await cluster.start(serverOf(old))
     await verdict(old, operator, 'setting', 'set', 'rate', '4711')
     const identities = async () =>
-      (await Promise.all(fleet.servers.map((server) => server.status()))).map(({ group, replica }) => [group, replica])
+      (await Promise.all(cluster.members.map((server) => server.status()))).map(({ group, replica }) => [
+        group,
+        replica,
+      ])
     const founded = await identities()
     const shop = await BusyShop.start(old, { programs: 'loopback', addresses }, end)
 
     await upgradeAndRollBack(shop, old, async (release) => {
-      for (const server of fleet.servers) {
+      for (const server of cluster.members) {
         expect(await server.stop()).toBe(0)
         server.start(serverOf(release))
-        await fleet.ready()
+        await cluster.ready()
         await shop.expectOrders()
       }
       await expectReplicas(operator, { version: release === old ? oldVersion : version })
@@ -87,15 +91,15 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).eac
       [currentRelease, old],
       [old, currentRelease],
     ] as const) {
-      await Promise.all(fleet.servers.map((server) => server.kill()))
-      for (const server of fleet.servers) server.wipe()
+      await Promise.all(cluster.members.map((server) => server.kill()))
+      for (const server of cluster.members) server.wipe()
       const saved = readdirSync(backupsOf(writer)).filter((name) => /-a-\d+T\d+Z$/.test(name))
       // 0.5.0 can leave an incomplete backup when it stops, so its last one is not used.
       const newest = writer === old && oldVersion === '0.5.0' ? -2 : -1
       const from = join(backupsOf(writer), saved.toSorted().at(newest) ?? 'no backup')
-      const target = ['--folder', fleet.server('a').data, '--yes']
+      const target = ['--folder', cluster.member('a').data, '--yes']
       await verdict(reader, {}, 'group', 'restore', 'a', '--from', from, ...target)
-      await fleet.start({ ...serverOf(reader), args: [] })
+      await cluster.start({ ...serverOf(reader), args: [] })
       expect(await verdict(reader, operator, 'setting', 'get', 'rate')).toContain('4711')
     }
   },

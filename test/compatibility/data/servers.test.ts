@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { type Contract, connect } from 'verdict'
 import type { GroupStatus } from 'verdict/cli'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { verdict } from '../../../infra/servers/verdict.ts'
-import { Fleet } from '../../processes/server/servers.ts'
 import { Recording } from './recording.ts'
 import { type Bank, type RecordedServers, serveBank, serverNames, storeNames, transfer } from './served-bank.ts'
 
@@ -19,31 +19,31 @@ test('the servers of at least one release are recorded', () => {
 
 describe.skipIf(whyNoNatsServer() !== undefined).each(recordings)('the servers of $version', (recording) => {
   const recorded = recording.readJson<RecordedServers>('servers.json')
-  const fleet = new Fleet()
-  const store = (name: string): string => join(fleet.folder, name)
+  const cluster = new Cluster()
+  const store = (name: string): string => join(cluster.folder, name)
 
   /** A recorded token with the ports of this run. The addresses are not signed. */
   function token(role: keyof RecordedServers['tokens']): string {
-    const addresses = fleet.servers.map(({ port }) => `127.0.0.1:${port}`)
+    const addresses = cluster.members.map(({ port }) => `127.0.0.1:${port}`)
     return recorded.tokens[role].replace(/@[\d.:,]+/, `@${addresses.join()}`)
   }
 
   beforeAll(async () => {
-    fleet.secret = recorded.secret
-    fleet.servers = await Promise.all(serverNames.map((name) => fleet.machine(name)))
-    for (const { name, data } of fleet.servers) recording.restoreFolder(`servers/${name}`, data)
+    cluster.secret = recorded.secret
+    cluster.members = await Promise.all(serverNames.map((name) => cluster.createMember(name)))
+    for (const { name, data } of cluster.members) recording.restoreFolder(`servers/${name}`, data)
     for (const name of storeNames) {
       mkdirSync(store(name))
       recording.restoreStore(`servers/${name}`, store(name))
     }
-    await fleet.start()
+    await cluster.start()
   })
-  afterAll(() => fleet[Symbol.asyncDispose]())
+  afterAll(() => cluster[Symbol.asyncDispose]())
 
   test('run the same replicas of the same group, and set no store aside', async () => {
-    const statuses = await Promise.all(fleet.servers.map((server) => server.status()))
+    const statuses = await Promise.all(cluster.members.map((server) => server.status()))
     expect(statuses).toMatchObject(recorded.replicas.map((replica) => ({ group: recorded.group, replica })))
-    expect(fleet.servers.filter(({ data }) => existsSync(join(data, 'set-aside')))).toEqual([])
+    expect(cluster.members.filter(({ data }) => existsSync(join(data, 'set-aside')))).toEqual([])
   })
 
   test('still refuse the store that a service has left', async () => {

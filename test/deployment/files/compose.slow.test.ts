@@ -2,9 +2,9 @@ import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@verdict/client'
 import { expect, test, vi } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { mayFound, readSecrets } from '../../../packages/server/src/server/access/secret.ts'
-import { Fleet } from '../../processes/server/servers.ts'
 import { Engine } from './engine.ts'
 import { deployed, replicas, shown } from './files.ts'
 
@@ -27,8 +27,8 @@ function expectManualBackup(engine: Engine): void {
 }
 
 test("the manual's commands for Compose start servers, make a token, update, save and replace", options, async () => {
-  await using fleet = await Fleet.create(...replicas)
-  await using engine = await Engine.start(fleet)
+  await using cluster = await Cluster.create(replicas)
+  await using engine = await Engine.start(cluster)
   const step = (name: string): Promise<string> => engine.sh(shown(page, `compose: ${name}`))
 
   const group = groupIn(await step('start'))
@@ -44,17 +44,17 @@ test("the manual's commands for Compose start servers, make a token, update, sav
   await step('backup')
   expectManualBackup(engine)
 
-  const { replica: former } = await fleet.server('n2').status()
+  const { replica: former } = await cluster.member('n2').status()
   await step('replace')
-  const { replica, voters } = await fleet.server('n2').status()
+  const { replica, voters } = await cluster.member('n2').status()
   expect(replica).not.toBe(former)
   expect(voters?.toSorted()).toEqual(['n1', replica, expect.stringMatching(/^n3-/)])
   expect(await connectFromHost(engine)).toBe(group)
 })
 
 test('the commands for replicas make a group, add users, update, save, replace and move it', options, async () => {
-  await using fleet = await Fleet.create(...replicas)
-  await using engine = await Engine.start(fleet)
+  await using cluster = await Cluster.create(replicas)
+  await using engine = await Engine.start(cluster)
   const chosen = { COMPOSE_FILE: 'compose.replicas.yaml' }
   const sh = (commands: string): Promise<string> => engine.sh(commands, chosen)
   const step = (name: string): Promise<string> => sh(shown(deployed('replicas.md'), `compose: ${name}`))
@@ -88,5 +88,5 @@ test('the commands for replicas make a group, add users, update, save, replace a
   await sh(shown(ownNats, 'compose: move'))
   expect(mayFound(readSecrets(engine.variables()['VERDICT_SECRET']), Date.now())).toBe(false)
   expect(await connectFromHost(engine)).toBe(group)
-  expect((await fleet.server('n1').status()).voters?.toSorted()).toEqual(['n1', replaced, 'n3'])
+  expect((await cluster.member('n1').status()).voters?.toSorted()).toEqual(['n1', replaced, 'n3'])
 })

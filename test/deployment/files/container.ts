@@ -1,29 +1,30 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { vi } from 'vitest'
+import type { Cluster } from '../../../infra/servers/cluster.ts'
+import type { Member } from '../../../infra/servers/member.ts'
 import { Process } from '../../../infra/servers/process.ts'
 import { pathWithNats, verdictArguments } from '../../../infra/servers/verdict.ts'
 import { readPeers } from '../../../packages/server/src/server/peers.ts'
-import type { Fleet, Machine } from '../../processes/server/servers.ts'
 import { argumentsOfVerdict, type Environment, image } from './files.ts'
 
-/** Rewrites a list of peers to the ports that the fleet has reserved for their names. */
-export function onLoopback(peers: string, fleet: Fleet): string {
+/** Rewrites a list of peers to the ports that the cluster has reserved for their names. */
+export function onLoopback(peers: string, cluster: Cluster): string {
   return readPeers(peers)
-    .map(({ name }) => `${name}=127.0.0.1:${fleet.server(name).port}`)
+    .map(({ name }) => `${name}=127.0.0.1:${cluster.member(name).port}`)
     .join()
 }
 
 /** A container of the image, as a process of this machine. */
 export class RunningContainer {
   readonly #process: Process
-  readonly #machine: Machine
+  readonly #machine: Member
 
   /**
    * @param machine provides the ports
    * @param command is passed to the entry point of the image
    */
-  constructor(machine: Machine, environment: Environment, command?: readonly string[]) {
+  constructor(machine: Member, environment: Environment, command?: readonly string[]) {
     this.#machine = machine
     const health = { VERDICT_HTTP_HOST: '127.0.0.1', VERDICT_HTTP_PORT: this.#healthPort }
     const args = argumentsOfVerdict(environment, command)

@@ -6,11 +6,11 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
+import type { Cluster } from '../../../infra/servers/cluster.ts'
 import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { cleanEnvironment } from '../../../infra/servers/process.ts'
 import { verdictArguments } from '../../../infra/servers/verdict.ts'
 import type { Ended } from '../../../packages/cli/test/replica/replica.ts'
-import type { Fleet } from '../../processes/server/servers.ts'
 import { onLoopback, RunningContainer } from './container.ts'
 import { type ComposeService, compose, type Environment, image, replicas } from './files.ts'
 
@@ -47,24 +47,24 @@ export class Engine implements AsyncDisposable {
   readonly tags = new Map<string, string>()
   /** The containers that `up` has stopped to update them, with their exit codes. */
   readonly updated: [name: string, code: number | null][] = []
-  readonly #fleet: Fleet
+  readonly #cluster: Cluster
   readonly #bin: string
   readonly #server: Server
   readonly #running = new Map<string, { readonly container: RunningContainer; readonly image: string }>()
   #nats: ConfiguredNats | undefined
 
-  /** @param fleet provides a folder, and the ports of n1, n2 and n3 */
-  static async start(fleet: Fleet): Promise<Engine> {
-    const engine = new Engine(fleet)
+  /** @param cluster provides a folder, and the ports of n1, n2 and n3 */
+  static async start(cluster: Cluster): Promise<Engine> {
+    const engine = new Engine(cluster)
     engine.#server.listen(0, '127.0.0.1')
     await once(engine.#server, 'listening')
     return engine
   }
 
-  private constructor(fleet: Fleet) {
-    this.#fleet = fleet
-    this.#bin = join(fleet.folder, 'bin')
-    this.home = join(fleet.folder, 'home')
+  private constructor(cluster: Cluster) {
+    this.#cluster = cluster
+    this.#bin = join(cluster.folder, 'bin')
+    this.home = join(cluster.folder, 'home')
     for (const folder of [this.#bin, this.home]) mkdirSync(folder)
     const verdict = [process.execPath, ...verdictArguments].map((word) => `'${word}'`).join(' ')
     writeFileSync(join(this.#bin, 'verdict'), `#!/bin/sh\nexec ${verdict} "$@"\n`, { mode: 0o755 })
@@ -91,7 +91,7 @@ export class Engine implements AsyncDisposable {
 
   /** The folder of a volume. */
   volume(name: string): string {
-    return join(this.#fleet.folder, 'volumes', name)
+    return join(this.#cluster.folder, 'volumes', name)
   }
 
   /** The port that the separate NATS listens on. */
@@ -178,7 +178,7 @@ export class Engine implements AsyncDisposable {
     const known = this.#running.get(name)
     if (known?.image === tagged) return known.container
     if (known !== undefined) this.updated.push([name, await known.container.end('SIGTERM')])
-    const container = new RunningContainer(this.#fleet.server(name), this.#environment(service), service.command)
+    const container = new RunningContainer(this.#cluster.member(name), this.#environment(service), service.command)
     this.#running.set(name, { container, image: tagged })
     return container
   }
@@ -198,7 +198,7 @@ export class Engine implements AsyncDisposable {
   }
 
   #execute([program = '', ...args]: readonly string[], variables: Environment, cwd?: string): Promise<Ended> {
-    const options = { env: cleanEnvironment({ ...variables, PATH: this.#path }), cwd: cwd ?? this.#fleet.folder }
+    const options = { env: cleanEnvironment({ ...variables, PATH: this.#path }), cwd: cwd ?? this.#cluster.folder }
     return new Promise((resolve) => {
       const child = execFile(program, args, options, (_, out, err) => resolve({ code: child.exitCode, out, err }))
     })
@@ -210,7 +210,7 @@ export class Engine implements AsyncDisposable {
     const peers = hosted['VERDICT_PEERS']
     return peers === undefined
       ? { ...hosted, VERDICT_NATS_URL: `nats://127.0.0.1:${this.#nats?.port ?? 1}` }
-      : { ...hosted, VERDICT_PEERS: onLoopback(peers, this.#fleet) }
+      : { ...hosted, VERDICT_PEERS: onLoopback(peers, this.#cluster) }
   }
 
   /** Replaces each address at which the file publishes port 4222 of a container with the port of its process. */
@@ -218,7 +218,7 @@ export class Engine implements AsyncDisposable {
     return text.replaceAll(/127\.0\.0\.1:\d+/g, (address) => {
       const name = replicas.find((each) => services[each]?.ports.includes(`${address}:4222`))
       if (name === undefined) throw new Error(`no server is published at ${address}`)
-      return `127.0.0.1:${this.#fleet.server(name).port}`
+      return `127.0.0.1:${this.#cluster.member(name).port}`
     })
   }
 
@@ -234,7 +234,7 @@ export class Engine implements AsyncDisposable {
     }
     // A container's own folder, and the one above what is mounted there.
     return text.replaceAll(/(?<![\w/.-])\/(tmp|volumes)\b(?!\/verdict-)/g, (_, own: string) => {
-      const path = join(this.#fleet.folder, own)
+      const path = join(this.#cluster.folder, own)
       mkdirSync(path, { recursive: true })
       return path
     })

@@ -78,7 +78,7 @@ async function cutPower(site: Site): Promise<void> {
   for (const host of hosts) host.signalAll('SIGSTOP')
   await Promise.all(disks.map((disk) => disk.capture()))
   for (const host of hosts) host.signalAll('SIGKILL')
-  await Promise.all([...servers.map((each) => each.stop('SIGKILL')), ...databases.map((each) => each.kill())])
+  await Promise.all([...servers.map((each) => each.kill()), ...databases.map((each) => each.kill())])
   await Promise.all(disks.map((disk) => disk.revert()))
 }
 

@@ -15,24 +15,24 @@ const blocked: Partial<Scenario> = { ...unnoticed, mayPause: blockMs + promisedP
 export const machineScenarios: Scenarios = {
   'frozen-leader': {
     positions: allAtC,
-    begin: ({ c }) => c.program.signal('SIGSTOP'),
-    end: ({ c }) => c.program.signal('SIGCONT'),
+    begin: ({ c }) => c.process.signal('SIGSTOP'),
+    end: ({ c }) => c.process.signal('SIGCONT'),
   },
   'frozen-nats': {
     positions: allAtC,
-    begin: ({ c }) => void process.kill(c.natsPid(), 'SIGSTOP'),
-    end: ({ c }) => void process.kill(c.natsPid(), 'SIGCONT'),
+    begin: ({ c }) => void process.kill(c.natsPid, 'SIGSTOP'),
+    end: ({ c }) => void process.kill(c.natsPid, 'SIGCONT'),
   },
   'blocked-stock': { ...blocked, begin: ({ stock }) => blockEventLoop(stock) },
   'blocked-orders': { ...blocked, begin: ({ orders }) => blockEventLoop(orders) },
   'busy-machine': { ...unnoticed, begin: occupyProcessors },
-  'kill-supervisor': { positions: bLeads, begin: ({ b }) => b.program.signal('SIGKILL') },
-  'kill-nats': { positions: bLeads, begin: ({ b }) => void process.kill(b.natsPid(), 'SIGKILL') },
+  'kill-supervisor': { positions: bLeads, begin: ({ b }) => b.process.signal('SIGKILL') },
+  'kill-nats': { positions: bLeads, begin: ({ b }) => void process.kill(b.natsPid, 'SIGKILL') },
   'new-address': {
     positions: bLeads,
     async begin({ network, b }) {
       network.unplug(b)
-      await b.stop('SIGKILL')
+      await b.kill()
       network.assignAddress(b.host)
       network.heal()
       b.start()
@@ -41,7 +41,7 @@ export const machineScenarios: Scenarios = {
   'wiped-volume': {
     positions: { leader: 'a', orders: 'a', stock: 'b' },
     async begin({ a }) {
-      await a.stop('SIGKILL')
+      await a.kill()
       rmSync(a.data, { recursive: true })
       a.start()
     },
@@ -50,7 +50,7 @@ export const machineScenarios: Scenarios = {
     layout: { smallVolume: 'b' },
     positions: bLeads,
     async begin({ b }) {
-      const { program } = b
+      const program = b.process
       await b.host.run(['sh', '-c', 'cat /dev/zero > "$1"', 'fill', join(b.data, 'filler')])
       // The store reuses its pages, so some time passes until it needs more room.
       if (!(await comesTrue(() => !program.isRunning))) throw new Error('The server did not stop on its full disk.')

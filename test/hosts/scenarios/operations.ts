@@ -9,14 +9,14 @@ import type { Site } from '../site.ts'
 const scripts = 5
 
 async function rotateSecret(site: Site): Promise<void> {
-  const old = site.secret
+  const old = site.cluster.secret
   const { output: next } = await site.verdict(['secret', '--rotate'])
-  site.secret = `${old},${next}`
+  site.cluster.secret = `${old},${next}`
   await restartEachServer(site)
   await site.makeTokens()
   await Promise.all(site.instances.map((instance) => instance.restart()))
   for (const secret of [`${next},${old}`, next]) {
-    site.secret = secret
+    site.cluster.secret = secret
     await restartEachServer(site)
   }
 }

@@ -114,7 +114,7 @@ async function startChain(running: AsyncDisposableStack): Promise<Chain> {
     const environment = {
       NAME: name,
       DATABASE_URL: database.url,
-      NATS_URL: await coordinators.addressFor(name),
+      NATS_URL: await coordinators.cluster.addressFor(name),
       ...next,
     }
     const service = new Process({
@@ -129,7 +129,9 @@ async function startChain(running: AsyncDisposableStack): Promise<Chain> {
     databaseUrls.push(database.url)
     next = { NEXT: name, NEXT_URL: urls[name] }
   }
-  const verdict = running.use(await startClient({ servers: await coordinators.addressFor('bench'), calls: urls }))
+  const verdict = running.use(
+    await startClient({ servers: await coordinators.cluster.addressFor('bench'), calls: urls }),
+  )
   const natsPids = [...coordinators.pids].flatMap(([name, pid]) => (name.startsWith('nats-server') ? [pid] : []))
   const readMiB = (pid: number): number => Number(/\d+/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))) / 2 ** 20
   const natsMiB = (): number => (natsPids.length === 0 ? Number.NaN : Math.max(...natsPids.map(readMiB)))

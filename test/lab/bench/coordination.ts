@@ -47,7 +47,7 @@ async function bench(measureMs: number, kills: number): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-coordination-')))
   const coordinators = await startCoordinators(stack, folder, values['plain-nats'])
-  const servers = await coordinators.addressFor('bench')
+  const servers = await coordinators.cluster.addressFor('bench')
   const verdict = stack.use(await startClient({ servers }))
   const set = (nth: number): Promise<unknown> => verdict.setting<number>(`s${nth % inFlight}`).set(nth)
   await repeat(set, inFlight, warmUpMs)

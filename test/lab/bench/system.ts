@@ -1,10 +1,11 @@
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Leader } from '../../../infra/servers/cluster.ts'
 import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { banks, callsMade } from './bank.ts'
 import { type BankDatabase, type BankStore, postgresStore } from './bank-store.ts'
 import { programIn, root } from './checkout.ts'
-import { type Coordinators, type Leader, type NatsAddress, startReplicas, startServers } from './coordinators.ts'
+import { type Coordinators, type NatsAddress, startMeasured } from './coordinators.ts'
 import { Generator, type Measured, type Round } from './generator-process.ts'
 import { CpuTimes, flushProbeUs } from './machine.ts'
 
@@ -100,10 +101,10 @@ export class System {
     const databases = await Promise.all(banks.map(() => store.start()))
     const coordinators =
       nats === 'servers'
-        ? await startServers(environment)
-        : await startReplicas(nats, folder, { replicas: name === 'verdict' ? replicas : 0, checkout, environment })
+        ? await startMeasured(undefined, folder, { environment })
+        : await startMeasured(nats, folder, { replicas: name === 'verdict' ? replicas : 0, checkout, environment })
     const environmentOf = async (service: string, database: number): Promise<Record<string, string>> => {
-      const address = await coordinators.addressFor(service)
+      const address = await coordinators.cluster.addressFor(service)
       const own = { NATS_URL: address, VERDICT_NATS_URL: address, DATABASE_URL: databases[database]?.url ?? '' }
       return { ...own, SYSTEM: name, ...environment }
     }
@@ -159,7 +160,7 @@ export class System {
 
   /** The process that reports itself as the leader, if there is one. */
   leader(): Promise<Leader | undefined> {
-    return this.#coordinators.leader()
+    return this.#coordinators.cluster.leader()
   }
 
   /** The replicas and their NATS servers, by name. */
@@ -213,7 +214,7 @@ export class System {
   async stop(): Promise<void> {
     await this.#generator.stop()
     await Promise.all(this.#services.map((service) => service.terminate()))
-    await this.#coordinators[Symbol.asyncDispose]()
+    await this.#coordinators.cluster.stop()
     await Promise.all(this.databases.map((database) => database.stop()))
   }
 

@@ -1,25 +1,20 @@
 /** The two set-ups of the coordinator group: `verdict server` on each host, or plain replicas on a NATS cluster. */
-import { cpSync } from 'node:fs'
-import { delimiter, dirname, join } from 'node:path'
+import { join } from 'node:path'
+import { Cluster } from '../../../infra/servers/cluster.ts'
+import { type Member, natsStarted, type StartOptions } from '../../../infra/servers/member.ts'
 import { natsProgram } from '../../../infra/servers/nats.ts'
 import { freePorts } from '../../../infra/servers/port.ts'
-import { startOptions } from '../../../infra/servers/process.ts'
-import { verdict, verdictArguments } from '../../../infra/servers/verdict.ts'
 import type { Disk } from './disk.ts'
 import { type Host, type HostName, hostNames, type Network } from './hosts.ts'
 import { Supervised, signal, type Target } from './supervised.ts'
 
-const replicaProgram = join(import.meta.dirname, '..', '..', '..', 'services', 'coordinator', 'src', 'main.ts')
-
-export interface Replica {
-  readonly program: Supervised
-  /** The base URL of its health endpoints. */
-  readonly healthUrl: string
-}
+const memberNames = ['n1', 'n2', 'n3']
 
 /** One replica and one NATS server for each host. Nothing runs until the programs are started. */
 export interface Coordinators {
-  readonly replicas: readonly Replica[]
+  readonly cluster: Cluster
+  /** In the order of the cluster's members. */
+  readonly replicas: readonly Supervised[]
   readonly nats: readonly Target[]
   /** The NATS servers that no `verdict server` starts. */
   readonly natsPrograms: readonly Supervised[]
@@ -36,48 +31,24 @@ export interface CoordinatorOptions {
   readonly services: readonly string[]
 }
 
-/** Where a replica runs. It has three ports in a row: for services, for the other NATS servers, and for the health endpoints. */
-interface Member {
-  readonly name: string
+/** Where a plain NATS server runs. It has two ports in a row: for services, and for the other NATS servers. */
+interface NatsPlace {
   readonly host: Host
   readonly port: number
 }
 
 /** Prepares three processes of `verdict server` with empty volumes, and a token for each service. */
-export async function prepareServers({ network, folder, disks, services }: CoordinatorOptions): Promise<Coordinators> {
-  const members = await membersIn(network)
-  const peers = ['--peers', members.map(({ name, host, port }) => `${name}=${host.address}:${port}`).join()]
-  const environment = {
-    VERDICT_SECRET: await verdict({}, 'secret'),
-    PATH: [dirname(natsProgram()), process.env['PATH']].join(delimiter),
-  }
-  const natsPids = new Map<string, number>()
+export async function prepareServers(options: CoordinatorOptions): Promise<Coordinators> {
+  const cluster = await createCluster(options)
   const tokens = new Map<string, string>()
   // One after the other, because on a busy machine all commands together exceed the time limit of each.
-  for (const service of services) tokens.set(service, await verdict(environment, 'token', service, ...peers))
-  const replicas = members.map((member): Replica => {
-    const { name, host, port } = member
-    const own = ['--name', name, '--data', join(disks.get(name)?.folder ?? folder, name), '--founding-wait', '2']
-    const health = ['--http-host', host.ourAddress, '--http-port', String(port + 2)]
-    const command = [process.execPath, ...verdictArguments, 'server', ...peers, ...own, ...health]
-    // Its replica may have to wait for the peers, but from this line on the server has no reason to exit.
-    const ready = /"natsPid":(\d+)/
-    const program = Supervised.of({
-      name,
-      host,
-      command,
-      environment,
-      ready,
-      logFolder: folder,
-      onLine: (line) => {
-        if (ready.test(line)) natsPids.set(name, Number(ready.exec(line)?.[1]))
-      },
-    })
-    return { program, healthUrl: healthUrlOf(member) }
-  })
+  for (const service of options.services) tokens.set(service, await cluster.addressFor(service))
+  // Its replica may have to wait for the peers, but from this line on the server has no reason to exit.
+  const replicas = supervise(cluster, options.network, () => ({ ready: natsStarted }))
   return {
+    cluster,
     replicas,
-    nats: replicas.map(({ program }) => natsOf(program, natsPids)),
+    nats: replicas.map((server) => natsOf(server, cluster.member(server.name))),
     natsPrograms: [],
     addressFor(service) {
       const token = tokens.get(service)
@@ -88,9 +59,9 @@ export async function prepareServers({ network, folder, disks, services }: Coord
 }
 
 /** The `nats-server` that a server has started. When it is killed, the server must exit, so that its supervisor restarts both. */
-function natsOf(server: Supervised, pids: ReadonlyMap<string, number>): Target {
+function natsOf(server: Supervised, member: Member): Target {
   const send = (name: NodeJS.Signals): void => {
-    if (server.serves) signal(Number(pids.get(server.name)), name)
+    if (server.serves) signal(Number(member.natsPid), name)
   }
   return {
     name: `nats-${server.host.name}`,
@@ -103,42 +74,28 @@ function natsOf(server: Supervised, pids: ReadonlyMap<string, number>): Target {
 }
 
 /** Prepares three replicas with new stores, and a NATS cluster without TLS or logins. */
-export async function preparePlainReplicas({ network, folder, disks }: CoordinatorOptions): Promise<Coordinators> {
-  const members = await membersIn(network)
-  const group = join(folder, 'group')
-  const names = members.map(({ name }) => name).join()
-  await verdict({}, 'group', 'init', '--name', 'main', '--replicas', names, '--folder', group)
+export async function preparePlainReplicas(options: CoordinatorOptions): Promise<Coordinators> {
+  const { network, folder } = options
+  const places = await Promise.all(hostNames.map(async (at) => ({ host: network.hosts[at], port: await freePorts() })))
   const nearestFirst = (at: string): string =>
-    members
+    places
       .toSorted((one, other) => Number(other.host.name === at) - Number(one.host.name === at))
       .map(({ host, port }) => `nats://${host.address}:${port}`)
       .join()
-  const replicas = members.map((member): Replica => {
-    const { name, host, port } = member
-    const store = join(disks.get(name)?.folder ?? group, name)
-    if (disks.has(name)) cpSync(join(group, name), store, { recursive: true })
-    const environment = {
-      VERDICT_REPLICA: name,
-      VERDICT_GROUP_FILE: join(group, 'manifest.json'),
-      VERDICT_DATA_FOLDER: store,
-      VERDICT_NATS_URL: nearestFirst(host.name),
-      VERDICT_HTTP_HOST: host.ourAddress,
-      VERDICT_HTTP_PORT: String(port + 2),
-    }
-    const command = [process.execPath, ...startOptions, replicaProgram]
-    const program = Supervised.of({ name, host, command, environment, ready: /"msg":"serving"/, logFolder: folder })
-    return { program, healthUrl: healthUrlOf(member) }
-  })
-  const nats = members.map((member) => plainNats(member, members, folder))
-  return { replicas, nats, natsPrograms: nats, addressFor: (_, at) => nearestFirst(at) }
+  const cluster = await createCluster(options, nearestFirst('a'))
+  const replicas = supervise(cluster, network, ({ name }) => ({
+    environment: { VERDICT_NATS_URL: nearestFirst(name) },
+  }))
+  const nats = places.map((place) => plainNats(place, places, folder))
+  return { cluster, replicas, nats, natsPrograms: nats, addressFor: (_, at) => nearestFirst(at) }
 }
 
-function plainNats(member: Member, all: readonly Member[], logFolder: string): Supervised {
-  const routeOf = ({ host, port }: Member): string => `nats://${host.address}:${port + 1}`
-  const routes = all.filter((other) => other !== member).map(routeOf)
-  const { host, port } = member
+function plainNats(place: NatsPlace, all: readonly NatsPlace[], logFolder: string): Supervised {
+  const routeOf = ({ host, port }: NatsPlace): string => `nats://${host.address}:${port + 1}`
+  const routes = all.filter((other) => other !== place).map(routeOf)
+  const { host, port } = place
   const own = ['-a', host.address, '-p', String(port), '--name', host.name, '--cluster_name', 'chaos']
-  const command = [natsProgram(), ...own, '--cluster', routeOf(member), '--routes', routes.join()]
+  const command = [natsProgram(), ...own, '--cluster', routeOf(place), '--routes', routes.join()]
   return Supervised.of({
     name: `nats-${host.name}`,
     host,
@@ -149,12 +106,23 @@ function plainNats(member: Member, all: readonly Member[], logFolder: string): S
   })
 }
 
-function membersIn({ hosts }: Network): Promise<readonly Member[]> {
-  return Promise.all(
-    hostNames.map(async (at, index) => ({ name: `n${index + 1}`, host: hosts[at], port: await freePorts() })),
-  )
+function createCluster({ network, folder, disks }: CoordinatorOptions, natsUrl?: string): Promise<Cluster> {
+  const group = join(folder, 'group')
+  return Cluster.create(memberNames, {
+    natsUrl,
+    folder: group,
+    logFolder: folder,
+    placementOf: (name) => ({ host: hostOf(name, network), data: join(disks.get(name)?.folder ?? group, name) }),
+  })
 }
 
-function healthUrlOf({ host, port }: Member): string {
-  return `http://${host.ourAddress}:${port + 2}`
+function supervise({ members }: Cluster, network: Network, optionsAt: (host: Host) => StartOptions): Supervised[] {
+  return members.map((member) => {
+    const host = hostOf(member.name, network)
+    return new Supervised(member.name, host, () => member.start(optionsAt(host)))
+  })
+}
+
+function hostOf(member: string, { hosts }: Network): Host {
+  return hosts[hostNames[memberNames.indexOf(member)] ?? 'a']
 }

@@ -1,6 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { until } from '../../../infra/servers/until.ts'
 import { auditIndependently, waitUntilIdle } from './final-checks.ts'
 import { oneMachine } from './hosts.ts'
 import { System } from './system.ts'
@@ -72,8 +73,8 @@ export async function killLeaders(
     for (let kill = 1; kill <= kills; kill += 1) {
       await moreCommitted(totals)
       await pause(killPauseMs * Math.random())
-      const leader = await until('there is a leader', () => system.leader())
-      await until('a transfer is in flight', async () => {
+      const leader = await waitFor(() => system.leader())
+      await waitFor(async () => {
         totals.poll()
         return totals.open.size > 0
       })
@@ -81,7 +82,7 @@ export async function killLeaders(
       for (const transfer of totals.open.keys()) struck.add(transfer)
       const fromMs = Date.now()
       await leader.program.kill()
-      await until('another one leads', async () => {
+      await waitFor(async () => {
         const next = await system.leader()
         return next !== undefined && next.status.term > leader.status.term
       })
@@ -124,16 +125,12 @@ function executedAgain(folder: string, totals: TransferTotals): number {
 async function moreCommitted(totals: TransferTotals): Promise<void> {
   totals.poll()
   const target = totals.committed + progressBetweenKills
-  await until('transfers are committed', async () => {
+  await waitFor(async () => {
     totals.poll()
     return totals.committed >= target
   })
 }
 
-async function until<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
-  for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await pause(pollMs)) {
-    const found = await look()
-    if (found !== undefined && found !== false) return found
-  }
-  throw new Error(`Not seen within ${patienceMs / 1_000} s: ${what}.`)
+function waitFor<T>(look: () => Promise<T>): Promise<Exclude<T, undefined | false>> {
+  return until(look, patienceMs, pollMs)
 }

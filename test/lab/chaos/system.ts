@@ -1,9 +1,10 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
+import type { Status } from '../../../infra/servers/member.ts'
 import { nodeCommand } from '../../../infra/servers/process.ts'
+import { comesTrue } from '../../../infra/servers/until.ts'
 import { openingScript } from './bank.ts'
-import { type Coordinators, preparePlainReplicas, prepareServers, type Replica } from './coordinators.ts'
+import { type Coordinators, preparePlainReplicas, prepareServers } from './coordinators.ts'
 import { Database, type DatabaseKind } from './database.ts'
 import { Disk } from './disk.ts'
 import { type HostName, hostNames, type Network } from './hosts.ts'
@@ -41,18 +42,6 @@ export interface SystemOptions {
   readonly withSecondInstances: boolean
   readonly withAuditor: boolean
   readonly withSmallDisks: boolean
-}
-
-/** The status that a replica reports. */
-export interface ReplicaStatus {
-  readonly replica: string
-  readonly voters?: readonly string[]
-  readonly leader?: string
-  readonly role: string
-  readonly term: number
-  readonly unsettled: number
-  readonly underway: number
-  readonly hazardous: number
 }
 
 /** A whole system on three hosts: NATS servers, databases, replicas, participants with several instances, clients, an auditor. */
@@ -94,7 +83,7 @@ export class System implements AsyncDisposable {
     this.diskHindrance = parts.diskHindrance
     this.#coordinators = parts.coordinators
     this.nats = parts.coordinators.nats
-    this.replicas = parts.coordinators.replicas.map(({ program }) => program)
+    this.replicas = parts.coordinators.replicas
     const script = (name: string, at: HostName, file: string, settings: object, service: string = name): Supervised => {
       const servers = parts.coordinators.addressFor(service, at)
       return Supervised.of({
@@ -152,7 +141,7 @@ export class System implements AsyncDisposable {
       await startAll(coordinators.natsPrograms)
       await startAll(system.replicas)
       await system.waitForGroup()
-      system.#replicaIds = (await system.#statuses()).map(({ status }) => status?.replica)
+      system.#replicaIds = (await system.#statuses()).map(({ replica }) => replica)
       await startAll(system.participants)
       await startAll([...system.clients, ...system.auditors])
       return system
@@ -180,9 +169,8 @@ export class System implements AsyncDisposable {
 
   /** Describes each replica that is not a working voter of the whole group, with the store that it had at the start. */
   async groupProblems(): Promise<readonly string[]> {
-    return (await this.#statuses()).flatMap(({ program: { name }, status }, index) => {
-      if (status === undefined) return [`the replica of ${name} does not run`]
-      const { replica, leader, voters = [] } = status
+    return (await this.#statuses()).flatMap(({ name, replica, leader, voters = [] }, index) => {
+      if (replica === undefined) return [`the replica of ${name} does not run`]
       // No fault loses or copies a volume, so a server has no reason to join under a new id.
       if (replica !== (this.#replicaIds[index] ?? replica)) return [`${name} has replaced its store`]
       if (voters.length !== this.replicas.length) return [`${name} knows ${voters.length} voters`]
@@ -192,19 +180,20 @@ export class System implements AsyncDisposable {
 
   /** Waits until all replicas vote and know a leader. */
   async waitForGroup(): Promise<void> {
-    for (const endMs = performance.now() + groupTimeoutMs; ; await pause(groupPollMs)) {
-      const problems = await this.groupProblems()
-      if (problems.length === 0) return
-      if (performance.now() > endMs)
-        throw new Error(`The group is not complete: ${problems.join('; ')}. See the logs in ${this.folder}.`)
+    let problems: readonly string[] = []
+    const isComplete = async (): Promise<boolean> => {
+      problems = await this.groupProblems()
+      return problems.length === 0
     }
+    if (!(await comesTrue(isComplete, groupTimeoutMs, groupPollMs)))
+      throw new Error(`The group is not complete: ${problems.join('; ')}. See the logs in ${this.folder}.`)
   }
 
   /** The replica that considers itself leader, with its term. */
-  async leader(): Promise<{ readonly program: Supervised; readonly status: ReplicaStatus } | undefined> {
-    return (await this.#statuses())
-      .flatMap(({ program, status }) => (status?.role === 'leader' ? [{ program, status }] : []))
-      .toSorted((a, b) => b.status.term - a.status.term)[0]
+  async leader(): Promise<{ readonly program: Supervised; readonly status: Status } | undefined> {
+    const status = await this.#coordinators.cluster.leader(statusTimeoutMs)
+    const program = this.replicas.find(({ name }) => name === status?.member.name)
+    return status && program && { program, status }
   }
 
   /** Ends everything at once; what lies on its disks is removed, unless it is to be kept. */
@@ -223,13 +212,9 @@ export class System implements AsyncDisposable {
     rmSync(this.folder, { recursive: true, force: true })
   }
 
-  #statuses(): Promise<readonly { readonly program: Supervised; readonly status: ReplicaStatus | undefined }[]> {
-    return Promise.all(
-      this.#coordinators.replicas.map(async (replica) => ({
-        program: replica.program,
-        status: await statusOf(replica),
-      })),
-    )
+  #statuses(): Promise<readonly (Partial<Status> & { readonly name: string })[]> {
+    const { members } = this.#coordinators.cluster
+    return Promise.all(members.map(async (each) => ({ ...(await each.status(statusTimeoutMs)), name: each.name })))
   }
 }
 
@@ -257,14 +242,4 @@ function mountDisks(wanted: boolean): {
     disks.set(name, disk)
   }
   return { disks, diskHindrance: undefined }
-}
-
-async function statusOf({ program, healthUrl }: Replica): Promise<ReplicaStatus | undefined> {
-  if (!program.serves) return undefined
-  try {
-    const answer = await fetch(`${healthUrl}/status`, { signal: AbortSignal.timeout(statusTimeoutMs) })
-    return (await answer.json()) as ReplicaStatus
-  } catch {
-    return undefined
-  }
 }

@@ -45,7 +45,11 @@ export async function runLockTest(options: {
   const coordinators = await startCoordinators(resources, folder.path, options.isPlainNats ?? false)
   const urls = await Promise.all(['north', 'south'].map((name) => makeDatabase(server, name)))
   for (const [index, name] of ['north', 'south'].entries()) {
-    const environment = { NAME: name, DATABASE_URL: urls[index] ?? '', NATS_URL: await coordinators.addressFor(name) }
+    const environment = {
+      NAME: name,
+      DATABASE_URL: urls[index] ?? '',
+      NATS_URL: await coordinators.cluster.addressFor(name),
+    }
     const store = new Process({
       name,
       command: nodeCommand('test/lab/locks/set-store.ts'),
@@ -55,7 +59,7 @@ export async function runLockTest(options: {
     resources.defer(async () => void (await store.terminate()))
     await store.start()
   }
-  const access = { VERDICT_NATS_URL: await coordinators.addressFor('writer') }
+  const access = { VERDICT_NATS_URL: await coordinators.cluster.addressFor('writer') }
   const writers = new Writers([options.guarded ? 'guarded' : 'trusting', urls], access)
   resources.defer(() => writers.stop())
   const [frozen, killed] = await writers.strike(options)

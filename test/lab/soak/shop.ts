@@ -37,7 +37,7 @@ export class Shop implements AsyncDisposable {
     await client.connect()
     stack.defer(() => client.end())
     const start = async (name: string, program: string, own: Readonly<Record<string, string>>): Promise<Process> => {
-      const environment = { ...own, NATS_URL: await coordinators.addressFor(name) }
+      const environment = { ...own, NATS_URL: await coordinators.cluster.addressFor(name) }
       const service = new Process({ name, command: nodeCommand(program), environment, logFolder: folder })
       stack.defer(async () => void (await service.terminate()))
       await service.start()
@@ -50,7 +50,7 @@ export class Shop implements AsyncDisposable {
       start('bank-b', 'test/lab/soak/lmdb-bank.ts', { DATA_FOLDER: accounts }),
     ])
     const load = await Generator.start(join(root, 'test/lab/soak/load.ts'), {
-      NATS_URL: await coordinators.addressFor('soak'),
+      NATS_URL: await coordinators.cluster.addressFor('soak'),
     })
     stack.defer(() => load.stop())
     const servers = [...coordinators.pids].map(([name, pid]) => ({ name, pid }))
@@ -59,8 +59,8 @@ export class Shop implements AsyncDisposable {
       ...processes.map(
         ({ name, pid = 0 }): Meter => ({ name: `${name}: memory`, unit: 'bytes', read: () => memoryOf(pid) }),
       ),
-      ...[...coordinators.stores].map(([name, store]) =>
-        fileMeter(`${name}: file of log and records`, join(store, 'data.mdb')),
+      ...coordinators.cluster.members.map(({ name, store }) =>
+        fileMeter(`coordinator-${name}: file of log and records`, join(store, 'data.mdb')),
       ),
       fileMeter('bank-b: file of the store', join(accounts, 'data.mdb')),
       rowMeter(accounts),

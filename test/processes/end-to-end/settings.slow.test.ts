@@ -4,7 +4,7 @@ import { connect, SettingChanged, SettingInDoubt, type Verdict } from '@verdict/
 import { linearize, type ObservedOperation, type SequentialObject } from '@verdict/testing'
 import { expect, test, vi } from 'vitest'
 import { until } from '../../../infra/servers/until.ts'
-import { Machines } from '../members/machines.ts'
+import { OperatedCluster } from '../members/operated-cluster.ts'
 
 /** An operation on a setting. `expect` is the expected revision, or 0 if the setting must have no value. */
 type Input = { readonly kind: 'get' } | { readonly kind: 'set'; readonly value: string; readonly expect?: number }
@@ -91,7 +91,7 @@ async function lockRepeatedly(verdict: Verdict, holds: Hold[], isStopped: () => 
 }
 
 test('a setting is linearizable and a lock has one holder at a time, while leaders are killed and frozen', async () => {
-  await using site = await Machines.begin('n1', 'n2', 'n3')
+  await using site = await OperatedCluster.begin(['n1', 'n2', 'n3'])
   const clients = await Promise.all([1, 2, 3, 4].map(() => connect({ owner: 'desk', ...site.place })))
   let isStopped = false
   const holds: Hold[] = []
@@ -115,9 +115,9 @@ test('a setting is linearizable and a lock has one holder at a time, while leade
     if (fault === 'frozen')
       await site.freeze(leader, 2_000) // it resumes after the next leader is elected, with old requests still in its queue
     else {
-      await site.kill(leader)
+      await site.member(leader).kill()
       await pause(700)
-      await site.start(leader)
+      await site.startReplica(leader)
     }
   }
   await waitForProgress()

@@ -8,7 +8,7 @@ import { expect, test, vi } from 'vitest'
 import { documentedFields, fieldsIn } from '../../../packages/cli/test/reference.ts'
 import { verdict } from '../../../packages/cli/test/replica/replica.ts'
 import { Load } from './load.ts'
-import { Machines } from './machines.ts'
+import { OperatedCluster } from './operated-cluster.ts'
 
 const patience = { timeout: 60_000, interval: 200 }
 const timeout = 180_000 // the processes share the machine, and participants inquire only periodically
@@ -19,7 +19,7 @@ async function more(load: Load): Promise<void> {
 }
 
 /** Starts a restored replica in this process, with a shorter wait for the participants' reports. */
-async function run(site: Machines, { manifest, dataFolder }: RestoredReplica): Promise<AsyncDisposable> {
+async function run(site: OperatedCluster, { manifest, dataFolder }: RestoredReplica): Promise<AsyncDisposable> {
   const identity = await identifyLmdbStore(dataFolder)
   if (identity === undefined) throw new Error(`${dataFolder} has no store.`)
   const bus = await connectNats({ servers: site.nats.url, name: 'restored' })
@@ -48,7 +48,7 @@ test.each([
   'a group goes on from %s, and all that it had begun is committed everywhere or nowhere',
   { timeout },
   async (_, consensus, isSaved) => {
-    await using site = await Machines.beginOn(consensus, 'n1', 'n2', 'n3')
+    await using site = await OperatedCluster.begin(['n1', 'n2', 'n3'], consensus)
     await using load = await Load.start(site.place)
     await more(load)
     const backup = join(site.folder, 'backup')
@@ -62,7 +62,7 @@ test.each([
     }
     const again = ['restore', 'n1', '--from', join(site.folder, 'n3'), '--folder', join(site.folder, 'early'), '--yes']
     expect(await verdict('group', ...again)).toMatchObject({ code: 1, err: expect.stringContaining('is in use') })
-    await Promise.all(['n1', 'n2', 'n3'].map((name) => site.kill(name)))
+    await Promise.all(['n1', 'n2', 'n3'].map((name) => site.member(name).kill()))
     const late = [
       'save',
       '--to',

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { ended, Guard, startOptions } from '../../../infra/servers/process.ts'
 import { Load } from './load.ts'
-import { Machines } from './machines.ts'
+import { OperatedCluster } from './operated-cluster.ts'
 
 const patience = { timeout: 60_000, interval: 20 }
 const timeout = 180_000 // processes beside others
@@ -13,7 +13,7 @@ const cli = join(import.meta.dirname, '..', '..', '..', 'packages/cli/src/main.t
 test('a save that hangs, and is killed, lets no store grow by more than it copies, and leaves nothing there', {
   timeout,
 }, async () => {
-  await using site = await Machines.begin('n1')
+  await using site = await OperatedCluster.begin(['n1'])
   await using load = await Load.start(site.place, 0)
   const folder = join(site.folder, 'n1')
   const bytesOf = (store: string): number => statSync(join(store, 'data.mdb')).size

@@ -5,7 +5,7 @@ import { expect, test, vi } from 'vitest'
 import { verdict } from '../../../packages/cli/test/replica/replica.ts'
 import { documentedCommands } from '../end-to-end/documented-commands.ts'
 import { Load } from './load.ts'
-import { Machines } from './machines.ts'
+import { OperatedCluster } from './operated-cluster.ts'
 
 const patience = { timeout: 20_000, interval: 100 }
 const timeout = 120_000 // it starts up to five processes, beside others
@@ -17,19 +17,19 @@ async function goesOn(load: Load): Promise<void> {
 }
 
 test('a lost disk is replaced under load, and no transaction fails for it', { timeout }, async () => {
-  await using site = await Machines.begin('n1', 'n2', 'n3')
+  await using site = await OperatedCluster.begin(['n1', 'n2', 'n3'])
   await using load = await Load.start(site.place)
   await goesOn(load)
   await site.lose('n2')
   // As docs/operate/own-nats.md has it, with this test as the supervisor.
   for (const [program, ...words] of documentedCommands('replace')) {
-    if (program === 'systemctl') await site.start('n2')
+    if (program === 'systemctl') await site.startReplica('n2')
     else await site.command(...words.map((word) => word.replace('/var/lib/verdict', site.folder)))
   }
   const { replicas } = await site.command<GroupStatus>('status')
   const joined = replicas.map(({ replica }) => replica).find((id) => /^n2-[2-7][a-z2-7]{6}$/.test(id))
   // It counts: with another one away it is needed for each decision.
-  await site.kill('n1')
+  await site.member('n1').kill()
   await goesOn(load)
   expect(load.failures).toEqual([])
   await load.stop()
@@ -45,7 +45,7 @@ test('a lost disk is replaced under load, and no transaction fails for it', { ti
 test('a group grows from one replica to three and five and shrinks to three under load, and transfers leadership on request', {
   timeout,
 }, async () => {
-  await using site = await Machines.begin('n1')
+  await using site = await OperatedCluster.begin(['n1'])
   await using load = await Load.start(site.place)
   const joined: string[] = []
   for (const name of ['n2', 'n3', 'n4', 'n5']) {
@@ -65,11 +65,11 @@ test('a group grows from one replica to three and five and shrinks to three unde
 })
 
 test('a group on Paxos keeps deciding after its leader dies, and refuses membership changes', { timeout }, async () => {
-  await using site = await Machines.beginOn('paxos', 'n1', 'n2', 'n3')
+  await using site = await OperatedCluster.begin(['n1', 'n2', 'n3'], 'paxos')
   await using load = await Load.start(site.place)
   await goesOn(load)
   const { leader } = await site.command<GroupStatus>('status')
-  await site.kill(leader ?? '')
+  await site.member(leader ?? '').kill()
   await goesOn(load)
   expect(load.failures).toEqual([])
   await load.stop()

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
+import type { Cluster } from '../../../infra/servers/cluster.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { until } from '../../../infra/servers/until.ts'
-import type { Fleet } from './servers.ts'
 
 const banks = ['north', 'south'] as const
 const kinds = ['http', 'operation', 'one-shot'] as const
@@ -30,7 +30,7 @@ interface Result {
 
 /** Two services on PostgreSQL, and one caller for each kind of transaction, which moves cents from one to the other. */
 export class Banks implements AsyncDisposable {
-  readonly #fleet: Fleet
+  readonly #cluster: Cluster
   readonly #database: PostgresServer
   readonly #results: Result[] = []
   #services: readonly Process[] = []
@@ -39,14 +39,14 @@ export class Banks implements AsyncDisposable {
   #isLoaded = true
   #begun = 0
 
-  private constructor(fleet: Fleet, database: PostgresServer) {
-    this.#fleet = fleet
+  private constructor(cluster: Cluster, database: PostgresServer) {
+    this.#cluster = cluster
     this.#database = database
   }
 
   /** Creates the databases. The services start with `deploy`. */
-  static async create(fleet: Fleet): Promise<Banks> {
-    const made = new Banks(fleet, await startPostgres())
+  static async create(cluster: Cluster): Promise<Banks> {
+    const made = new Banks(cluster, await startPostgres())
     for (const bank of banks) {
       await query(made.#database, `create database ${bank}`)
       await query(made.#databaseOf(bank), schema)
@@ -73,7 +73,7 @@ export class Banks implements AsyncDisposable {
       this.#results.filter((each) => each.kind === kind && each.code === 'committed' && Number(each.transfer) > begun)
         .length >= 2
     await until(() => kinds.every(hasCommitted), 60_000).catch((cause: unknown) => {
-      throw new Error(`Commits have stopped: ${JSON.stringify(this.#results.slice(-6))}\n${this.#fleet.logs}`, {
+      throw new Error(`Commits have stopped: ${JSON.stringify(this.#results.slice(-6))}\n${this.#cluster.logs}`, {
         cause,
       })
     })
@@ -123,8 +123,8 @@ export class Banks implements AsyncDisposable {
     const service = new Process({
       name: bank,
       command: nodeCommand('test/processes/server/fleet-bank.ts'),
-      environment: { ...own, VERDICT_NATS_URL: await this.#fleet.token(bank) },
-      logFolder: this.#fleet.folder,
+      environment: { ...own, VERDICT_NATS_URL: await this.#cluster.addressFor(bank) },
+      logFolder: this.#cluster.folder,
     })
     this.#services = [...this.#services, service]
     await service.start()

@@ -1,9 +1,10 @@
 import { type Bus, connectNats } from '@verdict/runtime'
 import { connectFollowing, eachAddressOf } from '@verdict/runtime/internal'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
+import type { Member } from '../../../infra/servers/member.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { verdict } from '../../../infra/servers/verdict.ts'
-import { Fleet, type Machine } from './servers.ts'
 
 // The bus of a service against three real servers on loopback. test/hosts breaks the links between them.
 
@@ -11,26 +12,25 @@ const stack = new AsyncDisposableStack()
 afterAll(() => stack.disposeAsync())
 
 describe.skipIf(whyNoNatsServer() !== undefined)('a process with a token of three servers', () => {
-  let fleet: Fleet
+  let cluster: Cluster
   let servers: string
   let operator: string
 
   beforeAll(async () => {
-    fleet = stack.use(await Fleet.create('a', 'b', 'c'))
+    cluster = stack.use(await Cluster.create(['a', 'b', 'c']))
     ;[servers, operator] = await Promise.all([
-      fleet.token('stock'),
-      fleet.token('ada', '--role', 'operator'),
-      fleet.start(),
+      cluster.addressFor('stock'),
+      cluster.addressFor('ada', '--role', 'operator'),
+      cluster.start(),
     ])
   })
 
-  async function leader(): Promise<Machine | undefined> {
-    const statuses = await Promise.all(fleet.servers.map((server) => server.status()))
-    return fleet.servers[statuses.findIndex(({ replica, leader }) => replica !== undefined && replica === leader)]
+  async function leader(): Promise<Member | undefined> {
+    return (await cluster.leader())?.member
   }
 
-  const follower = async (): Promise<Machine> =>
-    (await leader())?.name === 'a' ? fleet.server('b') : fleet.server('a')
+  const follower = async (): Promise<Member> =>
+    (await leader())?.name === 'a' ? cluster.member('b') : cluster.member('a')
 
   const arrivesAtLeader = (bus: Bus): Promise<void> =>
     expect.poll(async () => bus.reach?.()?.server === ((await leader())?.name ?? 'no leader')).toBe(true)
@@ -68,7 +68,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a process with a token of thre
 
   test('can connect to each address alone', async () => {
     const addresses = eachAddressOf({ servers })
-    expect(addresses.map(({ address }) => address)).toEqual(fleet.servers.map(({ port }) => `127.0.0.1:${port}`))
+    expect(addresses.map(({ address }) => address)).toEqual(cluster.members.map(({ port }) => `127.0.0.1:${port}`))
     await using bus = await connectNats({ ...addresses[2]?.access, name: 'stock' })
     expect(bus.address).toBe(`verdict://${addresses[2]?.address}`)
   })
@@ -76,7 +76,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a process with a token of thre
   test('leaves a leader that hangs, and reports that it cannot reach it', async () => {
     const bus = await connect()
     await arrivesAtLeader(bus)
-    const hanging = fleet.server(bus.reach?.()?.server ?? '')
+    const hanging = cluster.member(bus.reach?.()?.server ?? '')
     hanging.freeze()
     onTestFinished(() => hanging.thaw())
     await expect
@@ -84,11 +84,11 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a process with a token of thre
       .toEqual({
         server: expect.not.stringMatching(`^${hanging.name}$`),
         hearsLeader: true,
-        reached: fleet.servers.flatMap(({ name }) => (name === hanging.name ? [] : name)),
+        reached: cluster.members.flatMap(({ name }) => (name === hanging.name ? [] : name)),
         unreachable: [`127.0.0.1:${hanging.port}`],
       })
     // Only client connections (`cid`) count, because the handshake of a route (`rid`) to the hanging server times out.
-    for (const server of fleet.servers)
+    for (const server of cluster.members)
       if (server !== hanging) expect(server.said(/cid:\d+ - TLS handshake/)).toBeUndefined()
   })
 })

@@ -3,8 +3,8 @@ import { parseId } from '@verdict/protocol'
 import { connect, defineParticipant, type Resource } from 'verdict'
 import { type MemoryResource, memoryDatabase, memoryResource } from 'verdict/testing'
 import { expect } from 'vitest'
+import type { Cluster } from '../../../infra/servers/cluster.ts'
 import { until } from '../../../infra/servers/until.ts'
-import type { Fleet } from './servers.ts'
 
 const pauseMs = 500
 
@@ -25,9 +25,9 @@ export class Ledgers implements AsyncDisposable {
   #epoch = 0
   #urls: readonly [north: string, south: string] = ['', '']
 
-  static async start(fleet: Fleet): Promise<Ledgers> {
+  static async start(cluster: Cluster): Promise<Ledgers> {
     const ledgers = new Ledgers()
-    await ledgers.serve(...(await Promise.all([fleet.token('north'), fleet.token('south')])))
+    await ledgers.serve(...(await Promise.all([cluster.addressFor('north'), cluster.addressFor('south')])))
     return ledgers
   }
 

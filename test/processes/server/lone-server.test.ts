@@ -1,20 +1,20 @@
 import { connect, defineParticipant } from 'verdict'
 import { memoryResource } from 'verdict/testing'
 import { expect, test } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { until } from '../../../infra/servers/until.ts'
-import { Fleet } from './servers.ts'
 
 test.skipIf(whyNoNatsServer() !== undefined)(
   'one server forms a group, keeps its decisions after kill -9, and ends together with its NATS',
   async () => {
-    await using fleet = await Fleet.create('a')
-    const server = fleet.server('a')
-    await fleet.start()
+    await using cluster = await Cluster.create(['a'])
+    const server = cluster.member('a')
+    await cluster.start()
     const { group } = await server.status()
     const resources = { north: memoryResource({ cents: 0 }), south: memoryResource({ cents: 0 }) }
     await using stack = new AsyncDisposableStack()
-    const [north, south] = await Promise.all([fleet.token('north'), fleet.token('south')])
+    const [north, south] = await Promise.all([cluster.addressFor('north'), cluster.addressFor('south')])
     const define = (name: keyof typeof resources) =>
       defineParticipant({
         name,
@@ -31,7 +31,7 @@ test.skipIf(whyNoNatsServer() !== undefined)(
     await transfer(first)
 
     await server.kill() // returns when the port of NATS is closed
-    await fleet.start()
+    await cluster.start()
 
     expect(await server.status()).toMatchObject({ group })
     const second = client.newId()

@@ -2,11 +2,11 @@ import { execFileSync, spawn } from 'node:child_process'
 import { cpSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
 import { startBroker, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { checkOutSources, hasCommit } from '../../compatibility/data/released-sources.ts'
 import { Ledgers } from './ledgers.ts'
-import { Fleet } from './servers.ts'
 
 /** The commit of 0.4.0. */
 const release = 'd049d837'
@@ -14,17 +14,17 @@ const release = 'd049d837'
 test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(release))(
   'the replicas of 0.4.0 move to verdict server on their folders, and keep their decisions',
   async () => {
-    await using fleet = await Fleet.create('n1', 'n2', 'n3')
+    await using cluster = await Cluster.create(['n1', 'n2', 'n3'])
     await using nats = await startBroker('nats-server')
     await using stack = new AsyncDisposableStack()
-    const [sources, made] = [join(fleet.folder, 'release'), join(fleet.folder, 'made')]
+    const [sources, made] = [join(cluster.folder, 'release'), join(cluster.folder, 'made')]
     mkdirSync(sources)
     checkOutSources(release, sources)
     const earlier = [...startOptions, join(sources, 'packages', 'cli', 'src', 'main.ts')]
     const environment = cleanEnvironment({ NODE_COMPILE_CACHE: join(sources, 'compiled'), VERDICT_NATS_URL: nats.url })
     const init = ['group', 'init', '--name', 'main', '--replicas', 'n1,n2,n3', '--folder', made]
     execFileSync(process.execPath, [...earlier, ...init], { env: environment })
-    const replicas = fleet.servers.map(({ name, data }) => {
+    const replicas = cluster.members.map(({ name, data }) => {
       for (const entry of [name, 'manifest.json']) cpSync(join(made, entry), join(data, entry), { recursive: true })
       const own = { VERDICT_GROUP_FILE: join(data, 'manifest.json'), VERDICT_DATA_FOLDER: join(data, name) }
       const child = spawn(process.execPath, [...earlier, 'replica'], {
@@ -50,12 +50,12 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(release))(
 
     for (const replica of replicas) replica.kill('SIGTERM')
     await Promise.all(replicas.map(ended))
-    await fleet.start()
-    await ledgers.serve(...(await Promise.all([fleet.token('north'), fleet.token('south')])))
+    await cluster.start()
+    await ledgers.serve(...(await Promise.all([cluster.addressFor('north'), cluster.addressFor('south')])))
 
     await ledgers.expectTransfers(2)
     await ledgers.transfer()
     await ledgers.expectTransfers(3)
-    expect(await fleet.server('n1').status()).toMatchObject({ group, voters: ['n1', 'n2', 'n3'] })
+    expect(await cluster.member('n1').status()).toMatchObject({ group, voters: ['n1', 'n2', 'n3'] })
   },
 )

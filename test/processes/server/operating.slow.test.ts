@@ -6,14 +6,15 @@ import { defineParticipant, operation } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
+import { Cluster } from '../../../infra/servers/cluster.ts'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
+import type { Member } from '../../../infra/servers/member.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
 import { cleanEnvironment, Guard, lineOf } from '../../../infra/servers/process.ts'
 import { verdictArguments } from '../../../infra/servers/verdict.ts'
 import { logIn } from '../../../packages/cli/test/console-login.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
-import { Fleet, type Machine } from './servers.ts'
 
 // What an operator does with one server: commands, the console and backups.
 
@@ -24,8 +25,8 @@ afterAll(() => stack.disposeAsync())
 const credential = /eyJ[\w-]{20}|[\da-f]{64}/i
 
 describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
-  let fleet: Fleet
-  let server: Machine
+  let cluster: Cluster
+  let server: Member
   let database: string
   let backups: string
   /** The variables of a person with a token, and of a shell on the server's machine. */
@@ -48,13 +49,13 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
     })
 
   beforeAll(async () => {
-    fleet = stack.use(await Fleet.create('a'))
-    server = fleet.server('a')
-    backups = join(fleet.folder, 'backups')
-    server.start({ args: ['--backups', join(fleet.folder, 'first-backups')] })
+    cluster = stack.use(await Cluster.create(['a']))
+    server = cluster.member('a')
+    backups = join(cluster.folder, 'backups')
+    server.start({ args: ['--backups', join(cluster.folder, 'first-backups')] })
     database = stack.use(await startPostgres()).url
     await server.ready()
-    logins.machine = { VERDICT_SECRET: fleet.secret, VERDICT_PEERS: `a=127.0.0.1:${server.port}` }
+    logins.machine = { VERDICT_SECRET: cluster.secret, VERDICT_PEERS: `a=127.0.0.1:${server.port}` }
     logins.token = { VERDICT_NATS_URL: await tokenOf('ada', '--role', 'operator') }
     const serving = await service('orders').serve({ servers: await tokenOf('orders') })
     stack.defer(() => serving.stop())
@@ -88,7 +89,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
 
     // The PostgreSQL from npm has no client programs.
     test.skipIf(!existsSync(join(postgresPrograms(), 'pg_dump')))('verdict backup works', async () => {
-      const to = join(fleet.folder, `backup-${login}`)
+      const to = join(cluster.folder, `backup-${login}`)
       const store = ['--data-folder', join(server.data, 'a'), '--group-file', join(server.data, 'manifest.json')]
       const PATH = `${postgresPrograms()}:${process.env['PATH']}`
       const environment = { ...logins[login], PATH, ORDERS: database, VERDICT_DATA: server.data }
@@ -100,7 +101,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
     test('the console shows the services, and no token', async () => {
       const child = spawn(
         process.execPath,
-        [...verdictArguments, 'console', '--port', String((await fleet.machine('console')).port)],
+        [...verdictArguments, 'console', '--port', String((await cluster.createMember('console')).port)],
         {
           env: cleanEnvironment(logins[login]),
           stdio: ['ignore', 'pipe', 'inherit'],
@@ -158,7 +159,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
   })
 
   test('reports a backup that fails, keeps accepting changes, and recovers without a restart', async () => {
-    const blocked = join(fleet.folder, 'blocked')
+    const blocked = join(cluster.folder, 'blocked')
     writeFileSync(blocked, '')
     await server.stop()
     server.start({ args: ['--backups', blocked, '--backup-every', '0.05'] })
@@ -190,7 +191,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
             ...execFileSync('ps', ['-eww', '-o', 'args'])
               .toString()
               .split('\n')
-              .filter((line) => line.includes(fleet.folder) || line.includes('verdict-nats-')),
+              .filter((line) => line.includes(cluster.folder) || line.includes('verdict-nats-')),
           )
           return outdated.filter((name) => existsSync(join(backups, name)))
         },
@@ -228,14 +229,14 @@ describe.skipIf(whyNoNatsServer() !== undefined)('--server-login', () => {
   const permissions = (...args: string[]) => verdictUnder({}, 'group', 'permissions', '--server-login', ...args)
 
   test('lets servers found and join a group at a NATS that was configured before', async () => {
-    await using fleet = await Fleet.create('a', 'b', 'c')
+    await using cluster = await Cluster.create(['a', 'b', 'c'])
     const { out } = await permissions('--operators', 'ops')
     await using nats = await startConfiguredNats(
       `NATS_PASSWORD_MAIN_SERVER: "first"\nNATS_PASSWORD_OPS: "second"\n${out}`,
     )
     const url = (login: string) => `nats://${login}@127.0.0.1:${nats.port}`
-    await fleet.start({ environment: { VERDICT_OWN_NATS: url('main-server:first') } })
-    expect(fleet.logs).not.toMatch(/does not let|started nats-server|:first/)
+    await cluster.start({ environment: { VERDICT_OWN_NATS: url('main-server:first') } })
+    expect(cluster.logs).not.toMatch(/does not let|started nats-server|:first/)
     const set = await verdictUnder(
       { VERDICT_NATS_URL: url('ops:second') },
       'setting',

@@ -7,6 +7,7 @@ import { systemRandom } from '@verdict/runtime'
 import { memoryResource } from '@verdict/testing'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, assert, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
 import { pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { verdict } from '../../../infra/servers/verdict.ts'
@@ -16,7 +17,6 @@ import { processTerminal } from '../../../packages/cli/src/terminal/terminal.ts'
 import { makeNote } from '../../../packages/participant/test/make-note.ts'
 import { readSecrets } from '../../../packages/server/src/server/access/secret.ts'
 import { makeToken } from '../../../packages/server/src/server/access/tokens.ts'
-import { Fleet } from './servers.ts'
 
 interface Server extends AsyncDisposable {
   readonly url: string
@@ -66,18 +66,18 @@ export function describeRecover<S extends Server>(
   promoteCopy: (server: S) => Promise<S>,
 ): void {
   const stack = new AsyncDisposableStack()
-  let fleet: Fleet
+  let cluster: Cluster
   let server: S
   afterAll(() => stack.disposeAsync())
   beforeAll(async () => {
-    fleet = stack.use(await Fleet.create('a'))
-    await fleet.start()
+    cluster = stack.use(await Cluster.create(['a']))
+    await cluster.start()
     server = stack.use(await start())
   })
 
   function token(name: string): string {
     const role = name === 'alice' ? 'operator' : 'service'
-    return makeToken(readSecrets(fleet.secret), [`127.0.0.1:${fleet.server('a').port}`], { name, role }, Date.now())
+    return makeToken(readSecrets(cluster.secret), [`127.0.0.1:${cluster.member('a').port}`], { name, role }, Date.now())
   }
 
   /** Runs a command in this process, and returns its exit code followed by its output. */

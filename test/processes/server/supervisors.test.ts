@@ -5,9 +5,10 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
+import type { Member } from '../../../infra/servers/member.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { until } from '../../../infra/servers/until.ts'
-import { Fleet, type Machine } from './servers.ts'
 
 const patienceMs = 60_000
 
@@ -38,7 +39,7 @@ function treeOf(pid: number, parents = readParents()): readonly number[] {
 }
 
 /** All processes of a server, which is what its cgroup contains. */
-function processesOf({ pid = Number.NaN, natsPid = Number.NaN }: Machine): readonly number[] {
+function processesOf({ pid = Number.NaN, natsPid = Number.NaN }: Member): readonly number[] {
   const parents = readParents()
   const guard = parents.get(natsPid) ?? Number.NaN
   expect(describeProcess(guard, 'args')).toContain('$FOLDER')
@@ -56,19 +57,20 @@ async function probe(port: number, how: 'end' | 'resetAndDestroy'): Promise<stri
 }
 
 describe.skipIf(whyNoNatsServer() !== undefined)('a server under a supervisor', () => {
-  let fleet: Fleet
-  let server: Machine
+  let cluster: Cluster
+  let server: Member
   let temporary: string
 
   beforeAll(async () => {
-    fleet = await Fleet.create('a')
-    server = fleet.server('a')
-    temporary = join(fleet.folder, 'temporary')
+    cluster = await Cluster.create(['a'])
+    server = cluster.member('a')
+    temporary = join(cluster.folder, 'temporary')
     mkdirSync(temporary)
   })
-  afterAll(() => fleet[Symbol.asyncDispose]())
+  afterAll(() => cluster[Symbol.asyncDispose]())
 
-  const start = (): Promise<void> => fleet.start({ args: ['--log-level', 'debug'], environment: { TMPDIR: temporary } })
+  const start = (): Promise<void> =>
+    cluster.start({ args: ['--log-level', 'debug'], environment: { TMPDIR: temporary } })
   const folders = (): string[] => readdirSync(temporary).filter((name) => name.startsWith('verdict-nats-'))
 
   async function expectCleanStop(): Promise<void> {

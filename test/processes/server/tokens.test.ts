@@ -7,6 +7,7 @@ import { connectNats, type NatsStatus } from '@verdict/runtime'
 import { matchesSubject } from '@verdict/runtime/internal'
 import { createLog } from '@verdict/telemetry'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { Cluster } from '../../../infra/servers/cluster.ts'
 import { natsProgram, startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import recorded from '../../../packages/cli/test/recorded-tokens.json' with { type: 'json' }
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
@@ -16,7 +17,6 @@ import { readSecrets } from '../../../packages/server/src/server/access/secret.t
 import { type Holder, makeToken } from '../../../packages/server/src/server/access/tokens.ts'
 import { startNatsServer } from '../../../packages/server/src/server/nats-server.ts'
 import { addressOf, type Peer } from '../../../packages/server/src/server/peers.ts'
-import { Fleet } from './servers.ts'
 
 // What the `nats-server` of a server accepts. No replica runs here.
 
@@ -27,7 +27,7 @@ const next = `verdict-secret-2-0-${'ab'.repeat(32)}`
 const foreign = `verdict-secret-3-0-${'cd'.repeat(32)}`
 const stack = new AsyncDisposableStack()
 const revoked = join(stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-tokens-'))).path, 'revoked')
-const fleet = stack.use(new Fleet())
+const cluster = stack.use(new Cluster())
 const lines: string[] = []
 const log = createLog({ name: 'test', level: 'info', destination: { write: (line) => void lines.push(line) } })
 let lone: Peer
@@ -35,7 +35,7 @@ let lone: Peer
 afterAll(() => stack.disposeAsync())
 
 async function peer(name: string): Promise<Peer> {
-  return { name, host: '127.0.0.1', port: (await fleet.machine(name)).port }
+  return { name, host: '127.0.0.1', port: (await cluster.createMember(name)).port }
 }
 
 async function start(secret: string, self: Peer, peers: readonly Peer[], file?: string) {

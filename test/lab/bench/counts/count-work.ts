@@ -73,7 +73,7 @@ export async function countWork(
   async function countInOneTerm(meter: Meter): Promise<Pass> {
     for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
       const leader = await system.leader()
-      const pass = await count(meter, leader?.name)
+      const pass = await count(meter, leader?.member.process.name)
       if (name === 'floor' || (leader !== undefined && leader.term === (await system.leader())?.term)) return pass
     }
     throw new Error(`The leader changed in each of ${maxAttempts} attempts to count. Try again on a quieter machine.`)

@@ -1,42 +1,36 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rmSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { AddedReplica } from '@verdict/cli'
 import { systemRandom } from '@verdict/runtime'
 import { expect } from 'vitest'
+import { Cluster, type ClusterOptions } from '../../../infra/servers/cluster.ts'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
-import type { Process } from '../../../infra/servers/process.ts'
-import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../../packages/cli/src/requests/connection.ts'
+
+type Consensus = ClusterOptions['consensus']
 
 /** Commands that send no request. */
 const offline: readonly (string | undefined)[] = ['init', 'save', 'restore']
 
-/** The machines of a group, as folders: each replica is a process on the store under its name. */
-export class Machines implements AsyncDisposable {
-  readonly folder: string = mkdtempSync(join(tmpdir(), 'verdict-members-'))
+/** Plain replicas on a NATS server of their own, with the commands by which an operator changes the group. */
+export class OperatedCluster extends Cluster {
   readonly nats: NatsServer
   /** Each test has services of the same names. */
   readonly namespace: string = `members-${randomBytes(4).toString('hex')}`
-  readonly #replicas = new Map<string, Process>()
 
-  static begin(...names: string[]): Promise<Machines> {
-    return Machines.beginOn('raft', ...names)
-  }
-
-  /** Makes and starts a group that agrees by this algorithm. */
-  static async beginOn(consensus: 'raft' | 'paxos', ...names: string[]): Promise<Machines> {
-    const site = new Machines(await startNats())
-    const group = ['--name', 'main', '--replicas', names.join(','), '--folder', site.folder]
-    await site.command('group', 'init', ...group, '--consensus', consensus)
-    await Promise.all(names.map((name) => site.start(name)))
+  /** Creates and starts a group. */
+  static async begin(names: readonly string[], consensus: Consensus = 'raft'): Promise<OperatedCluster> {
+    const site = new OperatedCluster(await startNats(), consensus)
+    site.members = await Promise.all(names.map((name) => site.createMember(name)))
+    await site.prepare()
+    await Promise.all(names.map((name) => site.startReplica(name)))
     return site
   }
 
-  private constructor(nats: NatsServer) {
+  private constructor(nats: NatsServer, consensus: Consensus) {
+    super({ natsUrl: nats.url, consensus })
     this.nats = nats
   }
 
@@ -64,45 +58,35 @@ export class Machines implements AsyncDisposable {
   }
 
   /** Starts the replica of a name on the store that lies under it, as a supervisor would. */
-  async start(name: string): Promise<void> {
-    const replica = replicaInGroup(this.folder, name, {
-      VERDICT_NAMESPACE: this.namespace,
-      VERDICT_NATS_URL: this.nats.url,
-    })
-    this.#replicas.set(name, replica)
-    await replica.start()
+  async startReplica(name: string): Promise<void> {
+    await this.member(name)
+      .start({ environment: { VERDICT_NAMESPACE: this.namespace } })
+      .ready()
   }
 
   /** Adds a replica, and starts it. */
   async add(name: string): Promise<string> {
     const { replica } = await this.command<AddedReplica>('group', 'add', name, '--folder', this.folder)
-    await this.start(name)
+    this.members = [...this.members, await this.createMember(name)]
+    await this.startReplica(name)
     return replica
-  }
-
-  /** Ends a replica without a warning. */
-  async kill(name: string): Promise<void> {
-    await this.#replicas.get(name)?.kill()
   }
 
   /** A replica stands still for so long, and goes on as if nothing had happened. */
   async freeze(name: string, forMs: number): Promise<void> {
-    const pid = this.#replicas.get(name)?.pid
-    if (pid === undefined) return
-    process.kill(pid, 'SIGSTOP')
+    this.member(name).freeze()
     await pause(forMs)
-    process.kill(pid, 'SIGCONT')
+    this.member(name).thaw()
   }
 
   /** Ends a replica without a warning, and its disk is gone. */
   async lose(name: string): Promise<void> {
-    await this.kill(name)
-    rmSync(join(this.folder, name), { recursive: true })
+    await this.member(name).kill()
+    rmSync(this.member(name).data, { recursive: true })
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#replicas.values()].map((replica) => replica.kill()))
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await super[Symbol.asyncDispose]()
     await this.nats.stop()
-    rmSync(this.folder, { recursive: true, force: true })
   }
 }
