@@ -26,7 +26,9 @@ function homeOf(spec) {
   return join(tools, spec.replace(/\W+/g, '-'))
 }
 
-/** Fetches a package into .tools/ (once, atomically) and returns the folder of its commands; undefined where that fails. */
+/**
+ * Fetches a package into .tools/ (once, atomically) and returns the folder of its commands; undefined where that fails.
+ */
 function fetched(spec, source, commands, program, ...args) {
   const home = homeOf(spec)
   const bin = join(home, commands)
@@ -84,7 +86,10 @@ function nodeFromCondaForge(major) {
   return alone
 }
 
-/** The packages on npm that hold nothing but Node for one platform; the one named `node` runs a nested `npm install` in a script. */
+/**
+ * The packages on npm that hold nothing but Node for one platform; the one named `node` runs a nested `npm install` in
+ * a script.
+ */
 function nodeFromNpm(major) {
   const platforms = { win32: 'win', darwin: process.arch === 'arm64' ? 'bin-darwin' : 'darwin' }
   const platform = platforms[process.platform] ?? process.platform

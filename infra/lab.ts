@@ -1,4 +1,5 @@
-// The commands that are run by hand, for minutes or hours, when something is to be found out. `npm run lab` prints them.
+// The commands that are run by hand, for minutes or hours, when something is to be found out. `npm run lab` prints
+// them.
 
 interface Command {
   readonly run: string

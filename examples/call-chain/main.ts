@@ -105,7 +105,8 @@ const sessions = 'pg_stat_activity where datname = current_database()'
 
 for (const service of services) {
   await untilMoreArePlaced()
-  // Locking Acme's account stops its order in ledger. So at least one order has written in all three services at the kill.
+  // Locking Acme's account stops its order in ledger. So at least one order has written in all three services at the
+  // kill.
   const lock = await ledger.database.connect()
   const { rows } = await lock.query('select pg_backend_pid() as pid')
   await lock.query("begin; select from accounts where tenant = 'acme' for update")

@@ -9,7 +9,8 @@ export async function start(file: string, env: NodeJS.ProcessEnv) {
     env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   })
-  // A service logs every request that a kill makes fail, so its output is normally shown only if the service itself fails.
+  // A service logs every request that a kill makes fail, so its output is normally shown only if the service itself
+  // fails.
   const log: Buffer[] = []
   for (const stream of [child.stdout, child.stderr])
     stream?.on('data', (text) => (process.env['LOGS'] ? process.stderr.write(text) : log.push(text)))

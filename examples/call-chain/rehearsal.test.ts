@@ -1,4 +1,5 @@
-// Runs the three services in this process, and rehearses an order that aborts late, is retried, or overlaps with others.
+// Runs the three services in this process, and rehearses an order that aborts late, is retried, or overlaps with
+// others.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { Pool } from 'pg'

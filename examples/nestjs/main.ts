@@ -1,4 +1,5 @@
-// Starts the two services, and places two orders while the event stream is down. Then it restarts orders, and waits for the event.
+// Starts the two services, and places two orders while the event stream is down. Then it restarts orders, and waits for
+// the event.
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { Pool } from 'pg'

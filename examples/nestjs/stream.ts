@@ -1,4 +1,5 @@
-// Stands in for a stream of NATS JetStream, which the broker of `verdict dev` may lack. It acknowledges events and stores nothing.
+// Stands in for a stream of NATS JetStream, which the broker of `verdict dev` may lack. It acknowledges events and
+// stores nothing.
 import { connect } from '@nats-io/transport-node'
 
 /** Starts to acknowledge the events on `orders.>`, and prints each one. */

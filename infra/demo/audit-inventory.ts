@@ -16,7 +16,9 @@ export interface InventoryBooks {
   readonly prepared: readonly string[]
 }
 
-/** Reads the LMDB folder of inventory, beside the service that owns it: `d` leads users' keys, `p` prepared branches. */
+/**
+ * Reads the LMDB folder of inventory, beside the service that owns it: `d` leads users' keys, `p` prepared branches.
+ */
 export function readInventory(path: string): InventoryBooks {
   const store = open<Buffer, Buffer>(path, {
     readOnly: true,

@@ -1,6 +1,6 @@
 /**
- * The independent audit of the shop: reads its stores and the customers' ledger, and reports whether the books balance. It
- * shares no code with what it audits, so that a fault there cannot hide itself here.
+ * The independent audit of the shop: reads its stores and the customers' ledger, and reports whether the books balance.
+ * It shares no code with what it audits, so that a fault there cannot hide itself here.
  */
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'

@@ -13,7 +13,10 @@ interface Reply {
   readonly tryAgain?: 'no' | 'with-this-key' | 'with-a-new-key'
 }
 
-/** Places all orders, `inFlight` at a time and as the gate lets them pass, and keeps the ledger. Stops early when `signal` aborts. */
+/**
+ * Places all orders, `inFlight` at a time and as the gate lets them pass, and keeps the ledger. Stops early when
+ * `signal` aborts.
+ */
 export async function placeOrders(
   orders: readonly Order[],
   inFlight: number,
@@ -54,7 +57,10 @@ async function placeOrder(order: Order, checkoutUrl: () => string, ledger: Ledge
   }
 }
 
-/** Resends the order with one key until the outcome is known, because a missing reply is not an outcome. Returns undefined if `signal` aborts. */
+/**
+ * Resends the order with one key until the outcome is known, because a missing reply is not an outcome. Returns
+ * undefined if `signal` aborts.
+ */
 async function sendUntilDecided(
   key: string,
   order: Order,

@@ -46,8 +46,8 @@ export async function killLeader(scene: Scene): Promise<Disaster> {
 }
 
 /**
- * Kills one of two instances of payments while branches are prepared; the other instance resolves them. Undefined when the
- * orders were over before.
+ * Kills one of two instances of payments while branches are prepared; the other instance resolves them. Undefined when
+ * the orders were over before.
  */
 export async function killPaymentsInstance(scene: Scene): Promise<Disaster | undefined> {
   const [instance] = scene.shop.payments
@@ -102,8 +102,8 @@ interface KilledWhilePrepared {
 }
 
 /**
- * Waits for a moment when branches are prepared, kills the service, and counts what was left prepared: none means trying again.
- * Undefined when all orders were over before.
+ * Waits for a moment when branches are prepared, kills the service, and counts what was left prepared: none means
+ * trying again. Undefined when all orders were over before.
  */
 async function killWhilePrepared(
   service: Process,
@@ -126,8 +126,8 @@ async function killWhilePrepared(
 }
 
 /**
- * Freezes the service, and lets it continue unless a branch stays prepared. A kill that comes too late costs a restart, during which the orders may run out.
- * Windows cannot freeze a process.
+ * Freezes the service, and lets it continue unless a branch stays prepared. A kill that comes too late costs a restart,
+ * during which the orders may run out. Windows cannot freeze a process.
  */
 async function freezeIfPrepared({ pid }: Process, database: PreparedBranches): Promise<boolean> {
   if (pid === undefined || process.platform === 'win32') return true

@@ -1,4 +1,6 @@
-/** Holds orders back, so that orders are in flight during each disaster, however fast the earlier orders were placed. */
+/**
+ * Holds orders back, so that orders are in flight during each disaster, however fast the earlier orders were placed.
+ */
 export class Gate {
   #upTo = 0
   readonly #waiting: { readonly position: number; readonly resolve: () => void }[] = []

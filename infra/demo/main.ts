@@ -167,7 +167,8 @@ async function runShop(shop: Shop, options: Options, backend: TraceBackend | und
   }
   let tally: AuditTally | undefined
   if (backend === undefined) {
-    const { auditDuring } = await import('./live-audit.ts') // loads all of Verdict, which a usage error should not wait for
+    // Loads all of Verdict, which a usage error should not wait for.
+    const { auditDuring } = await import('./live-audit.ts')
     tally = await auditDuring(placeAndStrike, { shop, ledger, snapshots, signal: interrupted.signal })
   } else await placeAndStrike()
   screen.stopFollowing()

@@ -2,8 +2,8 @@ import { dirname } from 'node:path'
 import { API } from 'typescript/unstable/async'
 
 /**
- * Returns the type errors in the files that a `tsconfig.json` includes. `tsc` would also check all the sources of Verdict that these files import, which
- * takes several times as long and is the job of `npm run check`.
+ * Returns the type errors in the files that a `tsconfig.json` includes. `tsc` would also check all the sources of
+ * Verdict that these files import, which takes several times as long and is the job of `npm run check`.
  */
 export async function checkFiles(configFile: string): Promise<readonly string[]> {
   const api = new API({ cwd: dirname(configFile) })

@@ -13,8 +13,9 @@ import { createDatabases, databasesOf, listExamples, needsMariaDb, runExample } 
 const root = join(import.meta.dirname, '..', '..')
 
 /**
- * Starts one `verdict server`, and returns the address of its broker. All services of an example share that address, as they do with `verdict dev`. A token
- * is valid for only one service, so the broker is a separate NATS server without logins.
+ * Starts one `verdict server`, and returns the address of its broker. All services of an example share that address, as
+ * they do with `verdict dev`. A token is valid for only one service, so the broker is a separate NATS server without
+ * logins.
  */
 async function startServer(folder: string, running: AsyncDisposableStack): Promise<string> {
   console.log('Starting the message broker NATS, and a coordinator with `verdict server`.')

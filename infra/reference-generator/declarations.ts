@@ -86,7 +86,9 @@ export class Declarations implements Disposable {
     return this.#checker.getPropertiesOfType(type).map((property) => this.#declared(property))
   }
 
-  /** Fields and methods of a type or class that a module exports, those that only some members of a union have included. */
+  /**
+   * Fields and methods of a type or class that a module exports, those that only some members of a union have included.
+   */
   membersOf(path: string, name: string): readonly Declared[] {
     const type = this.#checker.getDeclaredTypeOfSymbol(this.#symbolOf(path, name))
     const members = new Map<string, Declared>()

@@ -33,7 +33,10 @@ export function writeErrors(classes: readonly string[], context: Context): strin
   return sections.join('\n\n')
 }
 
-/** The codes of a type, or of an object that says of each whether trying again can help. A second subject names the class that has these codes. */
+/**
+ * The codes of a type, or of an object that says of each whether trying again can help. A second subject names the
+ * class that has these codes.
+ */
 export function writeCodes([name = '', kind = name]: readonly string[], context: Context): string {
   const sections = codesOf(name).map(({ code: one, retryable, doc }) =>
     sectionOf(one, retryable === 'true' ? `${doc.trimEnd()} The error is \`retryable\`.` : doc, kind, context),
@@ -41,7 +44,10 @@ export function writeCodes([name = '', kind = name]: readonly string[], context:
   return sections.join('\n\n')
 }
 
-/** The heading is the code, so that the code is its anchor. If the page already has that code, the heading also names the class. */
+/**
+ * The heading is the code, so that the code is its anchor. If the page already has that code, the heading also names
+ * the class.
+ */
 function sectionOf(errorCode: string, doc: string, className: string, { page, anchors }: Context): string {
   const heading = anchors.has(anchorOf(errorCode)) ? `${code(errorCode)} (${code(className)})` : code(errorCode)
   anchors.add(anchorOf(heading))
@@ -54,7 +60,10 @@ interface Code {
   readonly doc: string
 }
 
-/** The members of a union of texts, or of an object, as `'closed'`, `closed: { retryable: false }` and `clientAborted: 'client-aborted'`. */
+/**
+ * The members of a union of texts, or of an object, as `'closed'`, `closed: { retryable: false }` and
+ * `clientAborted: 'client-aborted'`.
+ */
 function codesOf(name: string): readonly Code[] {
   const [declaration = ''] =
     new RegExp(`^(?:export )?(?:type|const) ${name} =[\\s\\S]*?(?=\\n\\n|\\n\\})`, 'm').exec(text) ?? []

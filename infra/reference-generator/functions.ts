@@ -16,7 +16,10 @@ const inlineExample = /:\s+`[^`]*\([^`]*`\./g
 /** A longer signature gets one line for each parameter. */
 const maxLineLength = 120
 
-/** The description, the signatures and the example of a function or a method, which is named as `refuse` or `Verdict.join`. */
+/**
+ * The description, the signatures and the example of a function or a method, which is named as `refuse` or
+ * `Verdict.join`.
+ */
 export function writeFunction([path = '']: readonly string[], { page, declarations }: Context): string {
   const [name = '', method] = path.split('.')
   const home = homeOf(name, declarations)
@@ -38,7 +41,10 @@ function format(callee: string, { typeParameters, parameters, result }: Signatur
   return [`${start}(`, ...parameters.map((parameter) => `  ${parameter},`), `): ${result}`].join('\n')
 }
 
-/** The body of the method that has this name in the file of examples. A final `return` only marks a name as used, and is omitted. */
+/**
+ * The body of the method that has this name in the file of examples. A final `return` only marks a name as used, and is
+ * omitted.
+ */
 function exampleOf(path: string): string {
   const [, body] =
     new RegExp(`^ {2}(?:async )?'?${path}'?\\(\\) \\{\\n([\\s\\S]*?)\\n {2}\\},`, 'm').exec(examples) ?? []

@@ -125,7 +125,10 @@ function describe(schema: Schema, root: Field): object {
   return { type: form, since: root.since, meaning: meaningOf(root, form), ...(fields.length > 0 && { fields }) }
 }
 
-/** The declaration of a field, by its path. Of a union one of a member that has it. `since` is absent if it is that of the surrounding map. */
+/**
+ * The declaration of a field, by its path. Of a union one of a member that has it. `since` is absent if it is that of
+ * the surrounding map.
+ */
 function find(
   root: Field,
   path: readonly string[],

@@ -1,5 +1,6 @@
-// Run by installers when `verdict` is installed from a git URL, and before it is packed: makes dist/ from the sources. Plain JavaScript for
-// the Node and npm that a user has. In a clone the scripts of package.json set VERDICT_CLONE, because there is nothing to prepare.
+// Run by installers when `verdict` is installed from a git URL, and before it is packed: makes dist/ from the sources.
+// Plain JavaScript for the Node and npm that a user has. In a clone the scripts of package.json set VERDICT_CLONE,
+// because there is nothing to prepare.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -2,8 +2,8 @@ import { describe, test } from 'vitest'
 import { type NatsServer, startBroker, startNats, whyNoNatsServer } from './nats.ts'
 
 /**
- * Defines tests that the real server and the small broker must both pass. `body` is called for each, with a function that starts it. If the
- * real server is not available, a skipped test gives the reason.
+ * Defines tests that the real server and the small broker must both pass. `body` is called for each, with a function
+ * that starts it. If the real server is not available, a skipped test gives the reason.
  */
 export function describeBrokers(name: string, body: (start: () => Promise<NatsServer>) => void): void {
   const isForeign = Boolean(process.env['NATS_URL'])

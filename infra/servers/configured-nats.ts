@@ -17,8 +17,8 @@ export interface ConfiguredNats extends AsyncDisposable {
 }
 
 /**
- * Starts a server on a port that the system picks. Only the real server reads a configuration. If it is not available, the calling test is
- * skipped with the reason, even if the call is in `beforeEach`.
+ * Starts a server on a port that the system picks. Only the real server reads a configuration. If it is not available,
+ * the calling test is skipped with the reason, even if the call is in `beforeEach`.
  */
 export async function startConfiguredNats(configuration: string): Promise<ConfiguredNats> {
   const missing = whyNoNatsServer()

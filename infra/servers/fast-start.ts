@@ -7,8 +7,8 @@ import { join } from 'node:path'
 const roomForNewObjects = '--min-semi-space-size=16'
 
 /**
- * Settings of V8 that save processor time in the processes of tests, most of which live for seconds on a machine without an idle processor. The demo
- * and the benchmarks do not use them.
+ * Settings of V8 that save processor time in the processes of tests, most of which live for seconds on a machine
+ * without an idle processor. The demo and the benchmarks do not use them.
  */
 const testSettings = [
   // Code is optimized later than usual, because most of it does not run long enough to repay the work.
@@ -31,7 +31,9 @@ const usesTestSettings =
   testSettings.every((setting) => process.execArgv.includes(setting)) ||
   (process.env['VITEST'] !== undefined && !process.execArgv.includes(roomForNewObjects))
 
-/** V8 uses compiled code only under the settings with which it was compiled, so the snapshot is built with these too. */
+/**
+ * V8 uses compiled code only under the settings with which it was compiled, so the snapshot is built with these too.
+ */
 const v8Settings = usesTestSettings ? testSettings : [roomForNewObjects]
 
 /** Node leaves `console.Console` out of a snapshot, so the program of the snapshot restores it. */
@@ -43,8 +45,9 @@ require('node:v8').startupSnapshot.addDeserializeCallback(() => { console.Consol
 export const fastStart: readonly string[] = [...v8Settings, ...snapshotOption()]
 
 /**
- * Some builds of Node, such as that of conda-forge, compile their built-in modules at every start, which takes over 100 ms. A startup snapshot
- * contains the compiled modules. It is built once for each build of Node, and left out if that fails.
+ * Some builds of Node, such as that of conda-forge, compile their built-in modules at every start, which takes over 100
+ * ms. A startup snapshot contains the compiled modules. It is built once for each build of Node, and left out if that
+ * fails.
  */
 function snapshotOption(): readonly string[] {
   // A process that was started from the snapshot reports compiled modules too, but its children still need the option.

@@ -13,8 +13,8 @@ const packages = {
 export type KubernetesProgram = keyof typeof packages | 'helm'
 
 /**
- * The path of a program of Kubernetes: from `PATH`, or else from conda-forge. Undefined where no `micromamba` is on `PATH` either.
- * Always give the program an explicit kubeconfig, so that it cannot reach the clusters of a developer.
+ * The path of a program of Kubernetes: from `PATH`, or else from conda-forge. Undefined where no `micromamba` is on
+ * `PATH` either. Always give the program an explicit kubeconfig, so that it cannot reach the clusters of a developer.
  * @throws Error when it cannot be fetched.
  */
 export function kubernetesProgram(program: KubernetesProgram): string | undefined {

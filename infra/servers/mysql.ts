@@ -49,7 +49,8 @@ export interface MysqlPrograms {
 const account = process.getuid?.() === 0 ? ['--user=root'] : []
 
 /**
- * MySQL: an installed one, or that of conda-forge. Undefined if neither is available. `mysqld` of MariaDB is another program.
+ * MySQL: an installed one, or that of conda-forge. Undefined if neither is available. `mysqld` of MariaDB is another
+ * program.
  * @param version - Uses this version from conda-forge, even if MySQL is installed.
  */
 export function mysqlPrograms(version?: string): MysqlPrograms | undefined {
@@ -70,7 +71,10 @@ export function mysqlPrograms(version?: string): MysqlPrograms | undefined {
   }
 }
 
-/** Turns on the performance schema, in which MySQL shows its lock waits. The statistics that are left out would double the memory of the server. */
+/**
+ * Turns on the performance schema, in which MySQL shows its lock waits. The statistics that are left out would double
+ * the memory of the server.
+ */
 export const performanceSchema: readonly string[] = [
   '--performance-schema=ON',
   ...['digests', 'error', 'events-statements-history-long', 'events-statements-history'].map(
@@ -123,7 +127,10 @@ export function mariaDbPrograms(): MysqlPrograms | undefined {
   }
 }
 
-/** A server that starts removes the temporary tables in its folder for them, those of other servers, too. So each has its own. */
+/**
+ * A server that starts removes the temporary tables in its folder for them, those of other servers, too. So each has
+ * its own.
+ */
 function folders(data: string): readonly string[] {
   return [`--datadir=${data}`, `--tmpdir=${dirname(data)}`]
 }
@@ -146,7 +153,8 @@ export async function versionOf({ server, environment: env }: MysqlPrograms): Pr
 
 /**
  * Initialises and starts a server on a free port.
- * @param launcher - A command prefix that runs the server in another network namespace. Any host of that network may then log in.
+ * @param launcher - A command prefix that runs the server in another network namespace. Any host of that network may
+ *   then log in.
  * @param parent - The folder that gets its data, by default in memory
  */
 export async function startMysql(
@@ -158,8 +166,9 @@ export async function startMysql(
 }
 
 /**
- * Settings that save processor time in tests: fewer threads, smaller buffers, no spinning, and no file for each table. None of them changes what is
- * durable. The demo and the benchmarks do not use them. With `--loose-`, a server ignores the settings that its kind or version lacks.
+ * Settings that save processor time in tests: fewer threads, smaller buffers, no spinning, and no file for each table.
+ * None of them changes what is durable. The demo and the benchmarks do not use them. With `--loose-`, a server ignores
+ * the settings that its kind or version lacks.
  */
 const testSettings = [
   'innodb-use-native-aio=OFF',
@@ -279,7 +288,10 @@ class Server implements MysqlServer {
   }
 }
 
-/** The data folder of a new server. It is created once for each version and cached in .tools/, because creating it takes as long as ten starts. */
+/**
+ * The data folder of a new server. It is created once for each version and cached in .tools/, because creating it takes
+ * as long as ten starts.
+ */
 async function originalData(programs: MysqlPrograms): Promise<string> {
   const { kind, initialise } = programs
   const [version] = (await versionOf(programs)).split('-')

@@ -14,7 +14,10 @@ export function makeNkey(): { readonly name: string; readonly seed: string } {
   return { name: pair.getPublicKey(), seed: asText(pair.getSeed()) }
 }
 
-/** An operator with one account, as a server's configuration has them, and the credentials file of a user of that account. */
+/**
+ * An operator with one account, as a server's configuration has them, and the credentials file of a user of that
+ * account.
+ */
 export function makeOperator(): { readonly configuration: string; readonly creds: string } {
   const [operator, account, user] = [nkeys.createOperator(), nkeys.createAccount(), nkeys.createUser()]
   const unlimited = { subs: -1, data: -1, payload: -1 }

@@ -14,7 +14,10 @@ export async function freePort(): Promise<number> {
 
 const taken = new Set<number>()
 
-/** Returns the first of three free ports in a row. They are below the range of outgoing connections, so they stay free while a server is down. */
+/**
+ * Returns the first of three free ports in a row. They are below the range of outgoing connections, so they stay free
+ * while a server is down.
+ */
 export async function freePorts(): Promise<number> {
   for (;;) {
     const port = 21_000 + 3 * randomInt(3_000)

@@ -17,8 +17,8 @@ export interface Account {
 }
 
 /**
- * Makes the data folder of a new PostgreSQL server, with the user `postgres` and no password. `initdb` makes the first one of a version, which is
- * cached in .tools/. The others are copies of it, which takes a tenth of the processor time.
+ * Makes the data folder of a new PostgreSQL server, with the user `postgres` and no password. `initdb` makes the first
+ * one of a version, which is cached in .tools/. The others are copies of it, which takes a tenth of the processor time.
  */
 export async function makeDataFolder(data: string, programs: string, account: Account | undefined): Promise<void> {
   const program = (name: string): string => join(programs, `${name}${suffix}`)
@@ -55,8 +55,9 @@ async function keep(data: string, original: string): Promise<void> {
 }
 
 /**
- * Gives the data a unique system identifier, by which Verdict distinguishes servers. It is the number at the start of the control file, of
- * which the first and the last byte stay, so that it remains positive. `pg_resetwal` then corrects the checksum of that file.
+ * Gives the data a unique system identifier, by which Verdict distinguishes servers. It is the number at the start of
+ * the control file, of which the first and the last byte stay, so that it remains positive. `pg_resetwal` then corrects
+ * the checksum of that file.
  */
 async function renew(data: string): Promise<void> {
   const control = await open(join(data, 'global', 'pg_control'), 'r+')

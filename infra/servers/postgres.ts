@@ -22,7 +22,10 @@ export interface PostgresOptions {
   readonly settings?: Readonly<Record<string, string>>
   /** An empty folder for its data, for example on a dedicated disk. Default: one that is removed with the server. */
   readonly folder?: string
-  /** What the server is started by, before its own command: for example `['nsenter', '--net=/run/netns/a']`. Only as root. */
+  /**
+   * What the server is started by, before its own command: for example `['nsenter', '--net=/run/netns/a']`. Only as
+   * root.
+   */
   readonly launcher?: readonly string[]
   /** A network, such as `10.0.0.0/8`, from which all clients may connect too. */
   readonly openTo?: string
@@ -52,13 +55,17 @@ export interface PostgresServer extends AsyncDisposable {
   stop(): Promise<void>
 }
 
-/** Initialises and starts a PostgreSQL server on a free port. As root it runs as `nobody`, since PostgreSQL refuses root. */
+/**
+ * Initialises and starts a PostgreSQL server on a free port. As root it runs as `nobody`, since PostgreSQL refuses
+ * root.
+ */
 export async function startPostgres(options: PostgresOptions = {}): Promise<PostgresServer> {
   return Server.start(options)
 }
 
 /**
- * The folder that holds `initdb` and `postgres`: `POSTGRES_BIN`, that of an installed PostgreSQL, or of one that is fetched.
+ * The folder that holds `initdb` and `postgres`: `POSTGRES_BIN`, that of an installed PostgreSQL, or of one that is
+ * fetched.
  * @throws Error with instructions if there is none.
  */
 export function postgresPrograms(): string {
@@ -122,7 +129,10 @@ function isReachable(path: string): boolean {
   return (statSync(path).mode & 0o001) !== 0 && (above === path || isReachable(above))
 }
 
-/** Tests keep their data in memory. The demo and the benchmarks pay for real flushes, and programs that must be copied need a folder that may run them. */
+/**
+ * Tests keep their data in memory. The demo and the benchmarks pay for real flushes, and programs that must be copied
+ * need a folder that may run them.
+ */
 function parentFolder(): string {
   const needsNoCopy = unprivilegedAccount() === undefined || isReachable(postgresPrograms())
   return process.env['VITEST'] !== undefined && needsNoCopy ? memoryFolder() : tmpdir()

@@ -17,7 +17,10 @@ const rememberedLines = 20 // enough of a log to see why a server did not start
 /** Where Node keeps the sources that it has compiled: with them a process starts in half the time. */
 export const compiledSources = join(root, '.tools', 'compiled')
 
-/** The variable with the module that leads a process's imports of packages to their bundle. `bundled-packages.ts` sets it for the tests that start many. */
+/**
+ * The variable with the module that leads a process's imports of packages to their bundle. `bundled-packages.ts` sets
+ * it for the tests that start many.
+ */
 export const bundledPackages = 'BUNDLED_PACKAGES'
 
 const bundle = process.env[bundledPackages]
@@ -265,7 +268,10 @@ export class Process implements AsyncDisposable {
     if (!this.isReady) await this.line(this.#readyPattern)
   }
 
-  /** Waits for a line that matches, and returns it. It throws, with the last lines, if the process ends or takes too long. */
+  /**
+   * Waits for a line that matches, and returns it. It throws, with the last lines, if the process ends or takes too
+   * long.
+   */
   async line(pattern: RegExp): Promise<string> {
     const earlier = this.lines.find((line) => pattern.test(line))
     if (earlier !== undefined) return earlier
@@ -321,7 +327,9 @@ export class Process implements AsyncDisposable {
     return this.exited
   }
 
-  /** Sends SIGTERM, and SIGKILL after a grace period. Returns the exit code, or null if it was killed or did not run. */
+  /**
+   * Sends SIGTERM, and SIGKILL after a grace period. Returns the exit code, or null if it was killed or did not run.
+   */
   async terminate(): Promise<number | null> {
     if (!this.isRunning) return null
     this.signal('SIGTERM')

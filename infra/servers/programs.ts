@@ -26,8 +26,8 @@ export function installedProgram(program: string): string | undefined {
 }
 
 /**
- * The path of a program: from `PATH`, from .tools/, or from its Debian package, from which only this program is cached. Neither root nor a change of the
- * system is needed.
+ * The path of a program: from `PATH`, from .tools/, or from its Debian package, from which only this program is cached.
+ * Neither root nor a change of the system is needed.
  * @param path - Its path in the package, `usr/bin/…`.
  * @throws Error with a one-line message if there is none.
  */
@@ -43,7 +43,8 @@ export function debianProgram(packageName: string, path: string): string {
 }
 
 /**
- * The path of a program from the given release of Debian, which need not be that of this machine. It comes from the mirror that this machine uses.
+ * The path of a program from the given release of Debian, which need not be that of this machine. It comes from the
+ * mirror that this machine uses.
  * @param version - The version that the release has, or its first numbers. It names the folder in .tools/.
  * @throws Error when it cannot be fetched.
  */
@@ -81,8 +82,8 @@ function debianMirror(): string {
 }
 
 /**
- * The folder of a Debian package with all packages that it needs and this system lacks, unpacked in .tools/. Neither root nor a change of the system is
- * needed.
+ * The folder of a Debian package with all packages that it needs and this system lacks, unpacked in .tools/. Neither
+ * root nor a change of the system is needed.
  * @throws Error when it cannot be fetched.
  */
 export function debianFolder(packageName: string): string {
@@ -99,7 +100,8 @@ export function debianFolder(packageName: string): string {
 }
 
 /**
- * The folder of commands of a package from conda-forge, cached in .tools/; undefined where no `micromamba` is on `PATH`.
+ * The folder of commands of a package from conda-forge, cached in .tools/; undefined where no `micromamba` is on
+ * `PATH`.
  * @param version - Without one it is the newest.
  * @throws Error when it cannot be fetched.
  */
@@ -151,7 +153,10 @@ export function npmPackage(name: string, version: string): string {
   return join(home, name)
 }
 
-/** Returns the path of this name in .tools/. If it is missing, `fetch` fills a draft folder, which is renamed atomically because processes may race. */
+/**
+ * Returns the path of this name in .tools/. If it is missing, `fetch` fills a draft folder, which is renamed atomically
+ * because processes may race.
+ */
 function cached(name: string, source: string, fetch: (draft: string) => string): string {
   const home = join(tools, name)
   if (existsSync(home)) return home

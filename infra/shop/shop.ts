@@ -23,7 +23,10 @@ export interface ShopOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** The consensus algorithm of the coordinators. The default is `raft`. */
   readonly consensus?: 'raft' | 'paxos'
-  /** Runs replicas on one NATS server without logins, instead of `verdict server`. The shop also does that for Paxos, and without `nats-server`. */
+  /**
+   * Runs replicas on one NATS server without logins, instead of `verdict server`. The shop also does that for Paxos,
+   * and without `nats-server`.
+   */
   readonly plainNats?: boolean
   /** A program that runs in place of each service, and finds the service's name in the variable `SERVICE`. */
   readonly program?: string
@@ -54,7 +57,10 @@ interface Parts extends Servers {
   readonly running: AsyncDisposable
 }
 
-/** The whole shop, with real parts: NATS, three coordinators, the servers of its databases, and the services as processes. */
+/**
+ * The whole shop, with real parts: NATS, three coordinators, the servers of its databases, and the services as
+ * processes.
+ */
 export class Shop implements AsyncDisposable {
   readonly folder: string
   readonly paymentsDatabase: PostgresServer
@@ -67,7 +73,9 @@ export class Shop implements AsyncDisposable {
   readonly inventory: Process
   readonly loyalty: Process | undefined
   readonly checkout: Process
-  /** The base URLs of the services that checkout calls. In a transaction, the URL of payments reaches either instance. */
+  /**
+   * The base URLs of the services that checkout calls. In a transaction, the URL of payments reaches either instance.
+   */
   readonly urls: ServiceUrls
   readonly checkoutUrl: string
   readonly #parts: Parts
@@ -212,13 +220,17 @@ async function startServers(
   return { nats, paymentsDatabase, ordersDatabase, loyaltyDatabase }
 }
 
-/** Undefined without a server, or if it does not start: the system may allow an installed one no other folders than its own. */
+/**
+ * Undefined without a server, or if it does not start: the system may allow an installed one no other folders than its
+ * own.
+ */
 async function startLoyaltyDatabase(
   programs: MysqlPrograms | undefined,
   onProgress: (step: string) => void,
 ): Promise<MysqlDatabase | undefined> {
   if (programs === undefined) return undefined
-  const { startMysqlDatabase } = await import('../servers/mysql-database.ts') // with a driver that other shops do not load
+  // With a driver that other shops do not load.
+  const { startMysqlDatabase } = await import('../servers/mysql-database.ts')
   try {
     return await startMysqlDatabase(programs, 'loyalty')
   } catch {

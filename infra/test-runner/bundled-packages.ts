@@ -1,6 +1,6 @@
 /**
- * Bundles the packages for the processes that tests start. Such a process loads some sixty files instead of seven hundred, in half the processor time.
- * Its program and most libraries are loaded as they are.
+ * Bundles the packages for the processes that tests start. Such a process loads some sixty files instead of seven
+ * hundred, in half the processor time. Its program and most libraries are loaded as they are.
  */
 import { copyFileSync, globSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -15,7 +15,10 @@ const condition = '@verdict/source'
 const libraries = ['zod', '@opentelemetry/api']
 /** Only libraries of many files are bundled. */
 const others = /node_modules\/(?!\.pnpm\/|zod\/|@opentelemetry\/)/
-/** Imported by their names, for tests that put themselves in their place: `crash-points.ts`. The bundle imports other libraries by their paths. */
+/**
+ * Imported by their names, for tests that put themselves in their place: `crash-points.ts`. The bundle imports other
+ * libraries by their paths.
+ */
 const replaceable = ['lmdb', '@nats-io/transport-node']
 
 /** Before the first test of a part, for vitest. */
@@ -52,8 +55,8 @@ function addressesOf(output: RolldownOutput['output'], folder: string): string[]
 }
 
 /**
- * Bundles the NATS client and pino, which almost every process loads from seventy CommonJS files. A bundle of such a library has only a default export,
- * so each library gets an entry that lists its names.
+ * Bundles the NATS client and pino, which almost every process loads from seventy CommonJS files. A bundle of such a
+ * library has only a default export, so each library gets an entry that lists its names.
  */
 async function bundleCommonJs(folder: string): Promise<string[][]> {
   const resolve = (name: string, from: string): string => createRequire(from).resolve(name)

@@ -3,7 +3,10 @@ import type { Reporter, TestModule } from 'vitest/node'
 /** How many of the longest files are named. */
 const longest = 20
 
-/** Prints how many seconds the files of each part took, and which took longest: what a change of the tests has to look at. */
+/**
+ * Prints how many seconds the files of each part took, and which took longest: what a change of the tests has to look
+ * at.
+ */
 export default class FileTimes implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     const files = modules.map((module) => ({

@@ -2,7 +2,10 @@ import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
 const root = join(import.meta.dirname, '..', '..')
-/** Matches the code of a test or its helpers that starts processes or servers, mocks a module, starts the global OpenTelemetry SDK, or changes the global HTTP clients. Such a test needs a separate process. */
+/**
+ * Matches the code of a test or its helpers that starts processes or servers, mocks a module, starts the global
+ * OpenTelemetry SDK, or changes the global HTTP clients. Such a test needs a separate process.
+ */
 const processes =
   /vi\.mock\(|startNodeSdk\(|joinHttp\(|startService[(<]|VerdictServiceOptions|from 'node:child_process'/
 

@@ -7,13 +7,16 @@ const computing =
 const waiting = ['conformance', 'released']
 /** One computing file is started for each so many files of those parts. */
 const between = 4
-/** The parts that start first and last. The last one has short files that never wait, so that every processor is busy until the end. */
+/**
+ * The parts that start first and last. The last one has short files that never wait, so that every processor is busy
+ * until the end.
+ */
 const ranks: Readonly<Record<string, number>> = { unit: -1, simulation: 1 }
 const rankOf = ({ project }: TestSpecification): number => ranks[project.name] ?? 0
 
 /**
- * The order in which the files of CI are started. Vitest's own runs one part after the other. Here the longest of the files that only compute
- * run beside those that wait for servers, which would leave a third of the processors idle.
+ * The order in which the files of CI are started. Vitest's own runs one part after the other. Here the longest of the
+ * files that only compute run beside those that wait for servers, which would leave a third of the processors idle.
  */
 export class OrderOfFiles extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

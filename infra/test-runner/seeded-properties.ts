@@ -1,4 +1,7 @@
-/** Each run of the tests draws the same examples, so that a failure is caused by the change and not by chance. SEED draws others. */
+/**
+ * Each run of the tests draws the same examples, so that a failure is caused by the change and not by chance. SEED
+ * draws others.
+ */
 import fc from 'fast-check'
 
 fc.configureGlobal({ seed: Number(process.env['SEED'] ?? 1), endOnFailure: process.env['NO_SHRINKING'] !== undefined })

@@ -1,4 +1,7 @@
-/** With `STALL_MS=150`, blocks each test process for up to that long at random moments, to reveal tests that depend on the machine's speed. */
+/**
+ * With `STALL_MS=150`, blocks each test process for up to that long at random moments, to reveal tests that depend on
+ * the machine's speed.
+ */
 const longestMs = Number(process.env['STALL_MS'] ?? 0)
 if (!Number.isFinite(longestMs) || longestMs < 0)
   throw new Error(`STALL_MS is "${process.env['STALL_MS']}": expected a number of milliseconds, such as 150.`)

@@ -1,4 +1,7 @@
-/** Loaded first into a process: leads its imports of packages to their bundle. The file after the `?` has the addresses of both. */
+/**
+ * Loaded first into a process: leads its imports of packages to their bundle. The file after the `?` has the addresses
+ * of both.
+ */
 import { readFileSync } from 'node:fs'
 import { flushCompileCache, registerHooks } from 'node:module'
 import { pathToFileURL } from 'node:url'

@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { ended, Guard, lineOf } from '../servers/process.ts'
 
-const exportEveryMs = 500 // less is lost with a process that is killed, and seen sooner, than with the SDK's five seconds
+// Less is lost with a process that is killed, and seen sooner, than with the SDK's five seconds.
+const exportEveryMs = 500
 const metricsEveryMs = 2_000 // so that a demo of some seconds has more than one point to draw
-const queuedSpans = 50_000 // of one service: every span is sampled, and the backend accepts fewer per second than a busy shop creates
+// Of one service: every span is sampled, and the backend accepts fewer per second than a busy shop creates.
+const queuedSpans = 50_000
 const tailTraces = 2_000 // a page shows one of the last traces only, and loads them all: 13 MB of this many
 
 /** A span as the backend gives it back. */
@@ -34,8 +36,8 @@ export interface Trace {
 }
 
 /**
- * An OpenTelemetry backend with pages to look at, from npm: `autotel-devtools`. It listens on the loopback interface alone, keeps what it
- * is sent in memory, and ends with this process.
+ * An OpenTelemetry backend with pages to look at, from npm: `autotel-devtools`. It listens on the loopback interface
+ * alone, keeps what it is sent in memory, and ends with this process.
  */
 export class TraceBackend implements AsyncDisposable {
   /** Its pages, and the endpoint for exporters: `http://127.0.0.1:<port>`. */
@@ -85,7 +87,8 @@ export class TraceBackend implements AsyncDisposable {
   get environment(): Readonly<Record<string, string>> {
     return {
       OTEL_EXPORTER_OTLP_ENDPOINT: this.url,
-      OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json', // it answers every export with JSON, which exporters of protobuf complain about
+      // It answers every export with JSON, which exporters of protobuf complain about.
+      OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
       OTEL_BSP_SCHEDULE_DELAY: String(exportEveryMs),
       OTEL_BSP_MAX_QUEUE_SIZE: String(queuedSpans),
       OTEL_BLRP_SCHEDULE_DELAY: String(exportEveryMs),

@@ -1,9 +1,10 @@
 /**
  * Checks the version of an optional peer when code that needs it is loaded.
  *
- * package.json names the peers only in `peerDependenciesMeta`, which pnpm and Yarn take for optional peers of any version, and npm ignores. With an
- * entry in `peerDependencies`, npm refuses to install Verdict beside a version outside the range. Even with the range `*`, it resolves the newest
- * version of a peer that is not installed, and fails if that version conflicts with the service's packages.
+ * package.json names the peers only in `peerDependenciesMeta`, which pnpm and Yarn take for optional peers of any
+ * version, and npm ignores. With an entry in `peerDependencies`, npm refuses to install Verdict beside a version
+ * outside the range. Even with the range `*`, it resolves the newest version of a peer that is not installed, and fails
+ * if that version conflicts with the service's packages.
  */
 
 /** The versions of a peer that Verdict works with. */
@@ -31,13 +32,17 @@ export const optionalPeers: Readonly<Record<string, Supported>> = {
   '@opentelemetry/instrumentation-runtime-node': { user: 'startTelemetry', from: '0.37.0', below: '1.0.0' },
 }
 
-/** Checks the installed versions of these peers in the order of the table, which has the main package of each group first. */
+/**
+ * Checks the installed versions of these peers in the order of the table, which has the main package of each group
+ * first.
+ */
 export function checkPeers(names: readonly string[]): void {
   for (const name of Object.keys(optionalPeers)) if (names.includes(name)) checkPeer(name, installedVersion(name))
 }
 
 /**
- * Checks the version of a peer. A peer whose version cannot be found passes, as in a service that is bundled into one file.
+ * Checks the version of a peer. A peer whose version cannot be found passes, as in a service that is bundled into one
+ * file.
  * @throws Error with the code `VERDICT_UNSUPPORTED_VERSION`
  */
 export function checkPeer(name: string, found: string | undefined): void {

@@ -22,15 +22,19 @@ const declared = Object.keys({
 /** Returns the package of an import: `mysql2` for `mysql2/promise`. */
 const packageOf = (id) => id.split('/', id.startsWith('@') ? 2 : 1).join('/')
 
-/** Leaves the packages that package.json declares out of the bundle. docs/start/installation.md says which others are in it, and why. */
+/**
+ * Leaves the packages that package.json declares out of the bundle. docs/start/installation.md says which others are in
+ * it, and why.
+ */
 const declaredPackages = (...except) => ({
   name: 'declared-packages',
   resolveId: (id) => (declared.includes(packageOf(id)) && !except.includes(id) ? false : undefined),
 })
 
 /**
- * Bundles the entry of msgpackr that does not load the native add-on. As a dependency, msgpackr would install that add-on, whose build script makes
- * `pnpm add` fail. lmdb gets the same copy in place of its own, because Verdict never uses its encoder.
+ * Bundles the entry of msgpackr that does not load the native add-on. As a dependency, msgpackr would install that
+ * add-on, whose build script makes `pnpm add` fail. lmdb gets the same copy in place of its own, because Verdict never
+ * uses its encoder.
  */
 const msgpackrFile = createRequire(join(folder, '../protocol/package.json')).resolve('msgpackr/index-no-eval')
 const bundledMsgpackr = {
@@ -162,7 +166,8 @@ export default [
   {
     ...common,
     input: entries,
-    // The two types of NATS that are public are copied, because its other declarations do not compile for targets before ES2022.
+    // The two types of NATS that are public are copied, because its other declarations do not compile for targets
+    // before ES2022.
     plugins: [declaredPackages('@nats-io/transport-node'), dts({ generator: 'oxc', dtsOnly: true, tsconfig: false })],
     output: {
       dir: dist,

@@ -4,7 +4,9 @@ import { followsLeader, type ServerName } from './layout.ts'
 import type { Server } from './server.ts'
 import type { Site } from './site.ts'
 
-/** How long a running service may take to move to the leader, which includes its distrust of a server that was silent. */
+/**
+ * How long a running service may take to move to the leader, which includes its distrust of a server that was silent.
+ */
 const followMs = 15_000
 
 /** The leader, and the server to which each instance connects first. An instance that is left out chooses by itself. */
@@ -17,8 +19,9 @@ export interface Positions {
 }
 
 /**
- * Makes a server the leader, and has all instances run. An instance that follows the leader keeps running from scenario to scenario. Any other is started again at its
- * first server, so that a scenario hits the same connections in every run.
+ * Makes a server the leader, and has all instances run. An instance that follows the leader keeps running from scenario
+ * to scenario. Any other is started again at its first server, so that a scenario hits the same connections in every
+ * run.
  */
 export async function arrange(site: Site, positions: Positions): Promise<void> {
   const leader = site.server(positions.leader)

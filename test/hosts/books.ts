@@ -15,8 +15,8 @@ export interface Books {
 }
 
 /**
- * Reads both databases until no branch is prepared and two readings agree, or until the wait times out. One reading is not enough, because an overloaded
- * service still runs orders after their customers have given up.
+ * Reads both databases until no branch is prepared and two readings agree, or until the wait times out. One reading is
+ * not enough, because an overloaded service still runs orders after their customers have given up.
  */
 export async function readBooks(site: Site): Promise<Books> {
   let books = await readOnce(site)

@@ -26,7 +26,10 @@ export const layoutOfPreviousRelease: Layout = layouts.previous
 /** Figures by their names, which include the unit. */
 type Figures = ReadonlyMap<string, number>
 
-/** Measures this checkout and the previous release in turns, each time on a new site, and prints each run and the medians. */
+/**
+ * Measures this checkout and the previous release in turns, each time on a new site, and prints each run and the
+ * medians.
+ */
 export async function compareCosts(rounds: number, options: SiteOptions): Promise<void> {
   const runs: Record<keyof typeof layouts, Figures[]> = { previous: [], current: [] }
   const releases = ['previous', 'current'] as const

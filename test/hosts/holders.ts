@@ -2,7 +2,10 @@ import type { Process } from '../../infra/servers/process.ts'
 import { currentRelease } from './release.ts'
 import type { Site } from './site.ts'
 
-/** Real clients have a process each. That would take too much memory here, and a single process would make all TLS handshakes wait for one thread. */
+/**
+ * Real clients have a process each. That would take too much memory here, and a single process would make all TLS
+ * handshakes wait for one thread.
+ */
 const clientsPerProcess = 20
 
 /** Starts so many clients at the desk, and waits until each holds its lock, its entry and its watch. */

@@ -41,7 +41,8 @@ export class Instance {
 
   /**
    * Starts a new process, after stopping the current one.
-   * @param hidden - Servers that are unreachable during the start. A service picks its first server at random, and this settles its choice.
+   * @param hidden - Servers that are unreachable during the start. A service picks its first server at random, and this
+   *   settles its choice.
    */
   async restart(hidden: readonly Host[] = []): Promise<void> {
     await this.#programs.at(-1)?.stop()

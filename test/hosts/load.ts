@@ -44,7 +44,9 @@ export class Load {
     }).spawn()
   }
 
-  /** Whether orders that are sent from now on commit in every stream. With `fasterThanMs`, slower commits do not count. */
+  /**
+   * Whether orders that are sent from now on commit in every stream. With `fasterThanMs`, slower commits do not count.
+   */
   flows(withinMs: number, fasterThanMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const fromMs = Date.now()
     const counts = (order: Order): boolean =>

@@ -6,7 +6,10 @@ import { networkTool } from '../../infra/servers/network-tools.ts'
 import { type Command, ended } from '../../infra/servers/process.ts'
 import { runSync } from './run-sync.ts'
 
-/** Reads names of namespaces until its input ends. Then it kills their processes, and removes the namespaces and the folder. `"$@"` is the program `ip`. */
+/**
+ * Reads names of namespaces until its input ends. Then it kills their processes, and removes the namespaces and the
+ * folder. `"$@"` is the program `ip`.
+ */
 const guardScript = `
 folder=$1; shift
 names=$(cat)
@@ -52,8 +55,8 @@ export class Namespace {
 }
 
 /**
- * Creates namespaces and a temporary folder. A separate shell removes them, with every process in them, when this object is disposed or this process ends,
- * even by `kill -9`.
+ * Creates namespaces and a temporary folder. A separate shell removes them, with every process in them, when this
+ * object is disposed or this process ends, even by `kill -9`.
  */
 export class Namespaces implements AsyncDisposable {
   readonly folder: string

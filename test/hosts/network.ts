@@ -19,8 +19,8 @@ const hostOf = (located: Located): Host => (located instanceof Host ? located : 
 const linkOf = (located: Located): string => `to-${hostOf(located).name}`
 
 /**
- * Hosts around a hub. The hub is one more namespace, which routes every packet, can drop packets, and answers DNS. Nothing leads from there to the
- * machine's own network.
+ * Hosts around a hub. The hub is one more namespace, which routes every packet, can drop packets, and answers DNS.
+ * Nothing leads from there to the machine's own network.
  */
 export class Network implements AsyncDisposable {
   /** A temporary folder, which is removed with the network. */

@@ -1,4 +1,7 @@
-/** How `orders` reaches `stock`: by its HTTP route, by that route with a body of several packets, or by a typed operation. */
+/**
+ * How `orders` reaches `stock`: by its HTTP route, by that route with a body of several packets, or by a typed
+ * operation.
+ */
 export type OrderKind = 'route' | 'large-route' | 'operation'
 
 /** What `programs/customers.ts` is to send. */
@@ -14,7 +17,10 @@ export interface Demand {
 /** An order that has ended, as its customer saw it. Times are those of `Date.now()`. */
 export interface Order {
   readonly id: number
-  /** The instance of `orders` and the kind. Pauses are measured for each stream, so that one that flows cannot hide one that does not. */
+  /**
+   * The instance of `orders` and the kind. Pauses are measured for each stream, so that one that flows cannot hide one
+   * that does not.
+   */
   readonly stream: string
   readonly sentMs: number
   readonly endedMs: number

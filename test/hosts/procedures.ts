@@ -1,4 +1,5 @@
-// Faults and procedures of several steps, which scenarios share. Their fixed times are part of the fault, and wait for nothing.
+// Faults and procedures of several steps, which scenarios share. Their fixed times are part of the fault, and wait for
+// nothing.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Instance } from './instance.ts'
 import type { Located } from './network.ts'

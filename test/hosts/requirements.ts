@@ -10,7 +10,10 @@ import { previousCommitOf, usesPreviousRelease } from './layout.ts'
 import { runSync } from './run-sync.ts'
 import type { Scenario } from './scenario.ts'
 
-/** Returns a message that explains why this machine cannot run the test hosts, or undefined if it can. It may download programs. */
+/**
+ * Returns a message that explains why this machine cannot run the test hosts, or undefined if it can. It may download
+ * programs.
+ */
 export function whyNoHosts(): string | undefined {
   if (process.platform !== 'linux') return 'The test hosts need Linux.'
   if (process.getuid?.() !== 0) return 'The test hosts need root, to create network namespaces.'

@@ -28,7 +28,10 @@ export interface RunOptions {
   readonly duringFault?: (site: Site) => Promise<void>
 }
 
-/** Puts a site of the scenario's layout under load, causes the fault, repairs it, and reports what happened. After an error, the site cannot be used again. */
+/**
+ * Puts a site of the scenario's layout under load, causes the fault, repairs it, and reports what happened. After an
+ * error, the site cannot be used again.
+ */
 export async function runScenario(site: Site, scenario: Scenario, options: RunOptions): Promise<ScenarioReport> {
   const note = (event: string): void => site.network.log('scenarios', event)
   await arrange(site, scenario.positions ?? defaultPositions)
@@ -36,7 +39,8 @@ export async function runScenario(site: Site, scenario: Scenario, options: RunOp
   const load = new Load(site, scenario.load)
   if (!(await load.flows(patienceMs)))
     throw new Error(`Nothing commits before the fault. The last order: ${JSON.stringify(load.orders.at(-1))}`)
-  // Only a connection that outlasts the warm-up counts, because a service also connects briefly to see which servers it reaches.
+  // Only a connection that outlasts the warm-up counts, because a service also connects briefly to see which servers it
+  // reaches.
   const earlier = connectionsOf(site)
   await load.flows(options.warmUpMs, slowMs)
   const connectionsBefore = connectionsOf(site).filter((each) => earlier.includes(each))

@@ -25,7 +25,10 @@ export interface Scenario {
   readonly end?: (site: Site) => void | Promise<void>
   /** How long the fault lasts at least, if that is longer than usual. */
   readonly lastsMs?: number
-  /** The longest pause, for a scenario that the promise does not cover. With `until repaired`, commits may stop while the fault lasts. */
+  /**
+   * The longest pause, for a scenario that the promise does not cover. With `until repaired`, commits may stop while
+   * the fault lasts.
+   */
   readonly mayPause?: number | 'until repaired'
   /** How long a transaction may keep rows locked, in all or after the repair. The default follows from `mayPause`. */
   readonly mayLock?: number | { readonly afterRepairMs: number }

@@ -13,12 +13,16 @@ export interface ServerStart {
 }
 
 /**
- * Starts `verdict server` in the network namespace of a host. The returned program must pass SIGTERM on to the server, and end with the server's exit code.
- * A site can be given another launcher, for example one that runs a container image.
+ * Starts `verdict server` in the network namespace of a host. The returned program must pass SIGTERM on to the server,
+ * and end with the server's exit code. A site can be given another launcher, for example one that runs a container
+ * image.
  */
 export type ServerLauncher = (start: ServerStart) => Process
 
-/** Runs the server from the sources of a release, with this version of nats-server, or else the one that `NATS_VERSION` chooses. */
+/**
+ * Runs the server from the sources of a release, with this version of nats-server, or else the one that `NATS_VERSION`
+ * chooses.
+ */
 export function launcherOf(release: Release, natsVersion?: string): ServerLauncher {
   const PATH = pathWithNats(natsVersion)
   return ({ host, args, env, folder }) =>

@@ -28,8 +28,9 @@ export interface SiteOptions {
 }
 
 /**
- * The README's shop as the manual deploys it: servers `a`, `b`, `c`, the services `orders` and `stock` with a database each, and a `desk` for the operator
- * and the customers. Second instances run on the hosts `orders2` and `stock2`, and the databases on `ordersdb` and `stockdb`.
+ * The README's shop as the manual deploys it: servers `a`, `b`, `c`, the services `orders` and `stock` with a database
+ * each, and a `desk` for the operator and the customers. Second instances run on the hosts `orders2` and `stock2`, and
+ * the databases on `ordersdb` and `stockdb`.
  */
 export class Site implements AsyncDisposable {
   readonly layout: Layout

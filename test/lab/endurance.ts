@@ -1,4 +1,7 @@
-/** Kills replicas under load for as long as wanted, and holds what was acknowledged against what is there: `npm run endurance:raft`. */
+/**
+ * Kills replicas under load for as long as wanted, and holds what was acknowledged against what is there:
+ * `npm run endurance:raft`.
+ */
 import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { audit, flawless } from '../processes/raft/audit.ts'
 import { crashReplicas } from '../processes/raft/crashes.ts'

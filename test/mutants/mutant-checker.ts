@@ -20,7 +20,10 @@ export class MutantChecker {
   readonly #tests: readonly CatcherOf<'test'>[]
   readonly #baselines = new Map<string, Promise<TestRun>>()
 
-  /** @param batch mutants whose tests are checked together, in one run of each file without a mutant. Other tests are checked one by one. */
+  /**
+   * @param batch mutants whose tests are checked together, in one run of each file without a mutant. Other tests are
+   *   checked one by one.
+   */
   constructor(batch: readonly Mutant[]) {
     this.#tests = batch.flatMap(({ caughtBy }) => caughtBy).filter((catcher) => catcher.kind === 'test')
   }
@@ -95,7 +98,8 @@ async function runMutated<Run extends { readonly output: string }>(
   act: () => Promise<Run>,
 ): Promise<Run> {
   const run = await runner.without(mutant, act)
-  // A replacement that uses an unknown name fails every test, and so proves nothing. Simulators print only the error's message.
+  // A replacement that uses an unknown name fails every test, and so proves nothing. Simulators print only the error's
+  // message.
   const unknownName = /ReferenceError: .*|SyntaxError: Private field .*|\b\w+ is not defined$/m.exec(run.output)?.[0]
   if (unknownName !== undefined) throw new Error(`is outdated: ${unknownName}`)
   return run

@@ -81,7 +81,10 @@ export class MutantRunner implements AsyncDisposable {
     return await vitest.run(request, limitMs)
   }
 
-  /** Runs a simulator or a search. The exit code is not returned, because it does not distinguish a finding from a crash. */
+  /**
+   * Runs a simulator or a search. The exit code is not returned, because it does not distinguish a finding from a
+   * crash.
+   */
   runProgram(file: string, args: readonly string[]): Promise<{ readonly output: string }> {
     return new Promise((resolve, reject) => {
       const env = { NODE_COMPILE_CACHE: compiledSources, ...process.env }
@@ -98,7 +101,10 @@ export class MutantRunner implements AsyncDisposable {
   }
 }
 
-/** Creates the first numbered folder that does not exist. The names repeat from run to run, because Node's compile cache finds a source by its path. */
+/**
+ * Creates the first numbered folder that does not exist. The names repeat from run to run, because Node's compile cache
+ * finds a source by its path.
+ */
 async function claimFolder(): Promise<string> {
   for (let number = 1; ; number += 1) {
     const folder = join(tmpdir(), `verdict-mutants-${number}`)

@@ -2,7 +2,8 @@ import type { Catcher, Mutant } from './mutant.ts'
 
 /**
  * Chooses among the catchers, and leaves out the mutants that keep none.
- * @param mode `all` keeps every catcher, `only` the histories, and `none` the others. `needed` keeps histories only if a mutant has no other catcher.
+ * @param mode `all` keeps every catcher, `only` the histories, and `none` the others. `needed` keeps histories only if
+ *   a mutant has no other catcher.
  * @throws Error for another mode
  */
 export function selectCatchers(mutants: readonly Mutant[], mode: string): readonly Mutant[] {
@@ -17,7 +18,10 @@ export function selectCatchers(mutants: readonly Mutant[], mode: string): readon
   })
 }
 
-/** Groups mutants by their first test file, with the largest group first. A mutant without a test forms a separate group. */
+/**
+ * Groups mutants by their first test file, with the largest group first. A mutant without a test forms a separate
+ * group.
+ */
 export function groupByFile(mutants: readonly Mutant[]): Mutant[][] {
   const fileOf = ({ caughtBy, fault }: Mutant): string => caughtBy.find((one) => one.kind === 'test')?.file ?? fault
   return [...Map.groupBy(mutants, fileOf).values()].toSorted((one, other) => other.length - one.length)

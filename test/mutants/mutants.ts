@@ -1,9 +1,10 @@
 /**
- * Removes rules from the sources, one at a time, and checks that a test notices each. `npm run mutants` runs all lists, `npm run mutants -- protocol` one
- * list, and `npm run mutants -- raft image` the mutants with these words.
+ * Removes rules from the sources, one at a time, and checks that a test notices each. `npm run mutants` runs all lists,
+ * `npm run mutants -- protocol` one list, and `npm run mutants -- raft image` the mutants with these words.
  *
  * - `--share 2/4` runs the second of four parts, and `--sample SEED` a few mutants of each list.
- * - `--histories only` runs only the simulators, `none` everything else, and `needed` a simulator only for mutants that have no other catcher.
+ * - `--histories only` runs only the simulators, `none` everything else, and `needed` a simulator only for mutants that
+ *   have no other catcher.
  * - `--seeds N` gives each simulator N seeds, to find one that catches a mutant again.
  * - `--alone` checks each test separately without a mutant, which finds a test that passes only after other tests.
  * - `--jobs N` runs N mutants at a time.

@@ -20,7 +20,10 @@ function skipped(what: string, code: string, replacement: string, name: string):
   return { fault: `a MySQL branch skips ${what}`, package: 'mysql', code, replacement, caughtBy }
 }
 
-/** The rules for TLS, repeated statements, the isolation level, the read view, the named locks and the lent connections of a branch on MySQL. */
+/**
+ * The rules for TLS, repeated statements, the isolation level, the read view, the named locks and the lent connections
+ * of a branch on MySQL.
+ */
 export const mysqlClientMutants: readonly Mutant[] = [
   {
     fault: 'a MySQL branch outlives its budget while the server sends a result',

@@ -3,7 +3,10 @@ import { conformance, histories, type Mutant, test } from './mutant.ts'
 const pool =
   'each branch finds the state of a new connection of its pool, whatever earlier branches did, and however they ended'
 
-/** The session of a branch is what the service's own pool would make, each time (packages/postgres/test/session-reset.integration.test.ts). */
+/**
+ * The session of a branch is what the service's own pool would make, each time
+ * (packages/postgres/test/session-reset.integration.test.ts).
+ */
 function session(how: string): Mutant['caughtBy'] {
   return [test('postgres/session-reset', `${pool} > with ${how}`)]
 }

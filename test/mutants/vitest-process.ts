@@ -17,7 +17,10 @@ export interface TestRun {
   readonly output: string
 }
 
-/** A main process of vitest in a copy of the workspace. It starts with the first request, and again after a crash or a timeout. */
+/**
+ * A main process of vitest in a copy of the workspace. It starts with the first request, and again after a crash or a
+ * timeout.
+ */
 export class VitestProcess implements AsyncDisposable {
   readonly #folder: string
   readonly #loading: 'native' | 'transformed'

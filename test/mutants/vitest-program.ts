@@ -1,4 +1,7 @@
-/** Keeps vitest's main process running for `VitestProcess`. Each request runs one test file in a new worker process, until its first failure. */
+/**
+ * Keeps vitest's main process running for `VitestProcess`. Each request runs one test file in a new worker process,
+ * until its first failure.
+ */
 import { resolve } from 'node:path'
 import { inspect } from 'node:util'
 import { createVitest } from 'vitest/node'

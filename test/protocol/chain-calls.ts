@@ -45,8 +45,8 @@ export interface ChainOwner {
 }
 
 /**
- * Connects the owner's core for delegations with a queue for each participant, as the client does. A first call is not sent again after its pin, because the message
- * to any instance can still reach the pinned one.
+ * Connects the owner's core for delegations with a queue for each participant, as the client does. A first call is not
+ * sent again after its pin, because the message to any instance can still reach the pinned one.
  */
 export class ChainShell {
   readonly #calls: ChainCalls
@@ -63,7 +63,10 @@ export class ChainShell {
     if (queue.push(call) === 1) this.#sendFirst(participant)
   }
 
-  /** Takes a reply to the call that is open at a branch. The core alone decides which opening counts, although the client checks a value once more. */
+  /**
+   * Takes a reply to the call that is open at a branch. The core alone decides which opening counts, although the
+   * client checks a value once more.
+   */
   read(branch: OpenedBranch, reply: CallResult): 'calling' | 'failed' | 'drained' {
     const { queues, delegations, valuesOf } = this.#calls
     const { participant } = branch

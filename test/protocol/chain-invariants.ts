@@ -62,7 +62,10 @@ function isCommitted(
   )
 }
 
-/** The opening that is part of a commit. One that has only read has no row: it has ended before the commit, or is in the list. */
+/**
+ * The opening that is part of a commit. One that has only read has no row: it has ended before the commit, or is in the
+ * list.
+ */
 function countedOpening({ name, resource: { row, ended } }: Participant, runs: readonly Run[]): Token | undefined {
   if ('token' in row) return row.token
   const listed = runs.flatMap(({ sealed }) => sealed?.list ?? []).find(({ participant }) => participant === name)

@@ -4,7 +4,8 @@ import type { DelegationResult } from '@verdict/protocol/internal'
 import type { Choose } from './choice.ts'
 import { nothing } from './names.ts'
 
-// The operations of a call chain. A delegated call is named after the opening, the call and the delegation that made it, as in `p#1/1/2`, and returns its name.
+// The operations of a call chain. A delegated call is named after the opening, the call and the delegation that made
+// it, as in `p#1/1/2`, and returns its name.
 
 /** How many calls an operation makes, and whether it makes the next one before it has a result. */
 const ways = {

@@ -27,8 +27,9 @@ interface Waiting {
 const maxTurns = 1_000
 
 /**
- * Runs the parts of the model from a script: one transaction, with no time, network or disk except what the script commands. Messages wait until `deliver` or
- * `complete`, and rows until `flush` or `complete`. Each command prints one line for each message or action.
+ * Runs the parts of the model from a script: one transaction, with no time, network or disk except what the script
+ * commands. Messages wait until `deliver` or `complete`, and rows until `flush` or `complete`. Each command prints one
+ * line for each message or action.
  */
 export class CoreHarness {
   readonly #services = new Map<ParticipantName, Service>()

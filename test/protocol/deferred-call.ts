@@ -8,13 +8,19 @@ import { nothing, q, refusal } from './names.ts'
 
 /** The only job in a database. The branch either defers it, or forwards it if it is already stored. */
 export interface DeferredCall {
-  /** The job's row exists from the commit of the branch until the job is done or compensated. The row of a forwarded job exists until that commit. */
+  /**
+   * The job's row exists from the commit of the branch until the job is done or compensated. The row of a forwarded job
+   * exists until that commit.
+   */
   row: CallRow | undefined
   /** How often its operation has taken effect. */
   done: number
   /** How often its compensation has replaced it. */
   undone: number
-  /** Whether an attempt has had an effect outside the database. The job is never refused after that, because the other system knows its key. */
+  /**
+   * Whether an attempt has had an effect outside the database. The job is never refused after that, because the other
+   * system knows its key.
+   */
   hasActed: boolean
   /** Whether the one instance that committed the branch may still try it from memory, without counting the try. */
   isFresh: boolean
@@ -61,7 +67,10 @@ export function callForOther(): DeferredCall {
   return { ...deferredCall(), row, isFresh: false, passing: { takenBy: undefined, others: 0, isStopped: false } }
 }
 
-/** The opening has committed: it writes the row of the call that it defers, and deletes that of the call that it passes on. */
+/**
+ * The opening has committed: it writes the row of the call that it defers, and deletes that of the call that it passes
+ * on.
+ */
 export function commitCall(call: DeferredCall, token: Token): void {
   if (call.passing === undefined) call.row = newRow({ key, operation, input: nothing }, { group }, 0)
   else if (call.passing.takenBy === token) call.row = undefined
@@ -103,7 +112,9 @@ export function mayTry(call: DeferredCall | undefined, { trying }: Maker, instan
   return call.row.tries < failingTries || instances.every((other) => other.trying === undefined)
 }
 
-/** The next step of an attempt: claim, open, run, and record a failure. Any other event may happen between two steps. */
+/**
+ * The next step of an attempt: claim, open, run, and record a failure. Any other event may happen between two steps.
+ */
 export function advanceTry(
   call: DeferredCall | undefined,
   instance: Maker,
@@ -138,7 +149,10 @@ export function advanceTry(
   }
 }
 
-/** The instance that has committed the branch runs the job at once. Other instances first claim it, which counts the attempt. */
+/**
+ * The instance that has committed the branch runs the job at once. Other instances first claim it, which counts the
+ * attempt.
+ */
 function claimed(call: DeferredCall, choose: Choose): CallTry {
   const { row } = call
   if (row === undefined) throw new Error('Broken invariant: a call is claimed that has no row.')

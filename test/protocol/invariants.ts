@@ -66,7 +66,10 @@ function violationOfCall({ name, resource: { row, call } }: Participant): string
   return `the branch of ${name} is ${row.state}, and its deferred call took effect ${call.done} times, was undone ${call.undone} times and ${call.row === undefined ? 'is gone' : 'waits'}`
 }
 
-/** A job for another participant stays here until one transaction has forwarded it (rule R31). It never runs here, and is not forwarded once stopped. */
+/**
+ * A job for another participant stays here until one transaction has forwarded it (rule R31). It never runs here, and
+ * is not forwarded once stopped.
+ */
 function violationOfPassing(
   name: ParticipantName,
   isPassed: boolean,
@@ -87,8 +90,8 @@ function oneWriter(world: StateSpace, runs: readonly Run[]): ParticipantName | u
 }
 
 /**
- * What a transaction has read was valid at one moment. So a branch that is in no list had only read, and kept its locks until its client had all results
- * (rule R9).
+ * What a transaction has read was valid at one moment. So a branch that is in no list had only read, and kept its locks
+ * until its client had all results (rule R9).
  */
 function violationOfReads(
   participants: readonly Participant[],
@@ -163,7 +166,10 @@ function violationOfOnePhaseRow(
   return undefined
 }
 
-/** A commit requires a valid vote of every branch, and each prepared branch stays prepared until it commits (rules R1, R2). */
+/**
+ * A commit requires a valid vote of every branch, and each prepared branch stays prepared until it commits (rules R1,
+ * R2).
+ */
 function violationOfCommit(
   record: DecisionRecord,
   participants: readonly Participant[] | undefined,
@@ -244,7 +250,10 @@ function violationFor(
   }
 }
 
-/** What is wrong with a step, if anything is: an outcome stands once it is recorded (rule R1), and nothing is committed under a lease that has passed on (rule R20). */
+/**
+ * What is wrong with a step, if anything is: an outcome stands once it is recorded (rule R1), and nothing is committed
+ * under a lease that has passed on (rule R20).
+ */
 export function violationOfStep(world: StateSpace, before: State, after: State): string | undefined {
   const [first, then] = [world.record(before), world.record(after)]
   if (first === undefined && then?.outcome === 'committed' && world.isUnderLease && !world.holdsLease(before))

@@ -36,15 +36,18 @@ export interface Behavior {
   readonly prepares: readonly ('prepared' | 'read-only' | 'refused' | 'uncertain' | 'uncertain, not prepared')[]
   /** Opening, running and preparing take time, in which anything else may happen. */
   readonly isSlow: boolean
-  /** How often a branch may be opened here: by a first call that comes twice, by another run, by a one-shot that comes again. */
+  /**
+   * How often a branch may be opened here: by a first call that comes twice, by another run, by a one-shot that comes
+   * again.
+   */
   readonly openings: number
   /** When an instance may die; another one starts then. */
   readonly dies: 'never' | 'at any time' | 'once prepared'
   /** A call may fail. */
   readonly callsFail: boolean
   /**
-   * What a call may do. `writes unseen` is a write that the reply does not report, such as that of a trigger. Without this field, the participant is of a
-   * release that lacks the message `finish`.
+   * What a call may do. `writes unseen` is a write that the reply does not report, such as that of a trigger. Without
+   * this field, the participant is of a release that lacks the message `finish`.
    */
   readonly calls?: readonly ('reads' | 'writes' | 'writes unseen')[]
   /** What the branch does with a deferred call. */
@@ -62,7 +65,10 @@ export interface Behavior {
 export type ParticipantEvent =
   | { readonly kind: 'received'; readonly instance: number; readonly mail: ToParticipant }
   | { readonly kind: 'crashed'; readonly instance: number }
-  /** `lost`: the database loses its prepared branch. `stopped`, `passed on`: an operator, or another transaction, has done that with the call. */
+  /**
+   * `lost`: the database loses its prepared branch. `stopped`, `passed on`: an operator, or another transaction, has
+   * done that with the call.
+   */
   | { readonly kind: 'lost' | 'stopped' | 'passed on' }
   /** `tried`: the next step of a try of the deferred call. */
   | { readonly kind: 'inquired' | 'swept' | 'ranOut' | 'worked' | 'tried' | 'forgot'; readonly instance: number }
@@ -105,7 +111,9 @@ export function participantIdles(participant: Participant, behavior: Behavior): 
   return isFreeToPass(participant) ? [...own, { kind: 'stopped' }, { kind: 'passed on' }] : own
 }
 
-/** Whether there is a call for another participant, which no branch has taken along that may still commit (rule R31). */
+/**
+ * Whether there is a call for another participant, which no branch has taken along that may still commit (rule R31).
+ */
 export function isFreeToPass({ instances, resource: { row, call } }: Participant): boolean {
   if (call?.passing === undefined || !mayTake(call)) return false
   const { takenBy } = call.passing

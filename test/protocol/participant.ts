@@ -73,7 +73,10 @@ import {
   tombstoneIn,
 } from './resource.ts'
 
-/** Advances the participant in place. The product's cores decide, and their effects are performed as an instance performs them. */
+/**
+ * Advances the participant in place. The product's cores decide, and their effects are performed as an instance
+ * performs them.
+ */
 export function advanceParticipant(
   participant: Participant,
   event: ParticipantEvent,
@@ -532,7 +535,8 @@ class InstanceShell {
     const { instance } = this.#at
     for (const { branches } of this.#recover({ kind: 'timer', fraction: 0 }))
       this.#sendToGroup({ type: 'inquiry', instance: instance.name, branches })
-    // Resets the count of inquiries, as a new leader's announcement does, so that a repeated inquiry makes no new state.
+    // Resets the count of inquiries, as a new leader's announcement does, so that a repeated inquiry makes no new
+    // state.
     for (const { group } of instance.doubts.watched.values())
       this.#recover({ kind: 'announced', group, term: 0, fraction: 0 })
   }

@@ -122,7 +122,10 @@ export function replicaIdles(
   return events
 }
 
-/** Advances the replica in place. The product's cores decide, and their effects are performed as the leader's shell performs them. */
+/**
+ * Advances the replica in place. The product's cores decide, and their effects are performed as the leader's shell
+ * performs them.
+ */
 export function advanceReplica(
   replica: Replica,
   event: ReplicaEvent,

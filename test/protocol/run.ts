@@ -64,9 +64,15 @@ export interface Plan {
   readonly isCareless: boolean
   /** Whether it commits only as long as its client holds a lock (rule R20). */
   readonly isUnderLease: boolean
-  /** Whether it makes the calls that operations delegate (rule C6). `first results lost`: only the repetition of a delegated call's result can arrive. */
+  /**
+   * Whether it makes the calls that operations delegate (rule C6). `first results lost`: only the repetition of a
+   * delegated call's result can arrive.
+   */
   readonly relays?: true | 'first results lost'
-  /** Whether it asks for the votes itself, and lets the branches report to it (rules R35, R36). A leader of 0.5 ignores both in its request. */
+  /**
+   * Whether it asks for the votes itself, and lets the branches report to it (rules R35, R36). A leader of 0.5 ignores
+   * both in its request.
+   */
   readonly shortPath?: true | 'with a leader of 0.5'
 }
 
@@ -114,7 +120,8 @@ export type RunEvent =
   /** `resent`: the request is sent once more, and to another instance if that can help. */
   | { readonly kind: 'began' | 'resent' | 'abort requested' | 'ran out of time' }
 
-// Time stands still until the budget expires. Resending needs no timer, because any message in the set may be delivered again.
+// Time stands still until the budget expires. Resending needs no timer, because any message in the set may be delivered
+// again.
 const timing: ResendTiming = {
   resendMs: 1,
   maxResendMs: 1,
@@ -149,7 +156,10 @@ export function runIdles({ stage, sealed }: Run, { mayAbort, timesOut, participa
   ]
 }
 
-/** Advances the run in place. The product's cores read the replies and track the branches, and this file connects them as the client does. */
+/**
+ * Advances the run in place. The product's cores read the replies and track the branches, and this file connects them
+ * as the client does.
+ */
 export function advanceRun(
   run: Run,
   event: RunEvent,
@@ -411,7 +421,10 @@ class ClientShell {
     this.#send({ to: 'participant', participant, instance, run: number, message })
   }
 
-  /** Sends the first attempt of the short path. Its repetitions lack `asked`, like the plain request, and any of them may arrive first. */
+  /**
+   * Sends the first attempt of the short path. Its repetitions lack `asked`, like the plain request, and any of them
+   * may arrive first.
+   */
   #askForVotes(): void {
     const { sealed, number: run, branches } = this.#run
     const askable = sealed === undefined ? [] : branchesToAsk(sealed.list, branches)
@@ -519,7 +532,10 @@ class ClientShell {
     }
   }
 
-  /** Giving up before the commit request releases the branches (rule R3). With an idempotency key, another run may have an outcome. */
+  /**
+   * Giving up before the commit request releases the branches (rule R3). With an idempotency key, another run may have
+   * an outcome.
+   */
   #giveUp(): void {
     const { branches, number } = this.#run
     branches.sealed = true

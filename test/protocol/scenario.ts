@@ -3,8 +3,9 @@ import type { Behavior } from './participant-state.ts'
 import type { Plan } from './run.ts'
 
 /**
- * Limits on the faults, which may happen at any moment. Messages are lost, duplicated, delayed and reordered without any limit. The death of a leader or a
- * client therefore needs no separate fault: it is the same as losing all its messages.
+ * Limits on the faults, which may happen at any moment. Messages are lost, duplicated, delayed and reordered without
+ * any limit. The death of a leader or a client therefore needs no separate fault: it is the same as losing all its
+ * messages.
  */
 export interface Faults {
   /** Another replica leads; the one before goes on acting, with what it had applied and what it remembers. */
@@ -38,8 +39,8 @@ export interface Scenario {
   /** Nothing in it is a reason to abort, so every run that ends must have committed. */
   readonly mustCommit?: true
   /**
-   * Whether every state must be able to reach, without further faults, a state in which nothing is in doubt or unsettled. `without its clients`: even if no
-   * further message of a client arrives (rule R6).
+   * Whether every state must be able to reach, without further faults, a state in which nothing is in doubt or
+   * unsettled. `without its clients`: even if no further message of a client arrives (rule R6).
    */
   readonly mustEnd: 'never' | 'with its clients' | 'without its clients'
 }

@@ -450,7 +450,9 @@ export const deferring: readonly Scenario[] = [
   },
 ]
 
-/** `p` only reads in most chains. Then `q` commits in one phase, which has far fewer states than a commit in the log. */
+/**
+ * `p` only reads in most chains. Then `q` commits in one phase, which has far fewer states than a commit in the log.
+ */
 const callsQ = (...ways: Delegating['ways']): Scenario['participants'][number] => ({
   ...atP,
   calls: ['reads'],

@@ -10,7 +10,10 @@ type Shown = Pick<Branch, 'token' | 'stage' | 'started'>
 
 export type Send = (from: string, mail: ModelMessage) => void
 
-/** A participant of a transcript. Its database opens branches and runs calls at once, and writes a row when the script lets it flush. */
+/**
+ * A participant of a transcript. Its database opens branches and runs calls at once, and writes a row when the script
+ * lets it flush.
+ */
 export class Service {
   readonly participant: Participant
   #behavior: Behavior = {

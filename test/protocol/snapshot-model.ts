@@ -1,5 +1,6 @@
-// A model of one snapshot over two databases. Unlike the other scenarios it runs none of the product's code, because most of its rules are about the order
-// of steps in different processes. Time does not pass, so each timeout may occur at any moment. A request may be served late, twice or never.
+// A model of one snapshot over two databases. Unlike the other scenarios it runs none of the product's code, because
+// most of its rules are about the order of steps in different processes. Time does not pass, so each timeout may occur
+// at any moment. A request may be served late, twice or never.
 
 /** The rules of docs/internals/snapshots.md, each of which the model can leave out. */
 export type SnapshotRule =

@@ -40,7 +40,10 @@ export class StateSpace extends Parts {
   readonly #reactions: Reaction[][][] = []
   /** By slot, and by the state of the part and whether it is the live replica. */
   readonly #ownMoves: (readonly Move[])[][] = []
-  /** By slot and by the state of the part, as bits of a state: the messages that are known to make it send nothing unless it changes. */
+  /**
+   * By slot and by the state of the part, as bits of a state: the messages that are known to make it send nothing
+   * unless it changes.
+   */
   readonly #silent: number[][][] = []
 
   /** Where a search begins. */
@@ -59,8 +62,9 @@ export class StateSpace extends Parts {
   }
 
   /**
-   * Sends whatever can be sent without any other change. Nothing ever waits for the absence of a message, so that whatever can
-   * happen without these can happen with them: nothing is overlooked, and sets that differ only in them need not be distinguished.
+   * Sends whatever can be sent without any other change. Nothing ever waits for the absence of a message, so that
+   * whatever can happen without these can happen with them: nothing is overlooked, and sets that differ only in them
+   * need not be distinguished.
    */
   saturated(before: State, state: State, note?: (step: Successor) => void): State {
     let full = state
@@ -96,7 +100,10 @@ export class StateSpace extends Parts {
     return full
   }
 
-  /** Whether a message that was just delivered to a part makes it send nothing without a change, whatever the other parts do. */
+  /**
+   * Whether a message that was just delivered to a part makes it send nothing without a change, whatever the other
+   * parts do.
+   */
   #isSilent(state: State, slot: number, number: number): boolean {
     if (this.mail(number).to === 'log') return slot !== replicaSlot + this.liveReplica(state)
     const reaction = this.#reactions[slot]?.[this.#situation(state, slot)]?.[number]

@@ -1,7 +1,7 @@
 /**
- * A state of the world: numbers of its parts' states (circumstances, log, replicas, participants, runs), then the set of all
- * messages that were ever sent, as bits. Any of them may be delivered at any time, again and again, or never: loss, doubling,
- * delay and reordering in one.
+ * A state of the world: numbers of its parts' states (circumstances, log, replicas, participants, runs), then the set
+ * of all messages that were ever sent, as bits. Any of them may be delivered at any time, again and again, or never:
+ * loss, doubling, delay and reordering in one.
  */
 export type State = readonly number[]
 

@@ -14,8 +14,8 @@ export interface Way {
 }
 
 /**
- * The steps of one part of the world, each computed once: cores are pure, so the same state and event always give the same result.
- * What a search calls again and again is a table; what fills the table is the product's own code.
+ * The steps of one part of the world, each computed once: cores are pure, so the same state and event always give the
+ * same result. What a search calls again and again is a table; what fills the table is the product's own code.
  */
 export class Steps<State, Event> {
   readonly #mails: InternedValues<ModelMessage>

@@ -3,7 +3,8 @@ import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { play } from './transcript.ts'
 
-// PROTOCOL_REWRITE=1 writes down what happens now. Read the difference before you commit it: it is what the test is about.
+// PROTOCOL_REWRITE=1 writes down what happens now. Read the difference before you commit it: it is what the test is
+// about.
 const isRewriting = process.env['PROTOCOL_REWRITE'] === '1'
 const folder = new URL('transcripts/', import.meta.url)
 

@@ -31,7 +31,10 @@ const endings: Readonly<Record<string, readonly string[]>> = {
 /** What Prometheus adds to each series, or to those of a histogram. */
 const ofPrometheus = ['job', 'instance', 'le']
 
-/** Each series that the product has, with its labels. A run is compared with the table that says them by the tests of telemetry. */
+/**
+ * Each series that the product has, with its labels. A run is compared with the table that says them by the tests of
+ * telemetry.
+ */
 const series = new Map<string, Set<string>>()
 const defined = new Set([...Object.values(metrics), ...Object.values(logMetrics)].map(({ name }) => name))
 for (const { section, rows } of tablesOf(page('docs/reference/telemetry.md')).filter(

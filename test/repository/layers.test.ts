@@ -3,8 +3,9 @@ import { expect, test } from 'vitest'
 import { importsOf, type Source, sources } from './sources.ts'
 
 /**
- * What may be imported in a layer of the packages that have layers. The first layer that a path names counts; imports of files are taken as
- * their paths. `core` decides, `store` keeps, `telemetry` looks on, and every other folder is a shell.
+ * What may be imported in a layer of the packages that have layers. The first layer that a path names counts; imports
+ * of files are taken as their paths. `core` decides, `store` keeps, `telemetry` looks on, and every other folder is a
+ * shell.
  */
 const layers: readonly (readonly [layer: string, mayKnow: RegExp])[] = [
   ['core', /\/core\/|^@verdict\/((protocol|runtime)(\/internal)?|raft)$|^(croner|zod|msgpackr|node:zlib|node:crypto)$/],

@@ -21,7 +21,8 @@ function exportsOf(path: string): readonly string[] {
   return [...listed, ...starred]
 }
 
-// `verdict` itself combines `verdict/client` and `verdict/participant` with the package `service`, which has no entry of its own.
+// `verdict` itself combines `verdict/client` and `verdict/participant` with the package `service`, which has no entry
+// of its own.
 const service = { entry: 'verdict', path: join(root, 'packages/service/src/index.ts') }
 const entries = Object.entries(manifest.exports).flatMap(([entry, target]) =>
   typeof target === 'object' && '@verdict/source' in target && entry !== '.' && !entry.endsWith('/internal')
@@ -29,7 +30,8 @@ const entries = Object.entries(manifest.exports).flatMap(([entry, target]) =>
     : [],
 )
 
-// A released name can never be removed. Add a name to the list only if users need it, and otherwise export it from `internal.ts`.
+// A released name can never be removed. Add a name to the list only if users need it, and otherwise export it from
+// `internal.ts`.
 test('the public names are those in public-names.txt', () => {
   const exported = [service, ...entries].flatMap(({ entry, path }) =>
     exportsOf(path).map((name) => `${entry}: ${name}`),

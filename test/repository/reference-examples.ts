@@ -1,4 +1,5 @@
-// The examples of docs/reference. The type check compiles them, and `npm run reference` copies the body of each method into the page.
+// The examples of docs/reference. The type check compiles them, and `npm run reference` copies the body of each method
+// into the page.
 import type { EventEmitter } from 'node:events'
 import http from 'node:http'
 import { Injectable } from '@nestjs/common'

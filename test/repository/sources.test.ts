@@ -59,6 +59,13 @@ const rules: readonly Rule[] = [
     example: { text: `// @ts-${'ignore'}: later` },
   },
   {
+    rule: 'comments are wrapped at the width of the formatter',
+    files: typescript,
+    except: /^test\/compatibility\/programs\/|\/generated\//,
+    broken: ({ text }) => /^(?= *(\/\/|\/?\*)).{121}/m.test(text),
+    example: { text: `// ${'word '.repeat(24)}` },
+  },
+  {
     rule: 'nothing is left for later',
     files: '**/*',
     broken: ({ text }) => unfinished.test(text),

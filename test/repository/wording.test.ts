@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
 import { sources } from './sources.ts'
 
-/** Words that readers would not search for, each with what to write instead. They are also found inside camel-case names. */
+/**
+ * Words that readers would not search for, each with what to write instead. They are also found inside camel-case
+ * names.
+ */
 const replacements: readonly (readonly [word: RegExp, instead: string])[] = [
   [/\baskers?\b/i, 'replyTo, or caller'],
   [/\bgarbled\b/i, 'undecodable'],
@@ -22,7 +25,8 @@ const fixedText = [
   "'Unheard'", // a NATS status header
   /\bkeeper: |\.keeper\b/g, // a field of stored compensations
   /'nobody'|`nobody`|T nobody/g, // the Unix user, and a kind of event in simulated traces
-  /as long as somebody claims it|or somebody ended its claim|Nobody has seen that/g, // replicas of all releases must store the same text
+  // Replicas of all releases must store the same text.
+  /as long as somebody claims it|or somebody ended its claim|Nobody has seen that/g,
   /an end is told from the others|ends as it is told/g, // titles of conformance rules, by which programs select them
 ]
 
@@ -46,7 +50,10 @@ test('no name, string, comment or test title has a listed word', () => {
   expect(files.flatMap(({ path, text }) => findings(text).map((finding) => `${path}: ${finding}`))).toEqual([])
 })
 
-/** Words with one meaning (see the terms in docs/internals/protocol.md), and the files in which a match would have another meaning. */
+/**
+ * Words with one meaning (see the terms in docs/internals/protocol.md), and the files in which a match would have
+ * another meaning.
+ */
 const otherMeanings: readonly { readonly word: RegExp; readonly files: RegExp; readonly instead: string }[] = [
   { word: /\brelayed (call|HTTP|request)|\bowner relays/i, files: /./, instead: 'delegated call' },
   { word: /relay(?!OwnerOf)/i, files: /\/chains?\/|^packages\/http\/|call-chains\.md$/, instead: 'delegation' },

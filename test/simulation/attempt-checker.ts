@@ -100,7 +100,9 @@ export class AttemptChecker {
         if (operation === 'charge' && transactionOfCall(key) === event.id) report(key, numberOf(of))
   }
 
-  /** @param calmSinceMs when all faults stopped. Before that, a paused instance or a slow database can delay an event. */
+  /**
+   * @param calmSinceMs when all faults stopped. Before that, a paused instance or a slow database can delay an event.
+   */
   check(calmSinceMs: number): void {
     for (const instance of this.#bank.instances) {
       if (!instance.running) continue

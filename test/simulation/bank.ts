@@ -110,7 +110,10 @@ export interface NumberedCall {
   readonly undoneAt?: string
 }
 
-/** The key under which a bank counts how often a deferred call ended like this. Its tries, and its undo, have the same number. */
+/**
+ * The key under which a bank counts how often a deferred call ended like this. Its tries, and its undo, have the same
+ * number.
+ */
 function countKey(end: CallEnd, id: string, n: number): string {
   return `${end} ${id} ${n}`
 }
@@ -193,7 +196,9 @@ function defineBank(
 
 export type BankContract = ReturnType<typeof defineBank>
 
-/** Serves an instance of the named bank with other operations than the usual ones. If it rejects, it is called again. */
+/**
+ * Serves an instance of the named bank with other operations than the usual ones. If it rejects, it is called again.
+ */
 export type CustomService = (
   name: string,
   resource: Resource<SimulatedSession>,
@@ -203,7 +208,9 @@ export type CustomService = (
 /** Services that replace the usual ones. */
 export interface CustomServices {
   readonly serve: CustomService
-  /** Whether their resources report lock waits. The reads would change the history of every seed of the other workloads. */
+  /**
+   * Whether their resources report lock waits. The reads would change the history of every seed of the other workloads.
+   */
   readonly reportsLockWaits?: boolean
 }
 

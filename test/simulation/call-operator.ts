@@ -25,8 +25,8 @@ const me = ownerName('ops')
 const signed = { by: 'dora', because: 'it looked wrong' } as const
 
 /**
- * Stops deferred calls at random moments, and ends those that have failed, or has them tried again (rule R34). Once faults have stopped, it only does the
- * latter, until none has failed.
+ * Stops deferred calls at random moments, and ends those that have failed, or has them tried again (rule R34). Once
+ * faults have stopped, it only does the latter, until none has failed.
  */
 export class CallOperator {
   readonly process: SimulatedProcess

@@ -5,15 +5,22 @@ import { readMessage } from './read-message.ts'
 import { replayerName } from './replayer.ts'
 import type { System } from './system.ts'
 
-/** The 2 s of `callerGoneMs`, less what a fast clock of the instance and the intervals of the cluster's observations can take off. */
+/**
+ * The 2 s of `callerGoneMs`, less what a fast clock of the instance and the intervals of the cluster's observations can
+ * take off.
+ */
 const longOutageMs = 1_600
 
 /**
- * Checks that an instance gives a client up only if that client has crashed, or has had no connection to any server for `callerGoneMs`, which looks the
- * same. Pauses, partitions, lost messages and quicker reconnections are no reason (rule R7).
+ * Checks that an instance gives a client up only if that client has crashed, or has had no connection to any server for
+ * `callerGoneMs`, which looks the same. Pauses, partitions, lost messages and quicker reconnections are no reason (rule
+ * R7).
  */
 export class CallerChecker {
-  /** For each first call of a transaction, whether the process that sent it is still running, and has had no long outage since. */
+  /**
+   * For each first call of a transaction, whether the process that sent it is still running, and has had no long outage
+   * since.
+   */
   readonly #callers = new Map<TransactionId, (() => boolean)[]>()
 
   constructor(system: System) {

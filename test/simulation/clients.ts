@@ -96,7 +96,10 @@ export interface Workload {
   readonly locked: number
   /** Share of transfers that also defer calls. 0 unless it is given. */
   readonly deferring: number
-  /** Share of the transactions of `JobClient` that defer a backlog of faulty jobs. 0 unless it is given, and then there is no such client. */
+  /**
+   * Share of the transactions of `JobClient` that defer a backlog of faulty jobs. 0 unless it is given, and then there
+   * is no such client.
+   */
   readonly faultyJobs: number
   readonly budgetMs: number
 }
@@ -259,8 +262,8 @@ export class Client {
   }
 
   /**
-   * Moves money, or nothing, and defers calls to some banks. Either these keep the calls themselves, or another one does and passes them on: by an
-   * operation of the transaction, or of a call that is deferred itself.
+   * Moves money, or nothing, and defers calls to some banks. Either these keep the calls themselves, or another one
+   * does and passes them on: by an operation of the transaction, or of a call that is deferred itself.
    */
   async #defer(verdict: Verdict, world: SimulatedWorld): Promise<void> {
     const { random } = world

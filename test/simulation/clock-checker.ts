@@ -7,8 +7,8 @@ import { replayerName } from './replayer.ts'
 const toleranceMs = 1e-6
 
 /**
- * Compares the clock readings in votes and acknowledgements with what happened: the time between the request that they name and the reply. Pictures of
- * transactions rest on that. Clocks of the history must run at the right rate.
+ * Compares the clock readings in votes and acknowledgements with what happened: the time between the request that they
+ * name and the reply. Pictures of transactions rest on that. Clocks of the history must run at the right rate.
  */
 export class ClockChecker {
   /** Replies that were compared. */

@@ -5,9 +5,10 @@ import { InvariantError } from './invariant-error.ts'
 import type { System } from './system.ts'
 
 /**
- * Each deferred call of a committed transaction came to one end, wherever it was passed on to: it was made, or undone after a refusal, or an operator has
- * discarded it. None of another transaction was made (rules R29 to R31, R34). A store that went back in time repeats calls that it had passed on. It loses
- * calls only together with the branch that brought them.
+ * Each deferred call of a committed transaction came to one end, wherever it was passed on to: it was made, or undone
+ * after a refusal, or an operator has discarded it. None of another transaction was made (rules R29 to R31, R34). A
+ * store that went back in time repeats calls that it had passed on. It loses calls only together with the branch that
+ * brought them.
  */
 export function checkDeferredCalls(
   { banks, clients, losses, callOperator }: Pick<System, 'banks' | 'clients' | 'losses' | 'callOperator'>,

@@ -84,9 +84,15 @@ export interface FaultRates {
   readonly maxDownMs: number
 }
 
-/** Faults that are aimed at delegated calls. A tree takes only milliseconds, so faults at random times rarely hit one. All are probabilities. */
+/**
+ * Faults that are aimed at delegated calls. A tree takes only milliseconds, so faults at random times rarely hit one.
+ * All are probabilities.
+ */
 export interface DelegationFaultRates {
-  /** That an instance is slow: its replies come so late that the owner sends a copy of the first call to another instance. */
+  /**
+   * That an instance is slow: its replies come so late that the owner sends a copy of the first call to another
+   * instance.
+   */
   readonly slowInstance: number
   /** That a delegation or its result is lost. */
   readonly delegationLost: number
@@ -106,7 +112,10 @@ export interface DelegationFaultRates {
   readonly rollingRestart: number
 }
 
-/** Faults that are aimed at the reports, queries and victims of deadlock detection. All are probabilities for each such message. */
+/**
+ * Faults that are aimed at the reports, queries and victims of deadlock detection. All are probabilities for each such
+ * message.
+ */
 export interface DetectorFaultRates {
   readonly detectionLost: number
   /** That the message arrives after later ones. */
@@ -128,7 +137,10 @@ export const lossless = {
   nonsense: 0,
 }
 
-/** Faults that are aimed at snapshots, which open within milliseconds. All are probabilities, for each message or each history that they apply to. */
+/**
+ * Faults that are aimed at snapshots, which open within milliseconds. All are probabilities, for each message or each
+ * history that they apply to.
+ */
 export interface SnapshotFaultRates {
   /** That a request or reply of a step, `hold` or `lift` is late. */
   readonly stepLate: number

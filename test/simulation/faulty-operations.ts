@@ -22,7 +22,10 @@ interface AnyBank {
   readonly operations: Readonly<Record<string, OperationContract<z.infer<typeof input>, void>>>
 }
 
-/** Decides which attempts of the faulty operations fail. It stands for other systems, so it outlives the instances of a bank. */
+/**
+ * Decides which attempts of the faulty operations fail. It stands for other systems, so it outlives the instances of a
+ * bank.
+ */
 export class Outage {
   /** Once this is set, every attempt succeeds. */
   isOver = false

@@ -7,9 +7,10 @@ const endWithinMs = 20_000
 const roundMs = 2_000
 
 /**
- * Resolves what stores have lost, once faults have stopped, as docs/operate/runbooks/hazard.md describes: reads the group's status
- * and resolves each branch that it shows. Ends by hand only branches in quarantine whose transaction is committed
- * elsewhere, and those that replaced a committed branch. A branch that the status omits stays, and fails the history.
+ * Resolves what stores have lost, once faults have stopped, as docs/operate/runbooks/hazard.md describes: reads the
+ * group's status and resolves each branch that it shows. Ends by hand only branches in quarantine whose transaction is
+ * committed elsewhere, and those that replaced a committed branch. A branch that the status omits stays, and fails the
+ * history.
  */
 export function startHazardResolver(system: System, invariants: Invariants): void {
   const { simulation, operator, losses } = system

@@ -115,7 +115,10 @@ export class HistoryRecorder {
     return [...appends, ...flushes]
   }
 
-  /** How long the branches held locks: from the first request that opened one until the participant has applied the outcome, or dropped it. */
+  /**
+   * How long the branches held locks: from the first request that opened one until the participant has applied the
+   * outcome, or dropped it.
+   */
   #locks(about: readonly { readonly sent: Sent; readonly content: Content }[], end: number): readonly WorkEvent[] {
     const open = new Map<string, { readonly since: number; isPrepared: boolean }>()
     const locks: WorkEvent[] = []
@@ -160,7 +163,10 @@ export class HistoryRecorder {
   }
 }
 
-/** One arrow for each copy of a message that arrived, or one that was lost. A message without a copy went to a process that died meanwhile. */
+/**
+ * One arrow for each copy of a message that arrived, or one that was lost. A message without a copy went to a process
+ * that died meanwhile.
+ */
 function copies({ at, from, copies: entries }: Sent, text: string): readonly MessageEvent[] {
   const arrived = entries.flatMap(({ kind, atMs, to }): readonly MessageEvent[] =>
     kind === 'deliver' && to !== undefined ? [{ kind: 'message', at, arrived: atMs, from, to, text }] : [],

@@ -6,13 +6,19 @@ import { faultyOperations, healthyOperation, removedOperation } from './faulty-o
 /** The mean pause between two transactions. */
 const pauseMs = 400
 
-/** How long the operations stay faulty after all other faults have stopped. The bound on the start of a job is checked only then. */
+/**
+ * How long the operations stay faulty after all other faults have stopped. The bound on the start of a job is checked
+ * only then.
+ */
 const outageMs = 12_000
 
 /** The sizes of a backlog. The largest is more than one poll counts. */
 const backlogs = [1, 1, 1, 5, 5, 20, 20, 120] as const
 
-/** Every history defers this many hanging jobs when the other faults stop. They could occupy all workers of three instances. */
+/**
+ * Every history defers this many hanging jobs when the other faults stop. They could occupy all workers of three
+ * instances.
+ */
 const hangingBacklog = 40
 
 /** The number of faulty jobs after which a history gets no further backlog, because each job costs time. */

@@ -12,9 +12,9 @@ const roundMs = 1_000
 const timeoutMs = 1_000
 
 /**
- * Decides the unaccounted transactions of a restored group (rule R13) once all participants run, as docs/operate/backup-and-restore.md
- * describes. The clients' results decide. If the group may have deleted a commit before it was lost, the data of the
- * other participants do.
+ * Decides the unaccounted transactions of a restored group (rule R13) once all participants run, as
+ * docs/operate/backup-and-restore.md describes. The clients' results decide. If the group may have deleted a commit
+ * before it was lost, the data of the other participants do.
  */
 export class Reconciler {
   /** Commands that ended, by name and result. */

@@ -24,8 +24,8 @@ export interface RoleSettings {
 const restingShare = 0.3
 
 /**
- * Draws short or realistic time-outs. With short ones inquiries, resends and expired budgets race with the decision itself.
- * Most groups keep settled records for hardly longer than a budget: then records are deleted all the time, and
+ * Draws short or realistic time-outs. With short ones inquiries, resends and expired budgets race with the decision
+ * itself. Most groups keep settled records for hardly longer than a budget: then records are deleted all the time, and
  * participants come back behind the horizon.
  */
 export function drawRoleSettings(
@@ -60,7 +60,8 @@ export function drawRoleSettings(
       maxCollectPauseMs: random.pick([500, 10_000]),
       idleMs: random.pick([1_000, 30_000]),
       drainMs: random.pick([0, 20, 10_000]),
-      // Where no client defers calls, no instance looks for them: the statements would make another history of each seed.
+      // Where no client defers calls, no instance looks for them: the statements would make another history of each
+      // seed.
       callsAtOnce: deferring + faultyJobs > 0 ? 8 : 0,
       callBudgetMs: 2_000, // so that an interrupted call is soon made again
     },

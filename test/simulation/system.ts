@@ -19,7 +19,10 @@ export interface Size {
   readonly replicas: number
   /** Whether each replica has its own NATS server, instead of one broker for all. */
   readonly hasServers?: boolean
-  /** The share of clients that ask for votes themselves, and let the branches report to them. With any, the log has spare followers too. */
+  /**
+   * The share of clients that ask for votes themselves, and let the branches report to them. With any, the log has
+   * spare followers too.
+   */
   readonly shortPath?: number
   /** Whether the group is on Paxos, above 0, or on Raft, the default. */
   readonly paxos: number

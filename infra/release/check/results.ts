@@ -1,4 +1,5 @@
-// Checks the output of commands, and makes the table of the release check. Whatever is missing or unclear counts as not passed.
+// Checks the output of commands, and makes the table of the release check. Whatever is missing or unclear counts as not
+// passed.
 
 /** What a command has checked: tests, mutants, histories or programs. */
 export interface Counts {
@@ -7,7 +8,10 @@ export interface Counts {
   readonly skipped: number
 }
 
-/** The last run of a part. It is saved as `unfinished` at its start, so that a killed run cannot leave an earlier success in place. */
+/**
+ * The last run of a part. It is saved as `unfinished` at its start, so that a killed run cannot leave an earlier
+ * success in place.
+ */
 export interface Result {
   readonly state: 'passed' | 'failed' | 'timed out' | 'unfinished'
   readonly counts: Counts
@@ -61,7 +65,9 @@ export function countRuns(output: string): Counts {
   return { passed: Math.max(0, all - failed), failed, skipped: 0 }
 }
 
-/** Reads the differential test's line for each pair of server and library. `passes` are the findings that are correct. */
+/**
+ * Reads the differential test's line for each pair of server and library. `passes` are the findings that are correct.
+ */
 export function countPrograms(output: string, passes: readonly string[]): Counts {
   return [...output.matchAll(/^\w.*, (?:strict|default|service): (.+) \([\d.]+ s\)$/gm)]
     .flatMap(([, summary = '']) => [...summary.matchAll(/(\d+) ([^,]+)/g)])

@@ -6,7 +6,10 @@ export interface TestResult {
   readonly state: string
 }
 
-/** Counts the results. An expected failure counts as skipped, and a listed title without a failure is a problem, so that the list stays true. */
+/**
+ * Counts the results. An expected failure counts as skipped, and a listed title without a failure is a problem, so that
+ * the list stays true.
+ */
 export function checkResults(
   results: readonly TestResult[],
   differences: readonly Difference[],

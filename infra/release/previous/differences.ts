@@ -12,8 +12,8 @@ export interface Difference {
 }
 
 /**
- * Each reason names a wrong result or a needless refusal that this release corrects, a new warning, a shortened message, or a mock that cannot reach a packed
- * file. Any other failure breaks a user's program, so fix the code.
+ * Each reason names a wrong result or a needless refusal that this release corrects, a new warning, a shortened
+ * message, or a mock that cannot reach a packed file. Any other failure breaks a user's program, so fix the code.
  */
 export const differences: readonly Difference[] = [
   {

@@ -1,4 +1,5 @@
-// Loaded before each test file of the previous release. It lets assertions accept a reworded message, and prints each one. Negated assertions stay strict.
+// Loaded before each test file of the previous release. It lets assertions accept a reworded message, and prints each
+// one. Negated assertions stay strict.
 
 import { globSync, readFileSync } from 'node:fs'
 import { chai, expect } from 'vitest'

@@ -1,6 +1,7 @@
 /**
- * Runs the previous release's own tests against the packed files of this checkout: `npm run test:previous -- npm|pnpm [PATH ...] [--keep]`.
- * It takes that release from Git, turns it into a user's project, and replaces all sources of its packages by re-exports of the installed ones.
+ * Runs the previous release's own tests against the packed files of this checkout:
+ * `npm run test:previous -- npm|pnpm [PATH ...] [--keep]`. It takes that release from Git, turns it into a user's
+ * project, and replaces all sources of its packages by re-exports of the installed ones.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'

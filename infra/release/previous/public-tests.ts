@@ -1,5 +1,6 @@
-// Chooses the tests of the previous release that can run on an installed package. The choice depends only on that release, so a name that has
-// disappeared since then fails a test. Paths are relative to its checkout, which is the working directory.
+// Chooses the tests of the previous release that can run on an installed package. The choice depends only on that
+// release, so a name that has disappeared since then fails a test. Paths are relative to its checkout, which is the
+// working directory.
 
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

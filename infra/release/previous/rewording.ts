@@ -6,9 +6,10 @@ const codes = /\b(?:[a-z]+(?:-[a-z]+)+|[A-Z]+(?:_[A-Z]+)+|[1-5]\d\d)\b/g
 const link = / \(See docs\/reference\/errors\.md#[\w-]+\)$/
 
 /**
- * Whether a text that a test has received may be a new wording of the one that it expects. The received text must have a phrase that is new in Verdict,
- * so that data and unchanged messages are compared as usual. The expected text must have several words, and its codes must still be there.
- * A message that has only gained a link to its code is accepted too.
+ * Whether a text that a test has received may be a new wording of the one that it expects. The received text must have
+ * a phrase that is new in Verdict, so that data and unchanged messages are compared as usual. The expected text must
+ * have several words, and its codes must still be there. A message that has only gained a link to its code is accepted
+ * too.
  */
 export function isRewording(received: unknown, expected: unknown, newCode: string, previousCode: string): boolean {
   const text = expected instanceof RegExp ? expected.source : expected

@@ -58,7 +58,8 @@ class Expected {
   }
 
   /**
-   * Returns a subscription without a queue group. How many messages a member of a group had is not determined, so these are never ended.
+   * Returns a subscription without a queue group. How many messages a member of a group had is not determined, so these
+   * are never ended.
    */
   choose(which: number): Listener | undefined {
     const alone = [...this.#listeners].filter(({ queue }) => queue === '')

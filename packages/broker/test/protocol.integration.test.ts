@@ -124,7 +124,8 @@ describeBrokers('the protocol', (start) => {
     const wire = await open()
     expect(await wire.exchange(`${modern}SUB r.* 7\r\nPUB none r.1 1\r\nx\r\n`)).toBeOneOf([
       'HMSG r.1 7 16 16\r\nNATS/1.0 503\r\n\r\n\r\n',
-      'HMSG r.1 7 36 36\r\nNATS/1.0 503\r\nNats-Subject: none\r\n\r\n\r\n', // newer servers, such as 2.15, name the subject
+      // Newer servers, such as 2.15, name the subject.
+      'HMSG r.1 7 36 36\r\nNATS/1.0 503\r\nNats-Subject: none\r\n\r\n\r\n',
     ])
     expect(wire.isOpen).toBe(true)
   })

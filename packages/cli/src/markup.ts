@@ -11,8 +11,8 @@ export class Markup {
 type Part = Markup | string | number | undefined | false | readonly Part[]
 
 /**
- * Makes HTML or SVG. An inserted value stays text, unless it was made by `markup` as well. Its control characters are shown as escape sequences, so
- * that they cannot reorder the text around it.
+ * Makes HTML or SVG. An inserted value stays text, unless it was made by `markup` as well. Its control characters are
+ * shown as escape sequences, so that they cannot reorder the text around it.
  */
 export function markup(literals: TemplateStringsArray, ...parts: readonly Part[]): Markup {
   return new Markup(literals.reduce((text, literal, index) => text + written(parts[index - 1]) + literal))

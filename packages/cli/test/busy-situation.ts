@@ -18,7 +18,10 @@ export function heldLock(name: string, waiters: number, process = 'host-a:17'): 
   return { type: 'viewed', place: makeKey('lock', name), version: claim.mark, occupants: [claim, ...waiting] }
 }
 
-/** A group with traffic, locks, a service with errors and a retired service. `text` is used wherever users choose the text. */
+/**
+ * A group with traffic, locks, a service with errors and a retired service. `text` is used wherever users choose the
+ * text.
+ */
 export function busySituation(text = 'gateway-down') {
   const payments = participantName('payments')
   const coupons = participantName('coupons')

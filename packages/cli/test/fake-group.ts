@@ -58,7 +58,10 @@ export interface FakeGroupOptions {
   readonly silent?: readonly string[]
   /** Whether the followers run 0.2, and reply to no `hello`. */
   readonly isEarly?: boolean
-  /** A replica that left the group long ago, and does not know. The leader misses the first `hello`, so that this one replies first. */
+  /**
+   * A replica that left the group long ago, and does not know. The leader misses the first `hello`, so that this one
+   * replies first.
+   */
   readonly removed?: string
   /** Groups with the same name that replicas belong to. */
   readonly namesakes?: Readonly<Record<string, GroupId>>

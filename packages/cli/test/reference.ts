@@ -6,7 +6,9 @@ const reference = ['cli.md', 'json-output.md']
   .map((page) => readFileSync(join(import.meta.dirname, '../../../docs/reference', page), 'utf8'))
   .join('\n')
 
-/** The example in the reference that stands under `<!-- name -->`, or that is generated as the output of this command. */
+/**
+ * The example in the reference that stands under `<!-- name -->`, or that is generated as the output of this command.
+ */
 export function documented(name: string): unknown {
   const marker = `<!-- (?:${name}|reference: output ${name.replace(' ', '/')}) -->`
   const example = new RegExp(`${marker}\n+\`\`\`json\n([^]*?)\n\`\`\``).exec(reference)?.[1]

@@ -54,7 +54,9 @@ function randomJson(random: SeededRandom, depth = 2): unknown {
   return kind === 'list' ? items : Object.fromEntries(items.map((item) => [randomText(random), item]))
 }
 
-/** Passes the output of `setting get` to `setting set`. Returns both results and the values that were sent to the group. */
+/**
+ * Passes the output of `setting get` to `setting set`. Returns both results and the values that were sent to the group.
+ */
 async function getAndSet(value: unknown, edit = (text: string) => text) {
   const entry = { mark: 7 as Revision, value: encodePayload(value, 'A value') }
   const group = new FakeGroup({ leader: 'n1', keys: { 'setting/motd': [entry] } })

@@ -106,7 +106,10 @@ test('a picture shows where another leader resumed, missing replies, and replies
   ])
 })
 
-/** The notes of an order whose client has asked for the votes. All clocks agree, and the commit request arrives after the first vote was sent. */
+/**
+ * The notes of an order whose client has asked for the votes. All clocks agree, and the commit request arrives after
+ * the first vote was sent.
+ */
 function sealedOrder(...ofStock: readonly TransactionNote[]): readonly string[] {
   const orders = { participant: participantName('orders'), instance: 'a' as InstanceId }
   const notes = [

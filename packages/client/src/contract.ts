@@ -8,8 +8,9 @@ type ContractOf<Operation> = Operation extends (...args: infer Args) => infer Re
   : never
 
 /**
- * Turns a plain interface of operations into the type of a participant, so that a caller does not have to import the other service's code. Use it as in
- * `connect<{ stock: Contract<Stock> }>()` or `tx.on<Contract<Stock>>('stock')`. Each method of the interface is one operation, and takes at most one argument.
+ * Turns a plain interface of operations into the type of a participant, so that a caller does not have to import the
+ * other service's code. Use it as in `connect<{ stock: Contract<Stock> }>()` or `tx.on<Contract<Stock>>('stock')`. Each
+ * method of the interface is one operation, and takes at most one argument.
  */
 export type Contract<Api extends Operations<Api>> = {
   readonly name: string
@@ -17,8 +18,9 @@ export type Contract<Api extends Operations<Api>> = {
 }
 
 /**
- * Compiles only if a participant implements an interface: `export type Checked = Implements<typeof stock, Stock>`. Each operation of the interface must
- * exist, accept every input that the interface allows, and return what the interface promises. The participant may have more operations.
+ * Compiles only if a participant implements an interface: `export type Checked = Implements<typeof stock, Stock>`. Each
+ * operation of the interface must exist, accept every input that the interface allows, and return what the interface
+ * promises. The participant may have more operations.
  */
 export type Implements<P extends Expected<P, Api>, Api extends Operations<Api>> = P
 
@@ -32,7 +34,9 @@ type Expected<P, Api, Served = OperationsOf<P>> = {
   }
 }
 
-/** `unknown` if the served operation fits the promised one. Otherwise a message, which the compiler shows in its error. */
+/**
+ * `unknown` if the served operation fits the promised one. Otherwise a message, which the compiler shows in its error.
+ */
 type Mismatch<Served extends OperationContract, Promised extends OperationContract> = [InputOf<Promised>] extends [
   InputOf<Served>,
 ]

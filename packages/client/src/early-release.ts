@@ -15,8 +15,9 @@ const maxErrorHandlingMs = 1_000
 const recheckMs = 25
 
 /**
- * Releases the branches of a transaction that has failed while its callback keeps running, for example in a retry library (rule R5). A call that is
- * running gets a moment to reply, because the callback may need an error response. Later calls and queries are refused anyway.
+ * Releases the branches of a transaction that has failed while its callback keeps running, for example in a retry
+ * library (rule R5). A call that is running gets a moment to reply, because the callback may need an error response.
+ * Later calls and queries are refused anyway.
  */
 export class EarlyRelease {
   readonly #state: TransactionState

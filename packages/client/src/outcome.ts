@@ -75,7 +75,10 @@ function listOf(doubt: Doubt, path: 'lone' | 'logged'): BranchList | undefined {
   )
 }
 
-/** Waits for the group's record, and aborts the transaction if there is none in time. Without a branch list it only reads. */
+/**
+ * Waits for the group's record, and aborts the transaction if there is none in time. Without a branch list it only
+ * reads.
+ */
 async function findRecorded(
   context: ClientContext,
   group: Group,

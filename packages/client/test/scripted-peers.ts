@@ -98,8 +98,8 @@ export class ScriptedPeers {
   }
 
   /**
-   * Adds an instance of a participant that replies to calls as `script` says: with a value, a result, or not at all; `lost` means that it has taken
-   * the call.
+   * Adds an instance of a participant that replies to calls as `script` says: with a value, a result, or not at all;
+   * `lost` means that it has taken the call.
    */
   participant(
     name: string,

@@ -159,7 +159,8 @@ test('a client with too many open requests pauses before it retries', async () =
 
 test('R18: a request after a refused one does not get the result of the refused one', async () => {
   const { context, group } = fakeGroup()
-  // The log of the group runs each request number once. A former leader that does not know the new format yet refuses requests meanwhile.
+  // The log of the group runs each request number once. A former leader that does not know the new format yet refuses
+  // requests meanwhile.
   const log = { last: 0, done: [] as { token: Revision }[], tokens: 100 }
   const inbox = context.inbox as unknown as { send: (request: number, subject: string, message: never) => void }
   const receivers = new Map<number, Receiver>()

@@ -7,12 +7,14 @@ import { refuseInOtherVersion } from './other-versions.ts'
 import { outside } from './transaction-scope.ts'
 
 /**
- * Runs a callback after the current transaction commits, and never if it aborts: `afterCommit(() => this.events.emit('placed', order))`. Outside a
- * transaction, the callback runs immediately. The callback is lost if the process dies, so use `tx.after` for work that must happen.
+ * Runs a callback after the current transaction commits, and never if it aborts:
+ * `afterCommit(() => this.events.emit('placed', order))`. Outside a transaction, the callback runs immediately. The
+ * callback is lost if the process dies, so use `tx.after` for work that must happen.
  *
- * If you register the callback in a transaction callback, it runs before `transaction()` resolves. If you register it in an operation, it runs in that
- * operation's service once the commit is applied there. An error that it throws is reported to the participant's `onEvent` and does not change the
- * outcome. The callback does not run if the outcome is in doubt.
+ * If you register the callback in a transaction callback, it runs before `transaction()` resolves. If you register it
+ * in an operation, it runs in that operation's service once the commit is applied there. An error that it throws is
+ * reported to the participant's `onEvent` and does not change the outcome. The callback does not run if the outcome is
+ * in doubt.
  */
 export function afterCommit(work: () => unknown): void {
   if (typeof work !== 'function') {
@@ -38,10 +40,12 @@ export function afterCommit(work: () => unknown): void {
 }
 
 /**
- * Returns whether the writes of the running code can still be rolled back by Verdict, so that `afterCommit` would wait. It is true in a transaction callback,
- * an operation, a deferred call, and a route that was requested in a transaction. It is false in `outside`, in `afterCommit` and after the commit.
+ * Returns whether the writes of the running code can still be rolled back by Verdict, so that `afterCommit` would wait.
+ * It is true in a transaction callback, an operation, a deferred call, and a route that was requested in a transaction.
+ * It is false in `outside`, in `afterCommit` and after the commit.
  *
- * Use it in code that serves both kinds of requests: `if (inTransaction()) return next()` lets a request in a transaction bypass a cache.
+ * Use it in code that serves both kinds of requests: `if (inTransaction()) return next()` lets a request in a
+ * transaction bypass a cache.
  */
 export function inTransaction(): boolean {
   if (currentCallbacks() !== undefined) return true
@@ -51,8 +55,8 @@ export function inTransaction(): boolean {
 }
 
 /**
- * Marks a point to which work can be taken back, as a savepoint of a database does. It goes by time, as that does: of code that runs side by side all is
- * taken back.
+ * Marks a point to which work can be taken back, as a savepoint of a database does. It goes by time, as that does: of
+ * code that runs side by side all is taken back.
  * @returns a function that drops what `afterCommit` has registered since
  */
 export function commitCallbackSavepoint(): () => void {

@@ -9,17 +9,21 @@ type Method = (...args: readonly unknown[]) => unknown
 const awaitingMethods: ReadonlySet<PropertyKey> = new Set(['then', 'catch', 'finally'])
 
 /**
- * Ties a lazy query to the current asynchronous context, and returns any other value as it is. Knex, Drizzle, Prisma and postgres.js send a query when its
- * `then` is called. If a callback returns the query, that happens in the context of the code that awaits the callback, which may be on the other side of a
- * transaction's boundary.
+ * Ties a lazy query to the current asynchronous context, and returns any other value as it is. Knex, Drizzle, Prisma
+ * and postgres.js send a query when its `then` is called. If a callback returns the query, that happens in the context
+ * of the code that awaits the callback, which may be on the other side of a transaction's boundary.
  *
- * The query is not started here, because the caller may still extend it, as in `outside(() => knex('audit')).insert(row)`.
+ * The query is not started here, because the caller may still extend it, as in
+ * `outside(() => knex('audit')).insert(row)`.
  */
 export function keepContext<T>(value: T): T {
   return mayBeLazy(value) ? (bound(value, AsyncLocalStorage.snapshot()) as T) : value
 }
 
-/** Subclasses of `Promise` may be lazy, like the queries of postgres.js. The class is compared by name, because Jest has more than one `Promise`. */
+/**
+ * Subclasses of `Promise` may be lazy, like the queries of postgres.js. The class is compared by name, because Jest has
+ * more than one `Promise`.
+ */
 function mayBeLazy(value: unknown): value is PromiseLike<unknown> {
   if (isPromise(value) && value.constructor.name === 'Promise') return false
   return Object(value) === value && typeof (value as Partial<PromiseLike<unknown>>).then === 'function'

@@ -8,5 +8,8 @@ export interface OptionalParts {
   http?: (services: never, options: never) => void
 }
 
-/** Each part adds itself when it is loaded. `startService` imports none of them, so that a service's bundler needs only the packages that the service uses. */
+/**
+ * Each part adds itself when it is loaded. `startService` imports none of them, so that a service's bundler needs only
+ * the packages that the service uses.
+ */
 export const optionalParts: OptionalParts = sharedValue('optional parts', () => ({}))

@@ -1,9 +1,15 @@
 import { version } from '@verdict/protocol/internal'
 import { currentContext } from './current.ts'
 
-/** What a version of Verdict offers to other versions in its process, which cannot share its transactions. Later versions must keep this form. */
+/**
+ * What a version of Verdict offers to other versions in its process, which cannot share its transactions. Later
+ * versions must keep this form.
+ */
 interface LoadedVersion {
-  /** Makes the transaction of the running code abort with this message. Returns false if the code belongs to no transaction of this version. */
+  /**
+   * Makes the transaction of the running code abort with this message. Returns false if the code belongs to no
+   * transaction of this version.
+   */
   refuse(message: string): boolean
   /** Runs code outside of the transactions of this version. */
   outside<T>(work: () => T): T
@@ -33,7 +39,8 @@ function refuse(message: string): boolean {
 }
 
 /**
- * Aborts a transaction of another version of Verdict in which the running code is. This version would take the code for outside of any transaction.
+ * Aborts a transaction of another version of Verdict in which the running code is. This version would take the code for
+ * outside of any transaction.
  * @param what names what the code has used
  * @returns the message with which the caller must refuse the code, or undefined if there is no such transaction
  */

@@ -24,8 +24,8 @@ export interface Manifest {
   /** For how many epochs settled transactions are retained (rule R11). The default corresponds to one hour. */
   readonly keptEpochs: number
   /**
-   * The format with which the group was created. The first leader upgrades the group to it. If absent, as in manifests of release 0.1.0, it is the
-   * first format.
+   * The format with which the group was created. The first leader upgrades the group to it. If absent, as in manifests
+   * of release 0.1.0, it is the first format.
    */
   readonly format?: number
 }
@@ -48,7 +48,8 @@ export class ManifestError extends Error {
 const replicaPattern = /^[a-z0-9-]{1,32}$/
 
 /**
- * Makes the manifest of a new group, with the newest format: every replica reads the manifest, so none of an earlier release can start.
+ * Makes the manifest of a new group, with the newest format: every replica reads the manifest, so none of an earlier
+ * release can start.
  * @throws ManifestError when the names cannot be used.
  */
 export function makeManifest(

@@ -19,7 +19,10 @@ import type { Manifest } from './manifest.ts'
 /** Entries that are searched for the last decision. */
 const maxLookedThrough = 1_000
 
-/** Entries of the old log that are proposed together: with the largest settings they stay below what a replica accepts at once. */
+/**
+ * Entries of the old log that are proposed together: with the largest settings they stay below what a replica accepts
+ * at once.
+ */
 const proposedAtOnce = 64
 
 /** The only replica of a group need not wait for others before it leads. */
@@ -31,8 +34,8 @@ const maxIntervalMs = 2 ** 31 - 1
 const earliestMs = Date.UTC(2026, 0)
 
 /**
- * The epoch of a restored group: the clock's time in seconds. Since an epoch takes ten seconds, no earlier id has such a late epoch, nor has one of
- * an earlier restore from the same backup.
+ * The epoch of a restored group: the clock's time in seconds. Since an epoch takes ten seconds, no earlier id has such
+ * a late epoch, nor has one of an earlier restore from the same backup.
  */
 function epochAt(wallMs: number): number {
   return Math.floor(wallMs / 1_000)
@@ -44,9 +47,10 @@ function timeOf(epoch: Epoch): number {
 }
 
 /**
- * Restores a group with one replica, whose store came from a backup. Transactions that the backup does not know are unaccounted from then on (rule
- * R13). Afterwards the store is closed, and can be started like any other. `wallMs` is the present time and must be right. `laterEntries` are entries
- * of the old log that the store has not applied. Returns the group's epoch.
+ * Restores a group with one replica, whose store came from a backup. Transactions that the backup does not know are
+ * unaccounted from then on (rule R13). Afterwards the store is closed, and can be started like any other. `wallMs` is
+ * the present time and must be right. `laterEntries` are entries of the old log that the store has not applied. Returns
+ * the group's epoch.
  */
 export async function restoreGroup(
   manifest: Manifest,
@@ -104,8 +108,8 @@ export async function restoreIn(
     await leading
     const { decided: later, ofSessions } = replayLogTail(new OverlaySpace(running.space), laterEntries)
     await propose({ kind: 'upgrade', to: currentVersion.newestFormat })
-    // Settings get the values that clients have received. One whose change was never committed is in doubt, and may take effect at any time. Locks end
-    // with the restore.
+    // Settings get the values that clients have received. One whose change was never committed is in doubt, and may
+    // take effect at any time. Locks end with the restore.
     for (let from = 0; from < ofSessions.length; from += proposedAtOnce)
       await Promise.all(ofSessions.slice(from, from + proposedAtOnce).map(propose))
     const epoch = epochOf(running.space)
@@ -154,8 +158,8 @@ export function lastDecidedAtMs(store: LogStore): number | undefined {
 interface LogTail {
   readonly decided: readonly LogTailDecision[]
   /**
-   * The requests of sessions, to be applied again without the transactions between them. They lead to the results that clients have received, and to
-   * the same revisions, which identify sessions and changes.
+   * The requests of sessions, to be applied again without the transactions between them. They lead to the results that
+   * clients have received, and to the same revisions, which identify sessions and changes.
    */
   readonly ofSessions: readonly Command[]
 }
@@ -181,8 +185,8 @@ function replayLogTail(space: StateSpace, entries: readonly Entry[]): LogTail {
 }
 
 /**
- * The successful operations of a request. Refused changes of settings are left out. Successful ones are repeated without the revision that they
- * expected, since that may be the change of a transaction.
+ * The successful operations of a request. Refused changes of settings are left out. Successful ones are repeated
+ * without the revision that they expected, since that may be the change of a transaction.
  */
 function doneOf(operations: readonly SessionOperation[], applied: Applied): readonly SessionOperation[] {
   const done = applied.kind === 'acted' && applied.acted.kind === 'done' ? applied.acted.done : []

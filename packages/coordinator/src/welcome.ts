@@ -47,8 +47,8 @@ interface LeaderlessPorts {
 }
 
 /**
- * Replies to `hello` while this replica knows no leader, so that tools find the other replicas. It replies only to requests that allow it: a client
- * takes any other reply for that of a leader.
+ * Replies to `hello` while this replica knows no leader, so that tools find the other replicas. It replies only to
+ * requests that allow it: a client takes any other reply for that of a leader.
  */
 export class LeaderlessWelcome {
   readonly #ports: LeaderlessPorts

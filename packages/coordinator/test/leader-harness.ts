@@ -141,7 +141,9 @@ export class TestBus implements Bus {
 
 type LeadingReplica = LeaderPorts['replica']
 
-/** A log of one: what is proposed is applied at once, unless the test holds it, loses it or puts something before it. */
+/**
+ * A log of one: what is proposed is applied at once, unless the test holds it, loses it or puts something before it.
+ */
 export class ScriptedReplica implements LeadingReplica {
   readonly space: MemorySpace
   readonly proposed: Command[] = []
@@ -160,7 +162,10 @@ export class ScriptedReplica implements LeadingReplica {
   private waiting: (() => void)[] = []
   private confirmations: { readonly resolve: () => void; readonly reject: (why: Error) => void }[] = []
 
-  /** Another replica of the same log, where one is given: both apply to one space. Otherwise that of a new group, of this format. */
+  /**
+   * Another replica of the same log, where one is given: both apply to one space. Otherwise that of a new group, of
+   * this format.
+   */
   constructor(other?: ScriptedReplica, format?: number) {
     this.space = other?.space ?? newGroup(format)
     this.log = other?.log ?? { index: 0 }
@@ -226,7 +231,10 @@ export class ScriptedReplica implements LeadingReplica {
   }
 }
 
-/** A leader's settings, and the fields of its group's manifest. The group has the manifest's format, unless a replica is given that has another. */
+/**
+ * A leader's settings, and the fields of its group's manifest. The group has the manifest's format, unless a replica is
+ * given that has another.
+ */
 export type HarnessSettings = Partial<CoordinatorSettings> & {
   readonly keptEpochs?: number
   readonly format?: number

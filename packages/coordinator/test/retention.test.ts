@@ -32,7 +32,10 @@ function passAborts(log: Log): readonly TransactionId[] {
   return Array.from({ length: keptEpochs + epochsForSweeps }).flatMap(() => forgotten(log))
 }
 
-/** Whether a record is still needed: by a participant that holds a branch of it, or by an operator that has to resolve a hazard. */
+/**
+ * Whether a record is still needed: by a participant that holds a branch of it, or by an operator that has to resolve a
+ * hazard.
+ */
 function isNeeded({ outcome, branches, settled, hazards, form = 1, ended = [], heard }: StoredRecord): boolean {
   if (hazards.some(isOpen)) return true
   if (form === 1) {

@@ -365,7 +365,8 @@ test('R19: silence is measured anew when NATS is back, also by the first leader 
   fresh.held = true
   const harness = LeaderHarness.leading({}, ({ bus }) => void Object.assign(bus, { whenRegained }), fresh)
   fresh.held = false
-  fresh.release() // it raises the group to the format of its manifest: by an entry of the log, so that this takes a moment
+  // It raises the group to the format of its manifest: by an entry of the log, so that this takes a moment.
+  fresh.release()
   await settled()
   await claim(harness, await enter(harness))
   await harness.clock.pass(10_000)

@@ -2,10 +2,13 @@ import { Agent, type ClientRequest, type RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import { sharedValue } from '@verdict/protocol/internal'
 
-// An agent may override `addRequest` to add something to a request, such as cookies. A request that takes part passes those overrides, and is taken away
-// before it reaches the base class, which would give it a connection (rule H1).
+// An agent may override `addRequest` to add something to a request, such as cookies. A request that takes part passes
+// those overrides, and is taken away before it reaches the base class, which would give it a connection (rule H1).
 
-/** Node does not document this method, but proxy agents depend on it. If Node stops calling it, the guard of `node:http` refuses the requests. */
+/**
+ * Node does not document this method, but proxy agents depend on it. If Node stops calling it, the guard of `node:http`
+ * refuses the requests.
+ */
 export interface AddsRequests {
   addRequest(request: ClientRequest, options: RequestOptions, ...others: unknown[]): void
 }
@@ -22,7 +25,10 @@ function definitionsOf(object: object | null): AddsRequests[] {
   return Object.hasOwn(object, 'addRequest') ? [object as AddsRequests, ...inherited] : inherited
 }
 
-/** Prepares the base class of an agent for `passOverrides`. Returns false, and changes nothing, if the agent has no overrides. */
+/**
+ * Prepares the base class of an agent for `passOverrides`. Returns false, and changes nothing, if the agent has no
+ * overrides.
+ */
 export function interceptBelowOverrides(agent: object): boolean {
   const base = definitionsOf(agent).slice(1).at(-1)
   if (base === undefined) return false
@@ -62,7 +68,10 @@ export function isPassingOverrides(request: ClientRequest): boolean {
   return passing.has(request)
 }
 
-/** Whether an agent holds other agents that have overrides. It would choose among them only when it connects, which a request that takes part never does. */
+/**
+ * Whether an agent holds other agents that have overrides. It would choose among them only when it connects, which a
+ * request that takes part never does.
+ */
 export function delegatesToOverrides(agent: object): boolean {
   const hasOverrides = (one: object): boolean => definitionsOf(Object.getPrototypeOf(one)).length > 1
   return !hasOverrides(agent) && Object.values(agent).some((inner) => inner instanceof Agent && hasOverrides(inner))

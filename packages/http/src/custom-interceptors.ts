@@ -12,7 +12,10 @@ const records = sharedValue('interceptors', () => ({
   known: new WeakSet<object>(),
 }))
 
-/** Returns the custom interceptors of a dispatcher in the order of `compose`. They may add something to a request, such as a token. */
+/**
+ * Returns the custom interceptors of a dispatcher in the order of `compose`. They may add something to a request, such
+ * as a token.
+ */
 export function customInterceptorsOf(dispatcher: Dispatcher): readonly Interceptor[] {
   return records.byDispatcher.get(dispatcher) ?? []
 }
@@ -28,12 +31,18 @@ export function withoutRecording(interceptor: Interceptor): Interceptor {
   return interceptor
 }
 
-/** `dns` and `retry` deal with the network, and `cache` and `deduplicate` would share a response among transactions. Older versions lack some of them. */
+/**
+ * `dns` and `retry` deal with the network, and `cache` and `deduplicate` would share a response among transactions.
+ * Older versions lack some of them.
+ */
 const skippedFactories: readonly string[] = ['dns', 'retry', 'cache', 'deduplicate'].map((name) =>
   String(Reflect.get(interceptors, name) ?? ''),
 )
 
-/** An interceptor of undici is a closure of its factory. The others, such as `redirect` and `responseError`, change what the caller sees, so they count as custom. */
+/**
+ * An interceptor of undici is a closure of its factory. The others, such as `redirect` and `responseError`, change what
+ * the caller sees, so they count as custom.
+ */
 function isCustom(interceptor: unknown): interceptor is Interceptor {
   if (typeof interceptor !== 'function' || records.known.has(interceptor)) return false
   return !skippedFactories.some((factory) => factory.includes(String(interceptor)))

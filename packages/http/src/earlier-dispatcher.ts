@@ -6,7 +6,10 @@ export const legacyKey: symbol = Symbol.for('undici.globalDispatcher.1')
 
 const earlier: Dispatcher | undefined = Reflect.get(globalThis, legacyKey)
 
-/** Puts the dispatcher back that was there when this file was loaded, and returns it. Returns undefined if it has not been replaced. */
+/**
+ * Puts the dispatcher back that was there when this file was loaded, and returns it. Returns undefined if it has not
+ * been replaced.
+ */
 export function restoreEarlierDispatcher(): Dispatcher | undefined {
   if (earlier === undefined || Reflect.get(globalThis, legacyKey) === earlier) return undefined
   Reflect.set(globalThis, legacyKey, earlier)

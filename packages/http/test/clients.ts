@@ -21,7 +21,10 @@ export function digest(bytes: Uint8Array): string {
   return `${bytes.length} bytes, ${createHash('sha1').update(bytes).digest('hex')}`
 }
 
-/** Sends the request of a case with its client. `fetch` and axios follow redirects and decompress, and the other two do not. */
+/**
+ * Sends the request of a case with its client. `fetch` and axios follow redirects and decompress, and the other two do
+ * not.
+ */
 export async function sendCase(url: string, one: Case): Promise<Received> {
   const { method, client } = one
   const headers = {

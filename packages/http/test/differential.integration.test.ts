@@ -1,5 +1,6 @@
 /**
- * Sends each generated request once over the network and once in a transaction. To run more cases, or to repeat the case with one seed:
+ * Sends each generated request once over the network and once in a transaction. To run more cases, or to repeat the
+ * case with one seed:
  *
  *     HTTP_CASES=5000 SEED=1 npm test -- packages/http/test/differential
  *     HTTP_CASES=1 SEED=4711 npm test -- packages/http/test/differential
@@ -24,7 +25,9 @@ import { isFromNetwork, listen, reasonOf, trustedCertificate } from './network.t
 const count = Number(process.env['HTTP_CASES'] ?? 200)
 const firstSeed = Number(process.env['SEED'] ?? 1)
 
-/** The only headers that may differ: those of the connection, the time, and the address that a proxy reports (rule H6). */
+/**
+ * The only headers that may differ: those of the connection, the time, and the address that a proxy reports (rule H6).
+ */
 const differingHeaders = ['connection', 'keep-alive', 'expect', 'date', 'x-forwarded-for']
 
 /** A request as its route has seen it, and how the route has ended. */

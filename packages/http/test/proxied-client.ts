@@ -1,4 +1,5 @@
-// Prints who responds to `fetch` after the import, after `joinHttp`, in a transaction, and afterwards. `requests.integration.test.ts` runs it with a proxy.
+// Prints who responds to `fetch` after the import, after `joinHttp`, in a transaction, and afterwards.
+// `requests.integration.test.ts` runs it with a proxy.
 import type { RequestListener } from 'node:http'
 import { connect } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'

@@ -63,8 +63,8 @@ function refusalOf(method: string, path: string, headers: http.OutgoingHttpHeade
   return reasonOf(verdict.transaction(() => send(url, { method, path, headers }).catch(() => undefined)))
 }
 
-// A client sends a reminder when a reply is late. After that, it reports a malformed request as `unknown-branch` (see `readDeliveryReply`).
-// This client has slow timers, so that it sends no reminder on a busy machine.
+// A client sends a reminder when a reply is late. After that, it reports a malformed request as `unknown-branch` (see
+// `readDeliveryReply`). This client has slow timers, so that it sends no reminder on a busy machine.
 const { world } = inProcess
 const clock: typeof world.clock = { ...world.clock, after: (ms, callback) => world.clock.after(25 * ms, callback) }
 const patientClient = cleanup.use(await connect({ owner: 'shop', world: { ...world, clock } }))
@@ -123,7 +123,10 @@ describe('the status of a response (H2)', () => {
 })
 
 describe('the first failure (R5)', () => {
-  /** Serves a participant whose operation `lock` holds a row. `waitForRow` resolves once no other transaction has that row. */
+  /**
+   * Serves a participant whose operation `lock` holds a row. `waitForRow` resolves once no other transaction has that
+   * row.
+   */
   async function serveLedger() {
     const store = memoryResource({})
     const ledger = defineParticipant({

@@ -51,7 +51,8 @@ const packr = new Packr({ useRecords: false, mapsAsObjects: true })
 
 /**
  * Encodes a value that an operation stores.
- * @throws TypeError, with its path, for a part that could not be read back unchanged; LmdbLimitError for more than a branch may write
+ * @throws TypeError, with its path, for a part that could not be read back unchanged; LmdbLimitError for more than a
+ *   branch may write
  */
 export function encodeData(value: unknown): Uint8Array {
   try {

@@ -69,14 +69,14 @@ interface Write {
 }
 
 /**
- * The LMDB environment. A write is durable when its promise resolves: with these options and this exact version of lmdb, that is after the
- * flush of the pages, and then of the meta page. Keys are ordered by their UTF-8 bytes.
+ * The LMDB environment. A write is durable when its promise resolves: with these options and this exact version of
+ * lmdb, that is after the flush of the pages, and then of the meta page. Keys are ordered by their UTF-8 bytes.
  *
  * A write fails in one of two ways.
- * Before the meta page, as on a full disk: nothing was written, and the next write can succeed.
- * At the meta page: it is unknown which state a power cut would leave, and LMDB refuses reads and writes until it is reopened. The state
- * found then is made durable, and the same changes are written again until they succeed. That is safe, since they do not depend on the
- * state.
+ * Before the meta page, as on a full disk: nothing was written, and the next write can succeed. At the meta page: it is
+ * unknown which state a power cut would leave, and LMDB refuses reads and writes until it is reopened. The state found
+ * then is made durable, and the same changes are written again until they succeed. That is safe, since they do not
+ * depend on the state.
  */
 export class Environment {
   readonly #path: string
@@ -166,7 +166,8 @@ export class Environment {
 
   /**
    * Writes all changes or none. They are durable when it resolves. Batches of the same turn are flushed together.
-   * @throws LmdbBrokenError if nothing was written, and never will be; Error if the environment was closed before that was known
+   * @throws LmdbBrokenError if nothing was written, and never will be; Error if the environment was closed before that
+   *   was known
    */
   async write(changes: readonly Change[]): Promise<void> {
     if (this.#isClosing) throw new Error('The store is closed.')
@@ -216,7 +217,8 @@ export class Environment {
 
   async #write(changes: readonly Change[]): Promise<void> {
     for (let failure = await this.#attempt(changes); failure; failure = await this.#attempt(changes)) {
-      // lmdb reuses the transaction of a reader while nothing newer is committed. That would hide a failed meta page from the next check.
+      // lmdb reuses the transaction of a reader while nothing newer is committed. That would hide a failed meta page
+      // from the next check.
       for (const release of this.#readers) release(failure)
       const isReadable = this.#isReadable()
       if (isReadable && !this.#broken) throw failure
@@ -294,8 +296,8 @@ function openRoot(path: string): Root {
     keyEncoding: 'binary',
     mapSize: mapBytes,
   })
-  // For each turn with writes, lmdb creates another promise right after this callback, and exposes it only as `committed`. On a full disk
-  // it rejects, too, which would end the process.
+  // For each turn with writes, lmdb creates another promise right after this callback, and exposes it only as
+  // `committed`. On a full disk it rejects, too, which would end the process.
   root.on('beforecommit', () => {
     process.nextTick(() => root.committed.then(undefined, () => undefined))
   })

@@ -14,7 +14,9 @@ export function branchTooLarge(): LmdbLimitError {
   )
 }
 
-/** An operation that is declared `readOnly` tried to write, or an operation in a snapshot tried to write or lock a key. */
+/**
+ * An operation that is declared `readOnly` tried to write, or an operation in a snapshot tried to write or lock a key.
+ */
 export class LmdbReadOnlyError extends Error {
   override readonly name = 'LmdbReadOnlyError'
   readonly code = 'lmdb-read-only'

@@ -2,8 +2,8 @@ import { decode, encode } from './codec.ts'
 import type { Change, Environment } from './environment.ts'
 
 /**
- * The format on disk. Format 1 had no floors: such a store is read as one with all floors at 0, and is then marked as format 2. A version that reads only
- * format 1 would run deleted branches again, and refuses the store from then on.
+ * The format on disk. Format 1 had no floors: such a store is read as one with all floors at 0, and is then marked as
+ * format 2. A version that reads only format 1 would run deleted branches again, and refuses the store from then on.
  */
 export const format = 2
 

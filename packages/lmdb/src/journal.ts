@@ -32,7 +32,10 @@ export interface LmdbClock extends LockClock {
 export interface Prepared {
   readonly row: PreparedRow
   readonly transaction: Transaction
-  /** By the store's clock. After a restart it is estimated from wall clocks. It only decides how long the branch is left to its leader. */
+  /**
+   * By the store's clock. After a restart it is estimated from wall clocks. It only decides how long the branch is left
+   * to its leader.
+   */
   readonly preparedAtMs: number
 }
 
@@ -43,8 +46,8 @@ export type Found =
   | { readonly state: 'ended'; readonly row: EndedRow }
 
 /**
- * The rows of branches. An id has one row at any time, and each change is one durable batch. While a batch of an id is being written, or
- * its result is unknown, the id is `underway`, and no other change of it begins.
+ * The rows of branches. An id has one row at any time, and each change is one durable batch. While a batch of an id is
+ * being written, or its result is unknown, the id is `underway`, and no other change of it begins.
  */
 export class Journal {
   readonly #environment: Environment
@@ -146,7 +149,10 @@ export class Journal {
     return 'committed'
   }
 
-  /** Commits the effects of a deferred call and the calls that it has deferred, and deletes its row in the same batch. Errors are as for `prepare`. */
+  /**
+   * Commits the effects of a deferred call and the calls that it has deferred, and deletes its row in the same batch.
+   * Errors are as for `prepare`.
+   */
   async commitCall(
     transaction: Transaction,
     key: CallKey,
@@ -201,8 +207,8 @@ export class Journal {
   }
 
   /**
-   * Why no new row of this id may be written. Undefined if it may: the id is then `underway`. Id and floor are checked in the same turn. If
-   * an earlier row was deleted, the floor had been raised before (rule R12).
+   * Why no new row of this id may be written. Undefined if it may: the id is then `underway`. Id and floor are checked
+   * in the same turn. If an earlier row was deleted, the floor had been raised before (rule R12).
    */
   #existingRow(id: TransactionId): 'exists' | 'busy' | 'expired' | undefined {
     const { state } = this.find(id)
@@ -216,15 +222,19 @@ export class Journal {
     await this.#environment.write(formatChange(this.#environment, format))
   }
 
-  /** A release that reads format 2 alone would commit a prepared branch without its calls. So it refuses the store until that has ended. */
+  /**
+   * A release that reads format 2 alone would commit a prepared branch without its calls. So it refuses the store until
+   * that has ended.
+   */
   #beginDeferring(): readonly Change[] {
     this.#deferring += 1
     return formatChange(this.#environment, deferringFormat)
   }
 
   /**
-   * If several branches end at the same time, none of them is the last while its end is written, so the format is lowered afterwards. This write is queued
-   * before the write of any later branch with calls. If it fails, the next start lowers the format.
+   * If several branches end at the same time, none of them is the last while its end is written, so the format is
+   * lowered afterwards. This write is queued before the write of any later branch with calls. If it fails, the next
+   * start lowers the format.
    */
   #endDeferring(): void {
     this.#deferring -= 1
@@ -283,7 +293,10 @@ function effectsOf(
   return [...writes.map(([key, value]): Change => ({ space: 'data', key, value })), endedChange(id, ended)]
 }
 
-/** Whether the outcome of the branch changes rows of deferred calls, which a release that reads format 2 alone does not know. */
+/**
+ * Whether the outcome of the branch changes rows of deferred calls, which a release that reads format 2 alone does not
+ * know.
+ */
 function changesCalls({ calls, taken }: PreparedRow): boolean {
   return calls !== undefined || taken !== undefined
 }

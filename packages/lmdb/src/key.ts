@@ -8,7 +8,8 @@ export function checkKey(key: string): void {
 }
 
 /**
- * Checks a key, or a part of one. Half surrogate pairs all become the same bytes in UTF-8, so that two keys would become one.
+ * Checks a key, or a part of one. Half surrogate pairs all become the same bytes in UTF-8, so that two keys would
+ * become one.
  * @throws LmdbLimitError
  */
 export function checkText(text: string): void {

@@ -10,10 +10,15 @@ export const maxListed = 1000
 /** Default limit on the open and prepared branches. All their writes are in memory. */
 export const defaultCapacity = 1024
 
-/** Limit on the open snapshots. LMDB has 126 slots for readers, and if snapshots took them all, every other read would fail. */
+/**
+ * Limit on the open snapshots. LMDB has 126 slots for readers, and if snapshots took them all, every other read would
+ * fail.
+ */
 export const maxSnapshots = 100
 
-/** A backup is written in batches of about this many entries or bytes, so that it blocks the event loop only briefly. */
+/**
+ * A backup is written in batches of about this many entries or bytes, so that it blocks the event loop only briefly.
+ */
 export const backupBatch = { entries: 2000, bytes: 4_194_304 } as const
 
 /** Address space reserved for the file, which avoids early remappings. It grows beyond that by itself. */

@@ -1,8 +1,8 @@
 import { describeHolders, type LockHolder, maxLockHolders, type TransactionId } from '@verdict/protocol'
 
 /**
- * How a key is held. `shared` is compatible with `shared`, `intent` with `intent`, `exclusive` with none. Intents lock the set of keys as a
- * whole: many branches may add keys at a time, but not while another one has listed them.
+ * How a key is held. `shared` is compatible with `shared`, `intent` with `intent`, `exclusive` with none. Intents lock
+ * the set of keys as a whole: many branches may add keys at a time, but not while another one has listed them.
  */
 export type LockMode = 'shared' | 'intent' | 'exclusive'
 
@@ -68,7 +68,10 @@ interface Waiter<Owner> {
 
 interface Lock<Owner> {
   readonly holders: Map<Owner, LockMode>
-  /** In order of arrival. A holder that wants a stronger mode comes before the others, which cannot pass it anyway (`nextOf`). */
+  /**
+   * In order of arrival. A holder that wants a stronger mode comes before the others, which cannot pass it anyway
+   * (`nextOf`).
+   */
   waiters: Waiter<Owner>[]
 }
 
@@ -93,9 +96,9 @@ export interface AwaitedLock<Owner> {
 }
 
 /**
- * Locks of keys under strict two-phase locking: an owner takes them one by one, and releases all of them at its end. No waiter passes an
- * earlier one. Deadlocks are detected only where that costs nothing, between holders of the same key (`checkUpgrade`). The leader finds
- * the others from `waits`, and every wait has a time-out (rule R7).
+ * Locks of keys under strict two-phase locking: an owner takes them one by one, and releases all of them at its end. No
+ * waiter passes an earlier one. Deadlocks are detected only where that costs nothing, between holders of the same key
+ * (`checkUpgrade`). The leader finds the others from `waits`, and every wait has a time-out (rule R7).
  */
 export class LockTable<Owner extends LockOwner> {
   readonly #clock: LockClock
@@ -125,7 +128,10 @@ export class LockTable<Owner extends LockOwner> {
     await this.#wait(lock, { owner, mode, key, timeoutMs })
   }
 
-  /** @throws LockDeadlockError if `owner` and another one hold the key, both want a stronger mode, and the other one waits for it already */
+  /**
+   * @throws LockDeadlockError if `owner` and another one hold the key, both want a stronger mode, and the other one
+   *   waits for it already
+   */
   checkUpgrade(owner: Owner, key: string, mode: LockMode): void {
     const lock = this.#locks.get(key)
     const held = lock?.holders.get(owner)
@@ -259,8 +265,8 @@ function describeHolder({ id }: LockOwner, mode: LockMode, what: string): LockHo
 }
 
 /**
- * Whether one of these locks has to outlast the vote of a branch that wrote nothing (rule R7). A lock taken for writing reserves the key
- * until the outcome. A lock for reading is needed only until the whole transaction has all its locks.
+ * Whether one of these locks has to outlast the vote of a branch that wrote nothing (rule R7). A lock taken for writing
+ * reserves the key until the outcome. A lock for reading is needed only until the whole transaction has all its locks.
  */
 export function outlastsVote(
   held: readonly (readonly [key: string, mode: LockMode])[],

@@ -13,10 +13,10 @@ export interface StoreOwnership {
 
 /**
  * Takes ownership of a store, whose folder exists, by two locks.
- * The lock inside the folder also protects against other paths to it, as when two containers mount one volume. A service that copies the
- * folder, as for a backup, loses it, since closing a file releases all locks that the process has on it.
- * So a second lock is beside the real folder, whatever link was used. 0.1.0 takes this one, too. If no file can be created beside the
- * folder, no other process has created one.
+ * The lock inside the folder also protects against other paths to it, as when two containers mount one volume. A
+ * service that copies the folder, as for a backup, loses it, since closing a file releases all locks that the process
+ * has on it. So a second lock is beside the real folder, whatever link was used. 0.1.0 takes this one, too. If no file
+ * can be created beside the folder, no other process has created one.
  * @throws ResourceUnfitError if another process, or another resource of this one, owns the store
  */
 export function takeStore(storePath: string): StoreOwnership {
@@ -36,7 +36,10 @@ export function takeStore(storePath: string): StoreOwnership {
   }
 }
 
-/** Folders of stores that this process owns. Hot reloading may load this module again. The set belongs to the process, and stays. */
+/**
+ * Folders of stores that this process owns. Hot reloading may load this module again. The set belongs to the process,
+ * and stays.
+ */
 const ownedHere: Set<string> = ownedByProcess()
 
 function ownedByProcess(): Set<string> {
@@ -58,8 +61,8 @@ function takeLocks(folder: string, storePath: string): Ownership[] {
 }
 
 /**
- * Checks that no process of 0.1.0 has the store open. At a mount point the lock of that version is outside the volume, where other
- * containers do not see it. LMDB's own table of readers is inside.
+ * Checks that no process of 0.1.0 has the store open. At a mount point the lock of that version is outside the volume,
+ * where other containers do not see it. LMDB's own table of readers is inside.
  * @throws ResourceUnfitError
  */
 export function checkAlone(storePath: string, environment: Environment): void {

@@ -32,7 +32,10 @@ function failToWrite(): void {
   )
 }
 
-/** Lets the next write fail at the meta page, which is on disk or not. LMDB then refuses everything until it is reopened. */
+/**
+ * Lets the next write fail at the meta page, which is on disk or not. LMDB then refuses everything until it is
+ * reopened.
+ */
 function failAtTheMetaPage(isOnDisk: boolean): void {
   const root = lastOpened()
   const batch = root.batch.bind(root)

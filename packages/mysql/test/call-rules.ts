@@ -55,7 +55,8 @@ export function describeCalls(kind: 'MySQL' | 'MariaDB', start: () => Promise<Te
       const note = makeNote()
       const group = groupOf(note.id)
       const [first, second] = await keep(own, note, [2, 4])
-      const many = Array.from({ length: 60 }, (_, n) => 100 + n) // of so many the server would rather search the whole table
+      // Of so many the server would rather search the whole table.
+      const many = Array.from({ length: 60 }, (_, n) => 100 + n)
       await keep(own, note, many, { called: mailer })
       if (first === undefined || second === undefined) throw new Error('two calls are stored')
       const made = await calls.open(firstTry(first), options)

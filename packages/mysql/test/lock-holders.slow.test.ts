@@ -28,7 +28,10 @@ async function change(
   )
 }
 
-/** Repeats what fails until the reason has the holders. The server has half a second to name them, which a busy machine may need for itself. */
+/**
+ * Repeats what fails until the reason has the holders. The server has half a second to name them, which a busy machine
+ * may need for itself.
+ */
 async function withHolders(fail: () => Promise<Reason | undefined>): Promise<Reason | undefined> {
   let reason: Reason | undefined
   for (let n = 0; n < 5 && reason?.heldBy === undefined; n += 1) reason = await fail()
@@ -122,7 +125,9 @@ describe.each([
     expect(reason).toMatchObject({ code: 'deadlock', retryable: true, heldBy })
   })
 
-  /** Opens a branch whose statements outwait the test. `run` ignores the error with which a rollback ends a statement. */
+  /**
+   * Opens a branch whose statements outwait the test. `run` ignores the error with which a rollback ends a statement.
+   */
   async function patient(at = resource) {
     const note = makeNote()
     const branch = await at.open({ id: note.id, lockTimeoutMs: 120_000 })

@@ -14,8 +14,8 @@ export function serverOf(moduleRef: ModuleRef): Server | undefined {
 }
 
 /**
- * Calls `listener` when `app.close()` begins, and waits for it. No lifecycle hook is early enough, because `onModuleDestroy` of the application's own providers may run first.
- * Older versions of Nest never call `beforeClose`.
+ * Calls `listener` when `app.close()` begins, and waits for it. No lifecycle hook is early enough, because
+ * `onModuleDestroy` of the application's own providers may run first. Older versions of Nest never call `beforeClose`.
  */
 export function beforeClose(moduleRef: ModuleRef, listener: () => Promise<void>): void {
   const adapter: { beforeClose?: () => unknown } | undefined = moduleRef.get(HttpAdapterHost, {
@@ -30,8 +30,9 @@ export function beforeClose(moduleRef: ModuleRef, listener: () => Promise<void>)
 }
 
 /**
- * Returns a function that waits until the server has begun to listen. The participant starts earlier, when Fastify has no routes yet and providers may
- * not be initialized, so a request could get a wrong 404. The function rejects with a retryable refusal if the wait is too long.
+ * Returns a function that waits until the server has begun to listen. The participant starts earlier, when Fastify has
+ * no routes yet and providers may not be initialized, so a request could get a wrong 404. The function rejects with a
+ * retryable refusal if the wait is too long.
  */
 export function whenListening(server: Server | undefined): () => Promise<void> {
   let hasListened = server?.listening ?? true

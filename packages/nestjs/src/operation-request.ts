@@ -1,6 +1,6 @@
 /**
- * What `@Inject(REQUEST)` injects into a request-scoped provider that an operation uses. There is no HTTP request in an operation, so it has no headers
- * and no user. The caller passes such values in the input.
+ * What `@Inject(REQUEST)` injects into a request-scoped provider that an operation uses. There is no HTTP request in an
+ * operation, so it has no headers and no user. The caller passes such values in the input.
  */
 export class OperationRequest<Input = unknown> {
   /** The id of the transaction. */

@@ -7,8 +7,8 @@ import { OperationRequest } from './operation-request.ts'
 const anyModule = { strict: false }
 
 /**
- * The providers that the factory of a participant gets. The factory runs at startup, when a request-scoped provider has no instance. So it gets a proxy,
- * which forwards to the instance that Nest has created for the running call.
+ * The providers that the factory of a participant gets. The factory runs at startup, when a request-scoped provider has
+ * no instance. So it gets a proxy, which forwards to the instance that Nest has created for the running call.
  */
 export class InjectedProviders {
   readonly #moduleRef: ModuleRef
@@ -49,7 +49,10 @@ export class InjectedProviders {
     return this.#tokens.filter((token) => this.#moduleRef.introspect(token as string).scope === scope)
   }
 
-  /** The error of a constructor is thrown only when the operation uses that provider, so that the `refusals` of the participant apply to it. */
+  /**
+   * The error of a constructor is thrown only when the operation uses that provider, so that the `refusals` of the
+   * participant apply to it.
+   */
   async #instantiate(
     tokens: readonly InjectionToken[],
     call: OperationCall,

@@ -27,11 +27,13 @@ export type EarlyParticipant = (
 ) => Promise<{ readonly participant: Servable; readonly serveOptions: ServeOptions } | undefined>
 
 /**
- * Keeps a migration from blocking the start forever. Prepared branches of a crashed process hold their locks until an instance of the participant resolves
- * them, but `TypeOrmModule` runs migrations before Nest constructs the providers that the participant needs.
+ * Keeps a migration from blocking the start forever. Prepared branches of a crashed process hold their locks until an
+ * instance of the participant resolves them, but `TypeOrmModule` runs migrations before Nest constructs the providers
+ * that the participant needs.
  *
- * If such branches exist, this class serves a temporary instance on a second DataSource. That instance asks the coordinators for the outcomes, as any
- * instance does. It never accepts a call, because its `migrate` does not return. For other kinds of slow start there is only a warning.
+ * If such branches exist, this class serves a temporary instance on a second DataSource. That instance asks the
+ * coordinators for the outcomes, as any instance does. It never accepts a call, because its `migrate` does not return.
+ * For other kinds of slow start there is only a warning.
  */
 export class StartupRecovery {
   readonly #logger = new Logger('Verdict')
@@ -69,7 +71,10 @@ export class StartupRecovery {
     }
   }
 
-  /** Delays the warning about migrations while the client waits for a leader, because the client reports that cause itself. */
+  /**
+   * Delays the warning about migrations while the client waits for a leader, because the client reports that cause
+   * itself.
+   */
   async whileConnecting<Client>(connecting: Promise<Client>): Promise<Client> {
     this.#connecting = connecting.catch(() => undefined)
     try {
@@ -137,8 +142,9 @@ export class StartupRecovery {
   }
 
   /**
-   * Returns a provider, or the empty object that Nest keeps for a provider that it has not constructed yet. `ModuleRef.get` is not used, because it would
-   * cache the scope of a provider whose dependencies are not all known yet.
+   * Returns a provider, or the empty object that Nest keeps for a provider that it has not constructed yet.
+   * `ModuleRef.get` is not used, because it would cache the scope of a provider whose dependencies are not all known
+   * yet.
    */
   #instanceSoFar(dependency: Dependency): unknown {
     const token = typeof dependency === 'object' ? dependency.token : dependency

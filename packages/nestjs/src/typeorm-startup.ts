@@ -24,7 +24,10 @@ export interface StartingDataSource {
   readonly token: InjectionToken
   /** Resolves when the initialization has succeeded or failed. */
   readonly initialization: Promise<unknown>
-  /** Opens a second DataSource on the same database, which does not change the schema. Returns undefined unless the first one is going to. */
+  /**
+   * Opens a second DataSource on the same database, which does not change the schema. Returns undefined unless the
+   * first one is going to.
+   */
   openCopy(): Promise<DataSource> | undefined
 }
 
@@ -44,7 +47,10 @@ export function checkContainer(modules: ModulesContainer, starting: InjectionTok
   }
 }
 
-/** Finds the default DataSource of the application. Nest has no public way to observe a provider that is under construction, so this reads its container. */
+/**
+ * Finds the default DataSource of the application. Nest has no public way to observe a provider that is under
+ * construction, so this reads its container.
+ */
 export function findDataSource(modules: ModulesContainer): StartingDataSource | undefined {
   for (const { providers } of modules.values()) {
     const optionsProvider = providers.get(optionsToken)

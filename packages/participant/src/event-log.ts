@@ -12,7 +12,10 @@ export interface EventLogger {
   error(fields: object, message: string): void
 }
 
-/** A logger whose methods take the message first, such as `console`, winston, log4js, loglevel, consola or the NestJS logger. */
+/**
+ * A logger whose methods take the message first, such as `console`, winston, log4js, loglevel, consola or the NestJS
+ * logger.
+ */
 export interface MessageLogger {
   info?: ((message: string, fields: object) => unknown) | undefined
   log?: ((message: string, fields: object) => unknown) | undefined
@@ -20,7 +23,10 @@ export interface MessageLogger {
   error(message: string, fields: object): unknown
 }
 
-/** Properties that only loggers have which take the message first: `console`, and those of winston, log4js, loglevel and consola. */
+/**
+ * Properties that only loggers have which take the message first: `console`, and those of winston, log4js, loglevel and
+ * consola.
+ */
 const messageFirst = ['table', 'transports', 'isInfoEnabled', 'methodFactory', 'wrapConsole'] as const
 
 function takesMessageFirst(log: EventLogger | MessageLogger): log is MessageLogger {
@@ -54,9 +60,10 @@ const maxCounted = 10_000
 const maxNamed = 10
 
 /**
- * Creates an `onEvent` callback that logs the events that matter to an operator: hazards, quarantined branches, failures, branches that stay in doubt, deferred
- * calls that an operator has resolved, and senders of invalid messages. It does not log each call or transaction. A repeated event is logged the 1st, 2nd, 4th,
- * 8th … time. It works with all common loggers.
+ * Creates an `onEvent` callback that logs the events that matter to an operator: hazards, quarantined branches,
+ * failures, branches that stay in doubt, deferred calls that an operator has resolved, and senders of invalid messages.
+ * It does not log each call or transaction. A repeated event is logged the 1st, 2nd, 4th, 8th … time. It works with all
+ * common loggers.
  */
 export function logEvents(log: EventLogger | MessageLogger): Observer {
   const eventLog = new EventLog(fieldsFirst(log))
@@ -173,8 +180,9 @@ class EventLog {
   }
 
   /**
-   * Logs a failure. `what` is an operation's name or one of a few words, and each is counted separately. The first and the last failure of a deferred call are
-   * always logged, and so is an interruption, because each call is separate work that a user may be waiting for.
+   * Logs a failure. `what` is an operation's name or one of a few words, and each is counted separately. The first and
+   * the last failure of a deferred call are always logged, and so is an interruption, because each call is separate
+   * work that a user may be waiting for.
    */
   #failed({ what, id, error, call, attempt, retryInMs }: Extract<ParticipantEvent, { kind: 'failed' }>): void {
     const again = retryInMs === undefined ? '' : `; retrying in ${Math.ceil(retryInMs / 1_000)} s`
@@ -220,8 +228,8 @@ function isPowerOfTwo(count: number): boolean {
 }
 
 /**
- * Wraps a program's own `onEvent`, and warns once if it fails. An error on the event `opened` aborts the transaction. After any other event
- * the work has to go on, so the error is not thrown.
+ * Wraps a program's own `onEvent`, and warns once if it fails. An error on the event `opened` aborts the transaction.
+ * After any other event the work has to go on, so the error is not thrown.
  */
 export function guardHandler(participant: string, onEvent: Observer): Observer {
   let hasWarned = false

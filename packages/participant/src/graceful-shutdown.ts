@@ -24,12 +24,15 @@ const applicationMs = 20_000
 const othersMs = 10_000
 
 /**
- * The same after a repeated signal without other listeners. Frameworks repeat the signal when they are done. It is not zero, because
- * npm repeats a signal that its child already got.
+ * The same after a repeated signal without other listeners. Frameworks repeat the signal when they are done. It is not
+ * zero, because npm repeats a signal that its child already got.
  */
 const repeatedMs = 1_000
 
-/** A SIGINT within this time after the first is a copy of it. A terminal signals all its processes, and npm or a watcher also passes the signal on. */
+/**
+ * A SIGINT within this time after the first is a copy of it. A terminal signals all its processes, and npm or a watcher
+ * also passes the signal on.
+ */
 const copiesMs = 400
 
 /** A step of the shutdown that takes longer than this logs what it waits for. */
@@ -50,7 +53,10 @@ interface Service {
 
 const services = sharedValue('services to shut down', () => new Set<Service>())
 
-/** Pauses the service at the signal, and stops it once the HTTP requests are answered. Returns a function that cancels this. */
+/**
+ * Pauses the service at the signal, and stops it once the HTTP requests are answered. Returns a function that cancels
+ * this.
+ */
 export function stopAtShutdown(service: Service): () => void {
   services.add(service)
   return () => void services.delete(service)
@@ -58,7 +64,8 @@ export function stopAtShutdown(service: Service): () => void {
 
 /**
  * Shuts the process down in order. It waits for everything that may still need an instance: HTTP requests, the
- * application's listener, and the transactions of all clients. Then it stops the instances, and sends the last telemetry.
+ * application's listener, and the transactions of all clients. Then it stops the instances, and sends the last
+ * telemetry.
  */
 class GracefulShutdown {
   readonly #requests = new OpenRequests()
@@ -80,8 +87,8 @@ class GracefulShutdown {
   listen(signal: EndSignal): void {
     if (this.#signals.has(signal)) return
     this.#signals.add(signal)
-    // Before other listeners, so that one added by `once` is still counted. All run in the asynchronous context in which the first was
-    // added.
+    // Before other listeners, so that one added by `once` is still counted. All run in the asynchronous context in
+    // which the first was added.
     inRootContext(() => process.prependListener(signal, () => this.#receive(signal)))
   }
 
@@ -110,7 +117,10 @@ class GracefulShutdown {
     if (this.#progress === 'done') this.#exitSoon()
   }
 
-  /** Node reads signals after timers and before immediates, so a copy that arrived while the event loop was blocked still counts as one. */
+  /**
+   * Node reads signals after timers and before immediates, so a copy that arrived while the event loop was blocked
+   * still counts as one.
+   */
   #ignoreCopies(): void {
     const end = (): void => {
       this.#expectsCopies = false
@@ -198,8 +208,8 @@ async function waitFor(describe: () => string, step: Promise<unknown>): Promise<
 }
 
 /**
- * Delays calls of `process.exit` until the returned function is called. Other listeners of the signal, such as telemetry, often end the
- * process when they are done. A code that is passed to the returned function replaces theirs.
+ * Delays calls of `process.exit` until the returned function is called. Other listeners of the signal, such as
+ * telemetry, often end the process when they are done. A code that is passed to the returned function replaces theirs.
  */
 function holdExit(onExit: () => void): (code?: number) => void {
   const exit = Reflect.get(process, 'exit') as Exit
@@ -231,8 +241,8 @@ export function shutDownOn(signal: EndSignal): void {
 }
 
 /**
- * Runs the start of a service. If the process receives the signal meanwhile, this neither resolves nor rejects. Otherwise the program would open
- * its server, or an error would end it before its requests are answered.
+ * Runs the start of a service. If the process receives the signal meanwhile, this neither resolves nor rejects.
+ * Otherwise the program would open its server, or an error would end it before its requests are answered.
  */
 export async function unlessShuttingDown<T>(work: () => Promise<T>): Promise<T> {
   const ended = async (): Promise<void> => {

@@ -7,7 +7,10 @@ import { checkRefusalClass, refusalCode } from './refusal-code.ts'
 /** Any class of errors. */
 export type ErrorClass = abstract new (...args: never) => Error
 
-/** Errors of the service by which operations refuse: one class, several classes whose errors have a `code`, or classes by code. */
+/**
+ * Errors of the service by which operations refuse: one class, several classes whose errors have a `code`, or classes
+ * by code.
+ */
 export type Refusals = ErrorClass | readonly ErrorClass[] | Readonly<Record<string, ErrorClass>>
 
 /** A class of errors that refuse, and its code. Without one each error has its own. */

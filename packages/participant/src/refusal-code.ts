@@ -2,15 +2,19 @@ import { maxLabelLength } from '@verdict/protocol'
 import { warnOnce } from '@verdict/protocol/internal'
 
 /**
- * Class names that a build tool has probably changed. Minifiers leave up to three characters. Bundlers resolve a conflict of names with a prefix or a
- * suffix: `_SoldOut` and `SoldOut2` (esbuild), `SoldOut$1` (Rollup), `errors_SoldOut` (webpack).
+ * Class names that a build tool has probably changed. Minifiers leave up to three characters. Bundlers resolve a
+ * conflict of names with a prefix or a suffix: `_SoldOut` and `SoldOut2` (esbuild), `SoldOut$1` (Rollup),
+ * `errors_SoldOut` (webpack).
  */
 const changedName = /^.{0,3}$|[_$]|[a-z]\d$/
 
 /** The code of an error whose class has no name at all. */
 const anonymousCode = 'Error'
 
-/** Returns the error's `code`, else its `name`, else the name of its class. Warns if a build tool seems to have changed the result. */
+/**
+ * Returns the error's `code`, else its `name`, else the name of its class. Warns if a build tool seems to have changed
+ * the result.
+ */
 export function refusalCode(participant: string, error: Error & { readonly code?: unknown }): string {
   const { code, name } = error
   if (typeof code === 'string' && code !== '') return code.slice(0, maxLabelLength)
@@ -22,8 +26,8 @@ export function refusalCode(participant: string, error: Error & { readonly code?
 }
 
 /**
- * Warns at the definition, before a caller gets a wrong code. A class whose source mentions `code` or `name` may set either of them, so the check of
- * such a class is left to `refusalCode`.
+ * Warns at the definition, before a caller gets a wrong code. A class whose source mentions `code` or `name` may set
+ * either of them, so the check of such a class is left to `refusalCode`.
  */
 export function checkRefusalClass(participant: string, errorClass: abstract new (...args: never) => Error): void {
   if (errorClass.prototype.name !== 'Error') return // its errors inherit a name, for example from RangeError

@@ -20,8 +20,8 @@ function instancesOfProcess(): Set<ServedInstance> {
 }
 
 /**
- * Starts an instance. With `takeOver` it first stops earlier ones of the same name in this process, even those that are still starting. So
- * two of them never vote or commit at the same time. Without it, the process emits a warning.
+ * Starts an instance. With `takeOver` it first stops earlier ones of the same name in this process, even those that are
+ * still starting. So two of them never vote or commit at the same time. Without it, the process emits a warning.
  */
 export async function startInstance<Started extends AsyncDisposable & { stop(): Promise<void>; isReady: boolean }>(
   name: string,
@@ -62,8 +62,8 @@ export async function startInstance<Started extends AsyncDisposable & { stop(): 
 }
 
 /**
- * Stops all instances of this process. Those that are still starting stop once they have started. They are not waited for, since a
- * migration may take long, and a dead server forever.
+ * Stops all instances of this process. Those that are still starting stop once they have started. They are not waited
+ * for, since a migration may take long, and a dead server forever.
  * @throws the first error, after all others have stopped
  */
 export async function stopInstances(): Promise<void> {

@@ -4,8 +4,8 @@ import { OperationRun } from '../src/context/operation-run.ts'
 import { SessionWork } from '../src/context/session-work.ts'
 import { id } from './names.ts'
 
-// Its operations give async functions to forEach, and return before these end. With the argument `with another failure`, other code of the
-// process fails as well.
+// Its operations give async functions to forEach, and return before these end. With the argument
+// `with another failure`, other code of the process fails as well.
 const [, , others = 'alone'] = process.argv
 
 const work = new SessionWork(id)

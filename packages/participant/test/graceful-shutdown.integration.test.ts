@@ -201,7 +201,9 @@ test.for([{ NODE_ENV: 'development' }, { npm_lifecycle_script: 'nest start --wat
   },
 )
 
-/** Starts a program as the first process of a namespace, as in a container. No signal ends such a process by default. */
+/**
+ * Starts a program as the first process of a namespace, as in a container. No signal ends such a process by default.
+ */
 const asFirst = ['unshare', '--pid', '--fork', '--kill-child']
 
 describe('a process that still starts ends at the signal', () => {

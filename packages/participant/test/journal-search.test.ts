@@ -6,7 +6,10 @@ import { JournalSearch } from '../src/instance/journal-search.ts'
 
 const branch = { digest: 'a'.repeat(26) as Digest, token: 'a'.repeat(20) as Token }
 
-/** Searches one id for each row, all at once. Returns the positions of the reported ones, and the number of logged errors. */
+/**
+ * Searches one id for each row, all at once. Returns the positions of the reported ones, and the number of logged
+ * errors.
+ */
 async function searchAll(rows: readonly (Row | Error)[]): Promise<{ reported: number[]; errors: number }> {
   const ids = rows.map((_, n) => `main_rmll4vthxlgny_aaaaaab_shop${n}_oaeaqcaibaeaqcaibaeaq` as TransactionId)
   const result = { reported: [] as number[], errors: 0 }

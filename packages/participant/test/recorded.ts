@@ -60,7 +60,9 @@ export class Recorded implements Disposable {
     return span
   }
 
-  /** Spans as lines, children indented below their parents, with kind and error; those without a parent here come first. */
+  /**
+   * Spans as lines, children indented below their parents, with kind and error; those without a parent here come first.
+   */
   get tree(): readonly string[] {
     const ids = new Set(this.spans.map(spanId))
     const below = (parent: string | undefined, depth: number): string[] =>

@@ -3,7 +3,8 @@ import { createNoopMeter, metrics } from '@opentelemetry/api'
 import { defineParticipant } from '../src/index.ts'
 import { MemoryStore } from './memory-store.ts'
 
-// A service that receives SIGTERM while it starts. Its telemetry takes a second to send: the start could go on meanwhile.
+// A service that receives SIGTERM while it starts. Its telemetry takes a second to send: the start could go on
+// meanwhile.
 const [, , moment] = process.argv
 const { promise: isEnding, resolve } = Promise.withResolvers<void>()
 const forceFlush = async (): Promise<void> => {

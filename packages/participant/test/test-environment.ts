@@ -141,7 +141,9 @@ export const declared: Operation = { name: 'declared', args: payloadOf({}) }
 export const lying: Operation = { name: 'lying', args: payloadOf({}) }
 export const writing = (value: string): Operation => ({ name: 'write', args: payloadOf({ value }) })
 
-/** One or more instances of a participant on a simulated bus, with a client and a group whose messages the test sends. */
+/**
+ * One or more instances of a participant on a simulated bus, with a client and a group whose messages the test sends.
+ */
 export class TestEnvironment {
   readonly simulation: Simulation
   readonly store = new MemoryStore()

@@ -11,8 +11,8 @@ afterAll(() => testDb[Symbol.asyncDispose]())
 const commitNote = () => ({ ...makeNote(), rowAlways: false })
 
 /**
- * Flushes of the write-ahead log. A session reports its counters when it ends. Before PostgreSQL 18 they include those of the server's own
- * processes.
+ * Flushes of the write-ahead log. A session reports its counters when it ends. Before PostgreSQL 18 they include those
+ * of the server's own processes.
  */
 async function flushes(): Promise<number> {
   const [server] = await testDb.sql<{ version: number }>("select current_setting('server_version_num')::int as version")

@@ -51,7 +51,8 @@ describe.each([
     await branch.session.sql.query(statement)
     const note = { ...makeNote(), rowAlways: false }
     expect(await branch.commit(note)).toEqual({ kind: 'committed' })
-    expect(await resource.look(note.id)).toMatchObject({ state: 'committed', mode: 'lone' }) // a repeated request does not run it again
+    // A repeated request does not run it again.
+    expect(await resource.look(note.id)).toMatchObject({ state: 'committed', mode: 'lone' })
     await until(async () => received.includes(what), 'the listener has received the notification')
   })
 

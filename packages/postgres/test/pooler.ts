@@ -6,8 +6,8 @@ const backendKeyData = Buffer.from('K\0\0\0\x0c', 'latin1')
 const readyForQuery = Buffer.from('Z\0\0\0\x05I', 'latin1')
 
 /**
- * A pooler with a single server session. It lends the session to one client after another, unchanged, and reports an invented process id.
- * Its clients come one at a time.
+ * A pooler with a single server session. It lends the session to one client after another, unchanged, and reports an
+ * invented process id. Its clients come one at a time.
  */
 export class Pooler implements AsyncDisposable {
   readonly #server: Server

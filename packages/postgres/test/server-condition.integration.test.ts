@@ -112,7 +112,8 @@ test.each([
     .toMatchObject([
       { severity: 'error', what: expect.stringMatching(/is read-only/), cure: expect.stringMatching(cure) },
     ])
-  expect(await (await testDb.debited(resource, 'a1')).prepare(makeNote())).toMatchObject({ kind: 'refused' }) // as the finding says
+  // As the finding says.
+  expect(await (await testDb.debited(resource, 'a1')).prepare(makeNote())).toMatchObject({ kind: 'refused' })
   await admin.query(cure.exec((await findings())[0]?.cure ?? '')?.[0] ?? 'select none')
   await admin.query('select pg_reload_conf()')
   await expect.poll(findings).toEqual([])

@@ -122,7 +122,8 @@ describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () =
     const resource = await testDb.start(through(proxy.url))
     expect(await resource.finish(await testDb.prepared(resource, 'a1'), 'committed')).toBe('done')
     const branch = await opened(resource)
-    await branch.session.sql.query('set transaction isolation level serializable') // fails if the check took a read view
+    // Fails if the check took a read view.
+    await branch.session.sql.query('set transaction isolation level serializable')
     await debit(branch, 'a1')
     expect(await branch.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'committed' })
     expect(await testDb.cents('a1')).toBe(98)

@@ -42,7 +42,10 @@ const look = `
     (select jsonb_agg(name) from pg_cursors where name <> '') as cursors, (select jsonb_agg(channel) from pg_listening_channels() channel) as channels,
     (select count(*) from pg_locks where pid = pg_backend_pid() and locktype = 'advisory') as locks from draw`
 
-/** Statements that leave something in a session, or try to. Some of them fail, and some keep their branch from being prepared. */
+/**
+ * Statements that leave something in a session, or try to. Some of them fail, and some keep their branch from being
+ * prepared.
+ */
 const statements: readonly string[] = [
   'set search_path to acme, public',
   "select set_config('search_path', 'acme', false)",

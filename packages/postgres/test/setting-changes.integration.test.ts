@@ -110,7 +110,8 @@ test('a received call is not confirmed while a standby lacks it, even if its sen
 
 test('the server releases the locks of a silent instance after the time limit of its branch', async () => {
   await using testDb = await TestDatabase.make()
-  await testDb.sql("alter role postgres set idle_in_transaction_session_timeout = '100ms'") // shorter than the branch has
+  // Shorter than the branch has.
+  await testDb.sql("alter role postgres set idle_in_transaction_session_timeout = '100ms'")
   const resource = await testDb.start()
   const branch = await resource.open({ lockTimeoutMs: 300, budgetMs: 500 })
   await branch.session.sql.query("update account set cents = 0 where id = 'a1'")

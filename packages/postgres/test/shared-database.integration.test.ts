@@ -43,7 +43,8 @@ test('R14: after a restart under load every instance can end its branches, which
   const instances = await Promise.all([1, 2, 3, 4].map(() => testDb.start(asShop())))
   const notes = await Promise.all(instances.map((instance, n) => testDb.prepared(instance, `a${n + 1}`)))
   await testDb.server.restart()
-  const { branches, refusals } = await openAll(instances.slice(0, 2)) // they would take all, while the others have no session yet
+  // They would take all, while the others have no session yet.
+  const { branches, refusals } = await openAll(instances.slice(0, 2))
   expect(branches.length).toBeGreaterThan(0)
   expect(refusals.length).toBeGreaterThan(0)
   for (const refusal of refusals) expect(refusal).toMatchObject({ reason: { code: 'overloaded', retryable: true } })

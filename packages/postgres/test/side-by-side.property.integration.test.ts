@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type PostgresSession, postgres } from '../src/resource.ts'
 import { makeNote, payments, TestDatabase } from './test-database.ts'
 
-// Transactions of a library run in parallel in a branch, fail, and are rolled back. Each records its result. If the branch commits, exactly
-// the committed work is there.
+// Transactions of a library run in parallel in a branch, fail, and are rolled back. Each records its result. If the
+// branch commits, exactly the committed work is there.
 
 type Session = PostgresSession & { readonly db: pg.Pool }
 type Step = 'write' | 'write twice' | 'fail' | 'pause' | Part

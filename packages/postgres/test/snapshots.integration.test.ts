@@ -305,7 +305,10 @@ test('a snapshot goes on after a choice of isolation, and after an error in a sa
 
 let schemas = 0
 
-/** Creates tables in a new schema, takes a snapshot, and then runs a migration. Each table and view has 10 cents in the snapshot. */
+/**
+ * Creates tables in a new schema, takes a snapshot, and then runs a migration. Each table and view has 10 cents in the
+ * snapshot.
+ */
 async function afterMigration(migration: string): Promise<Branch['session']['sql'] & { refusal(): Promise<unknown> }> {
   const schema = `shape${++schemas}`
   await admin.query(`create schema ${schema}; set local search_path = ${schema};

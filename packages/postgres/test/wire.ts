@@ -76,12 +76,17 @@ export class Wire implements AsyncDisposable {
     this.#cutAfter = text
   }
 
-  /** Changes the next message with this text so that the server refuses it. The replacement is no longer than the text. */
+  /**
+   * Changes the next message with this text so that the server refuses it. The replacement is no longer than the text.
+   */
   spoil(text: string, replacement: string = '?'.repeat(text.length)): void {
     this.#replacements.set(text, replacement)
   }
 
-  /** Ends the connection as a server does that shuts down, in one packet with its reply to the next message with this text. */
+  /**
+   * Ends the connection as a server does that shuts down, in one packet with its reply to the next message with this
+   * text.
+   */
   endWithAnswerTo(text: string): void {
     this.#endedWith = text
   }

@@ -1,5 +1,6 @@
-// A process may load Verdict more than once: Next.js bundles it for each entry point, and hot reloading evaluates it again. A pool of one copy must still
-// find a transaction of another, so copies of the same version share all state that describes transactions.
+// A process may load Verdict more than once: Next.js bundles it for each entry point, and hot reloading evaluates it
+// again. A pool of one copy must still find a transaction of another, so copies of the same version share all state
+// that describes transactions.
 import { version } from './version.ts'
 
 /** Returns a symbol that is the same in all copies of this version. */
@@ -15,7 +16,8 @@ export function sharedValue<T extends object>(name: string, create: () => T): T 
 }
 
 /**
- * Makes `instanceof` of a class accept the instances from all copies of this version. Subclasses keep the usual meaning.
+ * Makes `instanceof` of a class accept the instances from all copies of this version. Subclasses keep the usual
+ * meaning.
  * @param name identifies the class, whose own name a bundler may change
  */
 export function shareInstanceOf(type: abstract new (...args: never) => object, name: string): void {

@@ -6,17 +6,26 @@ const maxDepth = 4
 /** How many errors of one AggregateError are logged. */
 const maxParts = 4
 
-/** The fields that are logged, if they are strings or numbers. Any other field may hold a request, a response, a statement or a row. */
+/**
+ * The fields that are logged, if they are strings or numbers. Any other field may hold a request, a response, a
+ * statement or a row.
+ */
 const loggedFields = ['code', 'errno', 'syscall', 'sqlState', 'status', 'statusCode'] as const
 
 const explanations = sharedValue('explanations of errors', () => new WeakMap<object, string>())
 
-/** Sets the text that logs and spans show in place of the message and the causes of an error. Databases and their libraries quote values in messages. */
+/**
+ * Sets the text that logs and spans show in place of the message and the causes of an error. Databases and their
+ * libraries quote values in messages.
+ */
 export function explainInLogs(error: unknown, explanation: string): void {
   if (typeof error === 'object' && error !== null) explanations.set(error, explanation)
 }
 
-/** Returns a copy of a thrown value for logs and spans. It has only the name, the message, the stack, a few codes, and such copies of the causes. */
+/**
+ * Returns a copy of a thrown value for logs and spans. It has only the name, the message, the stack, a few codes, and
+ * such copies of the causes.
+ */
 export function loggableError(thrown: unknown): Error {
   return copyOf(thrown, 0)
 }
@@ -44,12 +53,18 @@ function copyOf(thrown: unknown, depth: number): Error {
   return copy
 }
 
-/** Loggers show the name of an error's class. The class itself cannot be used, because its getters and its `toJSON` expect the fields that are left out. */
+/**
+ * Loggers show the name of an error's class. The class itself cannot be used, because its getters and its `toJSON`
+ * expect the fields that are left out.
+ */
 function errorClass(name: unknown): new (message: string) => Error {
   return Object.defineProperty(class extends Error {}, 'name', { value: typeof name === 'string' ? name : 'Error' })
 }
 
-/** Returns the lines of a stack that name code. The others repeat the message, in the form that it had when the error was created. */
+/**
+ * Returns the lines of a stack that name code. The others repeat the message, in the form that it had when the error
+ * was created.
+ */
 function framesOf(stack: unknown, message: unknown): string {
   if (typeof stack !== 'string') return ''
   const rest = typeof message === 'string' ? stack.replace(message, '') : stack

@@ -1,4 +1,5 @@
-// Names that earlier releases exported, and that stay importable for that reason only: internal helpers, and the old names of things that were renamed.
+// Names that earlier releases exported, and that stay importable for that reason only: internal helpers, and the old
+// names of things that were renamed.
 
 export {
   /** @deprecated Use `startStackAtCaller`. */ startStackAtCaller as leadToCaller,

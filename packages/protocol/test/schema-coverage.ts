@@ -62,7 +62,10 @@ export class SchemaCoverage {
   }
 }
 
-/** By which words of its field `kind` or `type` an option is distinguished from the others of its union; undefined where it has none. */
+/**
+ * By which words of its field `kind` or `type` an option is distinguished from the others of its union; undefined where
+ * it has none.
+ */
 function wordsOf(option: Schema): readonly unknown[] | undefined {
   if (!(option instanceof z.ZodObject)) return undefined
   const { type, kind = type } = option.shape

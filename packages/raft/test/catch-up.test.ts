@@ -12,7 +12,10 @@ import { command, Scene } from './scene.ts'
 const late = 'n3' as ReplicaId
 const { heartbeatMs, catchUpPatienceMs } = defaultSettings
 
-/** A leader whose follower `n3` has just installed a state image up to `index`, and lacks `behind` entries that were written meanwhile. */
+/**
+ * A leader whose follower `n3` has just installed a state image up to `index`, and lacks `behind` entries that were
+ * written meanwhile.
+ */
 function afterStateImage(index: number, behind: number): DrivenCore {
   const core = new DrivenCore({ voters: ['n1', 'n2', late] }).campaign('n2')
   write(core, index - lastIndexOf(core.state.log))

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
 import { DiskLatency } from '../src/store/lmdb/engine.ts'
 
-/** The state after synchronous commits with these durations, one directly after the other, and the time when the last one ended. */
+/**
+ * The state after synchronous commits with these durations, one directly after the other, and the time when the last
+ * one ended.
+ */
 function after(...tookMs: readonly number[]): { readonly pace: DiskLatency; readonly nowMs: number } {
   const pace = new DiskLatency()
   let nowMs = 0

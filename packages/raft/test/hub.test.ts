@@ -4,8 +4,8 @@ import { command, Scene } from './scene.ts'
 const seeds = Array.from({ length: 20 }, (_, index) => index + 1)
 
 /**
- * Runs five replicas under load. The leader dies, and the others reach each other by way of one alone, which lacks the last entries. Returns
- * how many it lacked before it led.
+ * Runs five replicas under load. The leader dies, and the others reach each other by way of one alone, which lacks the
+ * last entries. Returns how many it lacked before it led.
  */
 async function replaceLeader(seed: number): Promise<number> {
   const scene = new Scene(5, {}, undefined, seed)

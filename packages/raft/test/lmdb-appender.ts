@@ -1,5 +1,5 @@
-// Appends entries to the LMDB store in the given folder, some synchronously, and prints the last index after each write, until a test kills
-// it.
+// Appends entries to the LMDB store in the given folder, some synchronously, and prints the last index after each
+// write, until a test kills it.
 import { writeSync } from 'node:fs'
 import { openLmdbStore } from '../src/store/lmdb/store.ts'
 import { batchOf, entryAt, identity } from './store-samples.ts'

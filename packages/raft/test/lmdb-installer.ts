@@ -1,5 +1,5 @@
-// Stages and installs one state image after another in the LMDB store in the given folder, and prints the index of each, until a test kills
-// it.
+// Stages and installs one state image after another in the LMDB store in the given folder, and prints the index of
+// each, until a test kills it.
 import { writeSync } from 'node:fs'
 import { openLmdbStore } from '../src/store/lmdb/store.ts'
 import { batchOf, chunkAt, entryAt, headerAt, identity } from './store-samples.ts'

@@ -1,5 +1,5 @@
-// Writes an entry to the LMDB store in the given folder, and closes it when the disk accepts no more writes of the named part: pages or
-// root.
+// Writes an entry to the LMDB store in the given folder, and closes it when the disk accepts no more writes of the
+// named part: pages or root.
 import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { openLmdbStore } from '../src/store/lmdb/store.ts'

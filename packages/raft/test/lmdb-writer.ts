@@ -1,4 +1,5 @@
-// Writes batches to the LMDB store in the given folder as fast as possible, and prints each that is on disk, until a test kills it.
+// Writes batches to the LMDB store in the given folder as fast as possible, and prints each that is on disk, until a
+// test kills it.
 import { writeSync } from 'node:fs'
 import type { LogIndex, Term } from '../src/core/log/entry.ts'
 import { openLmdbStore } from '../src/store/lmdb/store.ts'

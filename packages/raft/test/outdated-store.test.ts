@@ -163,7 +163,8 @@ test('a copy from between a new term and the write that replaced entries is dete
   expect(onDisk().lastIndex).toBe(lastIndex)
   expect(onDisk().termAt(lastIndex)).toBeLessThan(term)
   await scene.until(() => onDisk().termAt(lastIndex) === term)
-  await scene.simulation.run({ untilMs: scene.simulation.nowMs + 5 }) // its age is known, and it has written nothing since
+  // Its age is known, and it has written nothing since.
+  await scene.simulation.run({ untilMs: scene.simulation.nowMs + 5 })
   process.crash()
   process.disk.restore(copy)
   process.start()

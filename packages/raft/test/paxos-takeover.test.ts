@@ -10,13 +10,16 @@ import { pingBase } from '../src/core/paxos/promises.ts'
 import { openingAfter } from '../src/core/paxos/slots.ts'
 import { DrivenCore } from './driven-core.ts'
 
-// The core under test is n1, and the takeover has the number 5. Its election timeout is 500 ms, and the longest possible one is 1,000 ms.
+// The core under test is n1, and the takeover has the number 5. Its election timeout is 500 ms, and the longest
+// possible one is 1,000 ms.
 
 const term = 5 as Term
 const voters = ['n1', 'n2', 'n3', 'n4', 'n5'] as ReplicaId[]
 const none = 0 as LogIndex
 
-/** Returns a log with these origins, in which each entry follows the one before it. Each command takes 1 KB in a page. */
+/**
+ * Returns a log with these origins, in which each entry follows the one before it. Each command takes 1 KB in a page.
+ */
 function logOf(origins: readonly number[]): readonly Entry[] {
   return origins.map((origin, position) => {
     const before = (origins[position - 1] ?? 0) as Term
@@ -345,7 +348,10 @@ describe('entries that a follower already has', () => {
 })
 
 describe('a late state image chunk', () => {
-  /** Restarts a follower that has acknowledged six entries. It then receives a state image of four entries and a heartbeat, before any write ends. */
+  /**
+   * Restarts a follower that has acknowledged six entries. It then receives a state image of four entries and a
+   * heartbeat, before any write ends.
+   */
   function receiveLateStateImage(entries: readonly Entry[]): { core: DrivenCore; installs: number } {
     const core = new DrivenCore({ consensus: paxos, voters, entries, term })
     const from = 'n2' as ReplicaId

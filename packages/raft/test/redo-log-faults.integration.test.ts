@@ -9,7 +9,8 @@ import type { LogStore } from '../src/store/store.ts'
 import { inFolder } from './lmdb-folder.ts'
 import { batchOf, entryAt, identity } from './store-samples.ts'
 
-// Faults to inject: into the next flush of the redo log, the next write to it, or the next check of free space before a write to LMDB.
+// Faults to inject: into the next flush of the redo log, the next write to it, or the next check of free space before a
+// write to LMDB.
 const faults = vi.hoisted(() => ({ next: '', left: 0 }))
 function isDue(kind: string): boolean {
   if (faults.next !== kind || faults.left-- > 0) return false
@@ -95,7 +96,10 @@ function expectedContents({ log, base, space, ...others }: Model): unknown {
 
 type Image = Readonly<Record<'data.mdb' | 'redo', Buffer | undefined>>
 
-/** Returns the files as kill -9 would leave them at this moment. This thread is blocked meanwhile, so no commit begins, but a running one goes on. */
+/**
+ * Returns the files as kill -9 would leave them at this moment. This thread is blocked meanwhile, so no commit begins,
+ * but a running one goes on.
+ */
 function imageOf(path: string): Image {
   const data = readWhenStable(join(path, 'data.mdb'))
   const redo = join(path, 'redo') // only this thread writes records to it
@@ -103,8 +107,9 @@ function imageOf(path: string): Image {
 }
 
 /**
- * Reads a file until two reads are equal, because LMDB's thread may write during a read. A single read can combine the size before a commit with the meta
- * page after it. No crash leaves such a file, and LMDB dies of SIGBUS when it reads the missing pages.
+ * Reads a file until two reads are equal, because LMDB's thread may write during a read. A single read can combine the
+ * size before a commit with the meta page after it. No crash leaves such a file, and LMDB dies of SIGBUS when it reads
+ * the missing pages.
  */
 function readWhenStable(file: string): Buffer | undefined {
   if (!existsSync(file)) return undefined
@@ -232,7 +237,8 @@ test.each([
           counts.cuts++
         }
       } else {
-        // The write may be on disk or not, and no other write follows. The process is killed now, or the store is closed.
+        // The write may be on disk or not, and no other write follows. The process is killed now, or the store is
+        // closed.
         counts.faults++
         faults.next = ''
         const killed = await recover(`${path}.crash`, imageOf(path))

@@ -12,8 +12,8 @@ import {
 import { initSimulatedStore, openSimulatedStore } from '../src/store/simulated-store.ts'
 
 /**
- * Returns each command, and stores it under its text. Refuses `nonsense`, throws on `poison`, and rejects a space in which `later` was
- * applied.
+ * Returns each command, and stores it under its text. Refuses `nonsense`, throws on `poison`, and rejects a space in
+ * which `later` was applied.
  */
 export const machine: StateMachine<string> = {
   check(space) {

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { Scene } from './scene.ts'
 
 /**
- * Crashes the leader of five Paxos replicas after all followers have received 100 commands that they do not know to be committed. Each follower then has one
- * link for both directions. Returns the time until the next leader is ready.
+ * Crashes the leader of five Paxos replicas after all followers have received 100 commands that they do not know to be
+ * committed. Each follower then has one link for both directions. Returns the time until the next leader is ready.
  */
 async function takeoverMs(bytesPerMs: number, seed: number): Promise<number> {
   const scene = new Scene(5, {}, undefined, seed, 'paxos')

@@ -29,7 +29,10 @@ function keyOf({ index }: Entry): string {
 /** The disk of a replica in a scene, and its space, which has every command under its index. */
 export class StageDisk {
   #hardState: HardState = { term: 0 as Term, votedFor: undefined }
-  /** The membership as of the base. A restarted replica begins there, because short scenes show more if it applies entries again. */
+  /**
+   * The membership as of the base. A restarted replica begins there, because short scenes show more if it applies
+   * entries again.
+   */
   #membership: PlacedMembership
   #base: LogBase = { index: 0 as LogIndex, term: 0 as Term }
   #entries: readonly Entry[] = []

@@ -1,4 +1,5 @@
-// Sample data for tests of stores. The programs that tests start import it too, so it must not import vitest, which is slow to load.
+// Sample data for tests of stores. The programs that tests start import it too, so it must not import vitest, which is
+// slow to load.
 import type { Entry, LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
 import type { PlacedMembership } from '../src/core/log/membership.ts'
 import type { StagedChunk, StateImageHeader } from '../src/core/log/state-image.ts'

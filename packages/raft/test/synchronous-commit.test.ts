@@ -12,7 +12,10 @@ interface Write {
   readonly hasSent: boolean
 }
 
-/** All writes of three replicas since their first election, while so many clients each propose one command after the other. */
+/**
+ * All writes of three replicas since their first election, while so many clients each propose one command after the
+ * other.
+ */
 async function written(clients: number): Promise<{ readonly leader: string; readonly writes: readonly Write[] }> {
   const writes: Write[] = []
   const sentAtMs = new Map<string, number>()

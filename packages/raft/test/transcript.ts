@@ -28,15 +28,17 @@ interface Waiting {
   readonly message: Message
 }
 
-/** Applied changes are written at once, so that a short scene shows the same after a crash however few entries it has. */
+/**
+ * Applied changes are written at once, so that a short scene shows the same after a crash however few entries it has.
+ */
 const stageSettings: RaftSettings = { ...defaultSettings, applyFlushEntries: 1 }
 
 /** More turns than any correct scene needs. */
 const maxTurns = 10_000
 
 /**
- * Runs the cores of a scene. Time, network and disks do only what the script says: messages wait until `deliver` or `drain`, writes until
- * `flush` or `drain`. Each command prints one line for each event.
+ * Runs the cores of a scene. Time, network and disks do only what the script says: messages wait until `deliver` or
+ * `drain`, writes until `flush` or `drain`. Each command prints one line for each event.
  */
 class Stage {
   readonly #disks = new Map<ReplicaId, StageDisk>()
@@ -112,8 +114,9 @@ class Stage {
   }
 
   /**
-   * Writes a log with these terms to a disk, and starts the replica on it. With `term=3` first, the replica's term is higher than the
-   * log's. With Paxos the first entry of a higher term is the opening entry of its leader. `1*300` stands for 300 entries of term 1.
+   * Writes a log with these terms to a disk, and starts the replica on it. With `term=3` first, the replica's term is
+   * higher than the log's. With Paxos the first entry of a higher term is the opening entry of its leader. `1*300`
+   * stands for 300 entries of term 1.
    */
   #writeLog(id: ReplicaId, words: readonly string[]): void {
     const [known, ...rest] = words

@@ -3,7 +3,8 @@ import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { play } from './transcript.ts'
 
-// With RAFT_REWRITE=1 the transcripts are rewritten. Read the difference before you commit it, because it is what the test checks.
+// With RAFT_REWRITE=1 the transcripts are rewritten. Read the difference before you commit it, because it is what the
+// test checks.
 const isRewriting = process.env['RAFT_REWRITE'] === '1'
 const folder = new URL('transcripts/', import.meta.url)
 

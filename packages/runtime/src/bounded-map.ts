@@ -3,7 +3,10 @@ export class BoundedMap<Key, Value> extends Map<Key, Value> {
   readonly #limit: number
   readonly #weigh: (value: Value) => number
   #weight = 0
-  /** Continues behind the last dropped key. A new iterator would step over the slots of all dropped ones, thousands for each entry. */
+  /**
+   * Continues behind the last dropped key. A new iterator would step over the slots of all dropped ones, thousands for
+   * each entry.
+   */
   #oldest: Iterator<Key, undefined> | undefined
 
   /** @param weigh what a value counts toward the limit, the same each time; 1 by default */

@@ -34,8 +34,8 @@ export function diskSpace(path: string): { readonly freeBytes: number; readonly 
 }
 
 /**
- * Errors of flushing a folder that are ignored. A process that may not read or write a folder has created no names in it, and some file
- * systems do not flush folders.
+ * Errors of flushing a folder that are ignored. A process that may not read or write a folder has created no names in
+ * it, and some file systems do not flush folders.
  */
 const unflushable: readonly unknown[] = [
   'EACCES',
@@ -49,8 +49,8 @@ const unflushable: readonly unknown[] = [
 ]
 
 /**
- * Makes the names in a folder durable, and those on the path to it. After a power cut a new file, or a moved folder, may lack its name
- * although its contents were flushed.
+ * Makes the names in a folder durable, and those on the path to it. After a power cut a new file, or a moved folder,
+ * may lack its name although its contents were flushed.
  */
 export async function flushNames(folder: string): Promise<void> {
   if (process.platform === 'win32') return // folders cannot be opened there, and need not be

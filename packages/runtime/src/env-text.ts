@@ -1,6 +1,6 @@
 /**
- * Returns a setting without the white space, end of a line or quotes that files of variables leave around it. Not for passwords, which may
- * begin and end with any character.
+ * Returns a setting without the white space, end of a line or quotes that files of variables leave around it. Not for
+ * passwords, which may begin and end with any character.
  */
 export function envText(value: string): string {
   const text = value.trim()

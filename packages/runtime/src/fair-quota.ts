@@ -1,7 +1,8 @@
 /**
- * Divides a quota among senders that are not known beforehand. Each may take as much as is still free: a single sender gets `most`, one
- * that has much is refused first, and a new one always finds some. All together have at most twice `most`.
- * The rule is that of dynamic thresholds (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+ * Divides a quota among senders that are not known beforehand. Each may take as much as is still free: a single sender
+ * gets `most`, one that has much is refused first, and a new one always finds some. All together have at most twice
+ * `most`. The rule is that of dynamic thresholds (Choudhury and Hahne, "Dynamic queue length thresholds for
+ * shared-memory packet switches", 1998).
  */
 export class FairQuota {
   readonly #most: number

@@ -7,11 +7,15 @@ import { processClock, withTimeLimit } from './time-limit.ts'
 /** Space for LMDB's files, with a margin. */
 const bytesForFiles = 1024 * 1024
 
-/** Space that one change may take beside its value, because the pages on the path to it are written again. Many changes share them. */
+/**
+ * Space that one change may take beside its value, because the pages on the path to it are written again. Many changes
+ * share them.
+ */
 const bytesPerChange = 16 * 1024
 const bytesOfManyChanges = 16 * 1024 * 1024
 
-// Offsets in a meta page, in the data format of our version of LMDB (mdb.c, MDB_meta). Numbers are in the machine's byte order.
+// Offsets in a meta page, in the data format of our version of LMDB (mdb.c, MDB_meta). Numbers are in the machine's
+// byte order.
 const metaBytes = 192
 const magic = { at: 24, is: 0xbeefc0de }
 const version = { at: 28, is: 2 }
@@ -27,8 +31,8 @@ export class DamagedFileError extends Error {
 }
 
 /**
- * Checks that LMDB can open the store in this folder, or create one. With files that it cannot use, or without space, LMDB would end the
- * process without a message.
+ * Checks that LMDB can open the store in this folder, or create one. With files that it cannot use, or without space,
+ * LMDB would end the process without a message.
  * @throws DamagedFileError; Error when this process may not write to the files, or the disk is full.
  */
 export function checkLmdbFiles(folder: string): void {
@@ -42,8 +46,8 @@ export function checkLmdbFiles(folder: string): void {
 }
 
 /**
- * Checks that the disk has space for a write of these values; undefined stands for a removed one. If a disk refuses a page of a file above
- * 1 MB, lmdb writes beyond its memory, which can end the process or do worse.
+ * Checks that the disk has space for a write of these values; undefined stands for a removed one. If a disk refuses a
+ * page of a file above 1 MB, lmdb writes beyond its memory, which can end the process or do worse.
  * @throws Error
  */
 export function checkRoomForWrite(
@@ -61,9 +65,9 @@ function fullDisk(): Error {
 }
 
 /**
- * Makes the present state of a store durable, with its name. After a failed write of a meta page, the disk may have the new page while the
- * system shows the old one, which LMDB has restored. The next write would then overwrite pages of a state that returns after a power cut.
- * Call this as the only owner of the store, before reporting or writing anything.
+ * Makes the present state of a store durable, with its name. After a failed write of a meta page, the disk may have the
+ * new page while the system shows the old one, which LMDB has restored. The next write would then overwrite pages of a
+ * state that returns after a power cut. Call this as the only owner of the store, before reporting or writing anything.
  */
 export async function syncLmdbFile(folder: string): Promise<void> {
   const file = await open(join(folder, 'data.mdb'), 'r+')
@@ -108,8 +112,8 @@ function readMeta(descriptor: number, position: number) {
 const longestMs = 1_000
 
 /**
- * Returns the reason why an LMDB commit failed. lmdb's error only has the message `Commit failed`, and has a promise that rejects with the reason a
- * moment later. For EPERM it never does, because lmdb uses that number for itself.
+ * Returns the reason why an LMDB commit failed. lmdb's error only has the message `Commit failed`, and has a promise
+ * that rejects with the reason a moment later. For EPERM it never does, because lmdb uses that number for itself.
  */
 export async function reasonOfCommit(error: unknown): Promise<unknown> {
   if (!(error instanceof Error) || !('commitError' in error)) return error

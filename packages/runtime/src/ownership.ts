@@ -18,11 +18,12 @@ export class OwnedElsewhereError extends Error {
 }
 
 /**
- * Exclusive ownership of something on a disk. It is a lock of the operating system on a file, taken through SQLite, the only way in Node
- * without a native package. The system releases it when the process ends for any reason, so no lock is left over, and no process id is
- * trusted. The empty file is never removed: otherwise one process could lock the removed file, and another its successor.
- * POSIX releases a process's locks of a file when it closes any descriptor of that file. SQLite takes care of that, but the owner's process
- * must not open the file by other means, for example by copying its folder.
+ * Exclusive ownership of something on a disk. It is a lock of the operating system on a file, taken through SQLite, the
+ * only way in Node without a native package. The system releases it when the process ends for any reason, so no lock is
+ * left over, and no process id is trusted. The empty file is never removed: otherwise one process could lock the
+ * removed file, and another its successor. POSIX releases a process's locks of a file when it closes any descriptor of
+ * that file. SQLite takes care of that, but the owner's process must not open the file by other means, for example by
+ * copying its folder.
  */
 export class Ownership {
   readonly #lock: DatabaseSync
@@ -60,7 +61,9 @@ export class Ownership {
   }
 }
 
-/** Loads SQLite when it is needed, without the warning that early versions of Node 24 print, since only a lock is used. */
+/**
+ * Loads SQLite when it is needed, without the warning that early versions of Node 24 print, since only a lock is used.
+ */
 function openLock(path: string): DatabaseSync {
   const warning = Object.getOwnPropertyDescriptor(process, 'emitWarning') ?? {}
   process.emitWarning = () => {}

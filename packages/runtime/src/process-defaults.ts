@@ -16,14 +16,20 @@ export interface ProcessDefaults {
 
 const key = Symbol.for('@verdict/runtime: what surrounds the roles of this process')
 
-/** Returns the defaults that were set in this process, which may have loaded this module more than once. The last ones count. */
+/**
+ * Returns the defaults that were set in this process, which may have loaded this module more than once. The last ones
+ * count.
+ */
 function defaultsStack(): ProcessDefaults[] {
   const process = globalThis as typeof globalThis & { [key]?: ProcessDefaults[] }
   process[key] ??= []
   return process[key]
 }
 
-/** Sets the defaults for all roles of this process that are given neither servers nor a world, until the result is disposed of. */
+/**
+ * Sets the defaults for all roles of this process that are given neither servers nor a world, until the result is
+ * disposed of.
+ */
 export function setProcessDefaults(options: Omit<ProcessDefaults, 'ended'>): Disposable {
   const end = new AbortController()
   const defaults = { ...options, ended: end.signal }

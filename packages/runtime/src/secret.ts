@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { decodeText, readText } from './text-file.ts'
 
-// Certificates, keys and logins are given as the path of a file or as its content, in any form in which platforms and editors save them. A
-// value that is no content looks like a path, but may still be a secret, so no message contains any part of it. All settings that may be a
-// secret are read here.
+// Certificates, keys and logins are given as the path of a file or as its content, in any form in which platforms and
+// editors save them. A value that is no content looks like a path, but may still be a secret, so no message contains
+// any part of it. All settings that may be a secret are read here.
 
 /** The kind of content that a setting needs. */
 export interface Content {
@@ -50,7 +50,10 @@ export function readContent(name: string, value: string, content: Content): stri
   throw new Error(`${name} names a file that does not hold ${content.what}`)
 }
 
-/** Returns why a file cannot be read, without its path: the system's code and how much of the path exists, or how to save the file. */
+/**
+ * Returns why a file cannot be read, without its path: the system's code and how much of the path exists, or how to
+ * save the file.
+ */
 export function whyUnread(error: unknown, path: string): string {
   if (!(error instanceof Error)) return 'unreadable'
   if (!('code' in error)) return error.message
@@ -97,7 +100,9 @@ function decoded(bytes: Uint8Array): string | undefined {
 
 const frame = /(-{5,6}(?:BEGIN|END) [A-Z0-9 ]+-{5,6})/
 
-/** Restores the ends of lines, which certificates and credentials need. Variables often have `\n` or a space instead. */
+/**
+ * Restores the ends of lines, which certificates and credentials need. Variables often have `\n` or a space instead.
+ */
 function withLines(text: string): string {
   const lines = text.replaceAll('\\r', '').replaceAll('\\n', '\n')
   if (lines.includes('\n') || !frame.test(lines)) return lines

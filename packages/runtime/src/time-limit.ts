@@ -15,8 +15,8 @@ export function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
 }
 
 /**
- * Starts `work` and returns its result. If that takes longer than `limitMs`, it returns or throws what `onTimeout` does, by default undefined. The work is
- * not cancelled, and its later result is ignored.
+ * Starts `work` and returns its result. If that takes longer than `limitMs`, it returns or throws what `onTimeout`
+ * does, by default undefined. The work is not cancelled, and its later result is ignored.
  */
 export function withTimeLimit<T, Late = undefined>(
   clock: Pick<Clock, 'after'>,

@@ -1,4 +1,5 @@
-// The process's own timers, taken when this module loads, so that fake timers of a user's test do not stop anything here.
+// The process's own timers, taken when this module loads, so that fake timers of a user's test do not stop anything
+// here.
 
 export const setTimeout: typeof globalThis.setTimeout = globalThis.setTimeout
 

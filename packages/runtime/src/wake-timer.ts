@@ -24,7 +24,10 @@ export class WakeTimer {
     this.#armed = { atMs, timer }
   }
 
-  /** Fires at this monotonic time, unless an earlier one is set, so that many tasks can share the timer. `undefined` changes nothing. */
+  /**
+   * Fires at this monotonic time, unless an earlier one is set, so that many tasks can share the timer. `undefined`
+   * changes nothing.
+   */
   setNoLaterThan(atMs: number | undefined): void {
     if (atMs === undefined || atMs >= (this.#armed?.atMs ?? Number.POSITIVE_INFINITY)) return
     this.setTo(atMs)

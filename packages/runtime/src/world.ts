@@ -29,7 +29,10 @@ export interface World {
   readonly clock: Clock
   readonly random: Random
   readonly bus: Bus
-  /** The host and id of the role's process, for display. Clients and replicas without it exchange no activity reports, as in a simulation. */
+  /**
+   * The host and id of the role's process, for display. Clients and replicas without it exchange no activity reports,
+   * as in a simulation.
+   */
   readonly process?: string
 }
 

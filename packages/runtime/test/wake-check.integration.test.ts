@@ -20,7 +20,10 @@ test.each([
 })
 
 describe.concurrent('the check after a freeze', () => {
-  /** Starts a check of a connection whose server replies when the test triggers it. `received` gives the number of messages so far. */
+  /**
+   * Starts a check of a connection whose server replies when the test triggers it. `received` gives the number of
+   * messages so far.
+   */
   function check(received: () => number = () => 0) {
     const pong = Promise.withResolvers<void>()
     const reconnect = vi.fn(async () => {})
@@ -56,7 +59,8 @@ describe.concurrent('the check after a freeze', () => {
       far.on('error', () => {}).pipe(near)
     }).unref()
     await once(gateway.listen(0, '127.0.0.1'), 'listening')
-    // The wall clock jumps, as after the pause of a virtual machine. The event loop is then blocked while the ping is under way.
+    // The wall clock jumps, as after the pause of a virtual machine. The event loop is then blocked while the ping is
+    // under way.
     const program = `
       const { now } = Date
       let jumpMs = 0

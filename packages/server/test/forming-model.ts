@@ -1,5 +1,5 @@
-// Servers around the real `nextStep` and `mergeCounts`. Raft is reduced to lists of members, and time to ticks. The checks use only what has really
-// happened, which the servers cannot see.
+// Servers around the real `nextStep` and `mergeCounts`. Raft is reduced to lists of members, and time to ticks. The
+// checks use only what has really happened, which the servers cannot see.
 import type { SeededRandom } from '@verdict/runtime/simulated'
 import { newReplicaId } from '../src/replica/replica-id.ts'
 import { type Card, mergeCounts } from '../src/server/core/card.ts'
@@ -334,7 +334,10 @@ export class FormingModel {
     this.#announce(machine, process, { isRunning: true })
   }
 
-  /** A copy may start only if every witness of its later state has been down, cut off or replaced since the start of this process. */
+  /**
+   * A copy may start only if every witness of its later state has been down, cut off or replaced since the start of
+   * this process.
+   */
   #checkVotes(machine: Machine, { startedAt }: Process, store: Store): void {
     const isRunningTwice = this.machines.some((each) => runsIn(each, store.log) && idOf(each) === store.id)
     if (store.votes >= (this.#votes.get(keyOf(store)) ?? 0) && !isRunningTwice) return
@@ -359,7 +362,9 @@ export class FormingModel {
     if (!isTrue) throw new Error(`${name} reports a restore that never happened.`)
   }
 
-  /** Two logs of one group have leaders only if old volumes have come back, and only until the leaders hear each other. */
+  /**
+   * Two logs of one group have leaders only if old volumes have come back, and only until the leaders hear each other.
+   */
   #checkLeaders(): void {
     const led = this.logs.filter(({ leader }) => leader !== undefined)
     const [one, other] = led.filter((log) => led.some((each) => each !== log && each.group === log.group))

@@ -11,7 +11,10 @@ const faultTicks = 150
 /** Time for the servers to complete the group, or to ask the operator. */
 const restTicks = 80
 
-/** `single`: a volume is lost or goes back only while the group is complete, so no operator is ever needed. `any`: at any time, beside all other faults. */
+/**
+ * `single`: a volume is lost or goes back only while the group is complete, so no operator is ever needed. `any`: at
+ * any time, beside all other faults.
+ */
 type Losses = 'single' | 'any'
 
 /** The problems whose remedy discards stores or decisions. */

@@ -1,7 +1,8 @@
 import { envText } from '@verdict/runtime'
 
 /**
- * Returns the origins in `VERDICT_ALLOW`, with which an operator allows a tool that the deployment adds, such as a tracer.
+ * Returns the origins in `VERDICT_ALLOW`, with which an operator allows a tool that the deployment adds, such as a
+ * tracer.
  * @throws TypeError, which does not show the entry, because the URL of such a tool may contain its key
  */
 export function allowedByOperator(environment: NodeJS.ProcessEnv): readonly string[] {

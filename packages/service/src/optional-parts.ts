@@ -4,8 +4,8 @@ import { type OptionalParts, optionalParts } from '@verdict/context'
 import { describeError } from '@verdict/protocol'
 
 /**
- * Returns a part of Verdict that needs another package, and loads it unless the service has imported it. A bundler cannot follow this, on purpose: otherwise
- * every service would need `pg`, `mysql2` and `undici` in order to be built.
+ * Returns a part of Verdict that needs another package, and loads it unless the service has imported it. A bundler
+ * cannot follow this, on purpose: otherwise every service would need `pg`, `mysql2` and `undici` in order to be built.
  * @throws ClientError `bad-option` if the part or its package is missing
  */
 export function loadPart<Name extends keyof OptionalParts>(name: Name): NonNullable<OptionalParts[Name]> {

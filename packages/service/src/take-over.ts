@@ -69,7 +69,10 @@ export class ServiceVersion {
     return this.#versions
   }
 
-  /** Leaves `lead` pending after a replacement. A rejection would end the development server, or make the old code join the election again. */
+  /**
+   * Leaves `lead` pending after a replacement. A rejection would end the development server, or make the old code join
+   * the election again.
+   */
   #guardElections(): void {
     const create = this.client.election.bind(this.client)
     this.client.election = (name, schema) => {

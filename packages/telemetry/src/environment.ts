@@ -30,8 +30,8 @@ export interface BadValue {
 }
 
 /**
- * Returns the value of a variable without the white space and quotes that files of variables leave around it. An empty value counts as not
- * set, as in the specification.
+ * Returns the value of a variable without the white space and quotes that files of variables leave around it. An empty
+ * value counts as not set, as in the specification.
  */
 export function envValue(environment: Environment, variable: string): string | undefined {
   const value = environment[variable]?.trim()
@@ -62,8 +62,8 @@ export function unknownNames(environment: Environment): BadValue[] {
 }
 
 /**
- * Whether a signal is exported. Telemetry is off unless an exporter or the endpoint of a collector is set. The SDK alone would send
- * everything to a collector on this machine, and report errors when there is none.
+ * Whether a signal is exported. Telemetry is off unless an exporter or the endpoint of a collector is set. The SDK
+ * alone would send everything to a collector on this machine, and report errors when there is none.
  */
 export function isExported(environment: Environment, signal: Signal): boolean {
   const exporters = envValue(environment, `OTEL_${signal}_EXPORTER`)
@@ -90,7 +90,10 @@ interface Rule {
   readonly normalise?: (value: string) => string
   /** The names that a list may have. */
   readonly known?: readonly string[]
-  /** The values that a log may contain, if a value can contain a password, a token or a key in some form. Undefined if it cannot. */
+  /**
+   * The values that a log may contain, if a value can contain a password, a token or a key in some form. Undefined if
+   * it cannot.
+   */
   readonly safeToLog?: RegExp
 }
 

@@ -46,8 +46,8 @@ export interface LogOptions {
 }
 
 /**
- * Creates a logger that writes one JSON object per line. Lines written while a span is active include `trace_id`, `span_id` and `trace_flags`. If
- * telemetry is enabled, log records are also sent to the telemetry backend.
+ * Creates a logger that writes one JSON object per line. Lines written while a span is active include `trace_id`,
+ * `span_id` and `trace_flags`. If telemetry is enabled, log records are also sent to the telemetry backend.
  */
 export function createLog({ name, level, base, destination = standardOutput() }: LogOptions): Log {
   const records = logs.getLogger(name) // a proxy, which finds an SDK that is started later

@@ -1,6 +1,9 @@
 let isExplained = false
 
-/** Records that this process needs no warning about lost telemetry, because its log has the reason or because it never exports any. */
+/**
+ * Records that this process needs no warning about lost telemetry, because its log has the reason or because it never
+ * exports any.
+ */
 export function skipTelemetryWarning(): void {
   isExplained = true
 }

@@ -11,10 +11,12 @@ const maxConnections = 64
 const hostVariable = 'OTEL_EXPORTER_PROMETHEUS_HOST'
 
 /**
- * Makes `/metrics` answer on IPv6: on the address in `OTEL_EXPORTER_PROMETHEUS_HOST`, or by default on ::1 as well as 127.0.0.1. The exporter listens on
- * one address, and answers every request with status 400 if that is an IPv6 address. It therefore gets an IPv4 address, and IPv6 connections are
- * forwarded there. Call it before the SDK reads the environment.
- * @returns a function that starts the forwarding, which does not keep the process alive, and ends when `signal` is aborted
+ * Makes `/metrics` answer on IPv6: on the address in `OTEL_EXPORTER_PROMETHEUS_HOST`, or by default on ::1 as well as
+ * 127.0.0.1. The exporter listens on one address, and answers every request with status 400 if that is an IPv6 address.
+ * It therefore gets an IPv4 address, and IPv6 connections are forwarded there. Call it before the SDK reads the
+ * environment.
+ * @returns a function that starts the forwarding, which does not keep the process alive, and ends when `signal` is
+ *   aborted
  */
 export function prepareMetricsHost(env: NodeJS.ProcessEnv, log: Log): (signal: AbortSignal) => void {
   const host = envValue(env, hostVariable) ?? '::1'

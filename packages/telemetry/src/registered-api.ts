@@ -1,9 +1,11 @@
 /**
- * The OpenTelemetry API as the published package sees it: the build resolves every import of `@opentelemetry/api` to this file.
+ * The OpenTelemetry API as the published package sees it: the build resolves every import of `@opentelemetry/api` to
+ * this file.
  *
- * All 1.x copies of the API keep the providers of an SDK in one global object. A copy ignores that object if an older copy has created it, because
- * the providers may lack newer methods. Verdict's copy is often newer than the service's, so this file reads the object itself, and supplies the
- * missing methods. Everything that does not depend on a provider comes from Verdict's copy.
+ * All 1.x copies of the API keep the providers of an SDK in one global object. A copy ignores that object if an older
+ * copy has created it, because the providers may lack newer methods. Verdict's copy is often newer than the service's,
+ * so this file reads the object itself, and supplies the missing methods. Everything that does not depend on a provider
+ * comes from Verdict's copy.
  */
 import * as api from '@opentelemetry/api'
 import { isConfigured } from './environment.ts'
@@ -76,7 +78,9 @@ export const logs: Pick<typeof api.logs, 'getLogger' | 'getLoggerProvider'> = {
   },
 }
 
-/** Returns a function that returns what `make` has made of the current provider, because an SDK may be registered later. */
+/**
+ * Returns a function that returns what `make` has made of the current provider, because an SDK may be registered later.
+ */
 function perProvider<Provider, Result>(current: () => Provider, make: (provider: Provider) => Result): () => Result {
   let last: { readonly provider: Provider; readonly result: Result } | undefined
   return () => {
@@ -101,7 +105,10 @@ function withGauges(meter: api.Meter): api.Meter {
 let isChecked = false
 let hasMeterWithoutSdk = false
 
-/** Warns if telemetry is wanted but will be lost. It runs at the first span, when a service has had time to start its SDK. */
+/**
+ * Warns if telemetry is wanted but will be lost. It runs at the first span, when a service has had time to start its
+ * SDK.
+ */
 function checkProviders(): void {
   isChecked = true
   const { trace: tracers, metrics: meters } = registered()

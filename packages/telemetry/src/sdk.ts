@@ -13,14 +13,18 @@ import type { Log } from './log.ts'
 // All imports that cost start time are here. This file is only imported when telemetry is on.
 
 /**
- * Interval at which the event loop's delay is measured. The instrumentation's default of 10 ms costs an idle process half a per cent of a
- * core, five times as much as this. Node includes the interval in the delay, so a loop that is never late shows this value.
+ * Interval at which the event loop's delay is measured. The instrumentation's default of 10 ms costs an idle process
+ * half a per cent of a core, five times as much as this. Node includes the interval in the delay, so a loop that is
+ * never late shows this value.
  */
 const eventLoopPrecisionMs = 50
 
 export type Sdk = ReturnType<typeof startNodeSdk>
 
-/** Starts the SDK for the exported signals, with the metrics of the event loop and the heap. Returns undefined if that fails. */
+/**
+ * Starts the SDK for the exported signals, with the metrics of the event loop and the heap. Returns undefined if that
+ * fails.
+ */
 export function startSdk(
   environment: Environment,
   { service, version, log, attributes }: TelemetryOptions,
@@ -61,8 +65,8 @@ function keepsContext(): boolean {
 const maxMessages = 100
 
 /**
- * Writes the SDK's messages to the service's log. A repeated one is written the 1st, 2nd, 4th, 8th … time, so that a collector which is
- * down for a day does not fill the disk.
+ * Writes the SDK's messages to the service's log. A repeated one is written the 1st, 2nd, 4th, 8th … time, so that a
+ * collector which is down for a day does not fill the disk.
  */
 export function diagnosticsTo(log: Log): DiagLogger {
   const counts = new Map<string, number>()

@@ -17,8 +17,8 @@ const maxStopMs = 2_000
 /** What `startTelemetry` resolves to. */
 export interface Telemetry {
   /**
-   * Exports the remaining telemetry within two seconds, and never rejects. You need it only if your program calls `process.exit`:
-   * docs/reference/telemetry.md#starting-telemetry-in-a-service.
+   * Exports the remaining telemetry within two seconds, and never rejects. You need it only if your program calls
+   * `process.exit`: docs/reference/telemetry.md#starting-telemetry-in-a-service.
    */
   stop(): Promise<void>
 }
@@ -29,19 +29,22 @@ const packages = '@opentelemetry/sdk-node @opentelemetry/resources @opentelemetr
 const off: Telemetry = { stop: async () => {} }
 
 /**
- * Starts OpenTelemetry as configured by the `OTEL_*` environment variables: docs/reference/telemetry.md. If they enable nothing, the SDK is not loaded.
- * If a variable is invalid, the problem is logged and the service runs without telemetry.
+ * Starts OpenTelemetry as configured by the `OTEL_*` environment variables: docs/reference/telemetry.md. If they enable
+ * nothing, the SDK is not loaded. If a variable is invalid, the problem is logged and the service runs without
+ * telemetry.
  *
- * Call it before anything else, because instruments that are created before the SDK starts never record anything. Static imports are hoisted, so
- * `main.ts` should import only this package and its configuration, await this function, and then import the service dynamically:
+ * Call it before anything else, because instruments that are created before the SDK starts never record anything.
+ * Static imports are hoisted, so `main.ts` should import only this package and its configuration, await this function,
+ * and then import the service dynamically:
  *
  * ```ts
  * const telemetry = await startTelemetry({ service: 'payments', version, log })
  * const { serve } = await import('./serve.ts')
  * ```
  *
- * Importing a module with a side effect first does not work, because a module that awaits (the SDK is loaded on demand) does not delay its sibling
- * imports. You can use `node --import` to register driver instrumentations earlier. They find the SDK once it has started.
+ * Importing a module with a side effect first does not work, because a module that awaits (the SDK is loaded on demand)
+ * does not delay its sibling imports. You can use `node --import` to register driver instrumentations earlier. They
+ * find the SDK once it has started.
  */
 export async function startTelemetry(options: TelemetryOptions): Promise<Telemetry> {
   const { env } = process

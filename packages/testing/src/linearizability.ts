@@ -1,7 +1,10 @@
 /** An operation on an object, with the times of its call and its return. */
 export interface ObservedOperation<Input, Output> {
   readonly input: Input
-  /** The reply that the caller got. Undefined if it is not known: the operation took effect at some time after `calledAt`, or never. */
+  /**
+   * The reply that the caller got. Undefined if it is not known: the operation took effect at some time after
+   * `calledAt`, or never.
+   */
   readonly output: Output | undefined
   /** Times of one clock. No two are equal. */
   readonly calledAt: number
@@ -13,7 +16,10 @@ export interface ObservedOperation<Input, Output> {
 export interface SequentialObject<Input, Output> {
   /** The initial state. Two states are equal if their texts are. */
   readonly initial: string
-  /** Returns the state after an operation, or undefined if the operation cannot have this output in that state. An unknown output is always possible. */
+  /**
+   * Returns the state after an operation, or undefined if the operation cannot have this output in that state. An
+   * unknown output is always possible.
+   */
   readonly apply: (state: string, input: Input, output: Output | undefined) => string | undefined
   /** Whether an operation with this output leaves every state unchanged in which it is possible. */
   readonly changesNothing: (input: Input, output: Output | undefined) => boolean

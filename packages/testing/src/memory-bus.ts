@@ -15,7 +15,10 @@ const maxIntervalMs = 2 ** 31 - 1
 
 const maxPayloadBytes = 1024 * 1024 // the default of NATS servers, so that tests have the same limit
 
-/** Receives each published message in place of the subscribers. `deliver` sends bytes to the message's subject, and may be called later or several times. */
+/**
+ * Receives each published message in place of the subscribers. `deliver` sends bytes to the message's subject, and may
+ * be called later or several times.
+ */
 export type Interceptor = (payload: Uint8Array, deliver: (payload: Uint8Array) => void) => void
 
 interface Interest {
@@ -25,9 +28,9 @@ interface Interest {
 }
 
 /**
- * A bus inside one process, with subjects, wildcards, queue groups and "no responders" as in NATS. No message is lost. Messages are delivered in
- * order, in a later event-loop turn, and never inside `publish`. Handlers run in the asynchronous context of the subscription: as over a network,
- * they do not see the publisher's active trace.
+ * A bus inside one process, with subjects, wildcards, queue groups and "no responders" as in NATS. No message is lost.
+ * Messages are delivered in order, in a later event-loop turn, and never inside `publish`. Handlers run in the
+ * asynchronous context of the subscription: as over a network, they do not see the publisher's active trace.
  */
 export class MemoryBus implements Bus {
   readonly maxPayloadBytes: number = maxPayloadBytes

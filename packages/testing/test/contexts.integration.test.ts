@@ -9,8 +9,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
 import { type InProcess, memoryResource, type SimulatedSession, startInProcess } from '../src/index.ts'
 
-// A service whose middleware stores the customer of each request in the asynchronous context, with Node's storage and with that of OpenTelemetry. The
-// first request is Anna's, which connects and serves.
+// A service whose middleware stores the customer of each request in the asynchronous context, with Node's storage and
+// with that of OpenTelemetry. The first request is Anna's, which connects and serves.
 const customer = new AsyncLocalStorage<string>()
 const traced = createContextKey('customer')
 context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable())

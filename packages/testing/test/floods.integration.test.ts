@@ -170,10 +170,16 @@ function send({ world, coordinator }: InProcess, { subject, count, message }: Fl
 
 const longMs = 120_000 // a flood takes seconds, and on a busy machine a minute
 
-/** A queue is served for 2 ms in each turn of the event loop, so a flood lasts about 100 turns or more. The two transactions need 20. */
+/**
+ * A queue is served for 2 ms in each turn of the event loop, so a flood lasts about 100 turns or more. The two
+ * transactions need 20.
+ */
 const minFloodMs = 200
 
-/** Gives each message of the importer a minimum handling time. Otherwise a fast machine finishes the flood before the transactions. */
+/**
+ * Gives each message of the importer a minimum handling time. Otherwise a fast machine finishes the flood before the
+ * transactions.
+ */
 function slowDownImporter(): Disposable & { messageMs: number } {
   const subscribe = Reflect.get(FairQueue.prototype, 'subscribe')
   const spy = vi.spyOn(FairQueue.prototype, 'subscribe')

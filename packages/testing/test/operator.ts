@@ -22,7 +22,10 @@ export interface OperatorAnswer extends Pick<CallEnded, 'ended' | 'refused'> {
   readonly shown: ShownCall | undefined
 }
 
-/** Looks up a deferred call as the operator `ops`, and stops or ends it, as `verdict call` does. The group is that of its transaction. */
+/**
+ * Looks up a deferred call as the operator `ops`, and stops or ends it, as `verdict call` does. The group is that of
+ * its transaction.
+ */
 export async function endCall(
   { bus, random }: Pick<World, 'bus' | 'random'>,
   participant: string,

@@ -41,7 +41,10 @@ interface Write {
   result: 'open' | 'done' | 'failed'
 }
 
-/** Runs a callback with mistakes that is generated from a seed. Returns the outcome, and the result that the callback saw for each write. */
+/**
+ * Runs a callback with mistakes that is generated from a seed. Returns the outcome, and the result that the callback
+ * saw for each write.
+ */
 async function play(seed: number) {
   const random = new SeededRandom(seed)
   const writes: Write[] = []

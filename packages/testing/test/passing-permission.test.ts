@@ -40,7 +40,10 @@ interface Mailer {
   readonly operations: { readonly send: OperationContract<string, void> }
 }
 
-/** The relay waits one second for NATS to check its permission, and then stores the call anyway. This extends that wait by a minute. */
+/**
+ * The relay waits one second for NATS to check its permission, and then stores the call anyway. This extends that wait
+ * by a minute.
+ */
 function extendPermissionCheck(): Disposable {
   const refusal = Reflect.get(Relay.prototype, 'refusal')
   const after = systemClock.after.bind(systemClock)
@@ -88,7 +91,8 @@ test('a service that may not begin transactions reports that when it would store
   await expect(place()).rejects.toMatchObject({ reason })
   expect(serving.isReady).toBe(true)
 
-  // Another service forwards a call whose compensation runs at a third service. It is committed, so it is too late to refuse it.
+  // Another service forwards a call whose compensation runs at a third service. It is committed, so it is too late to
+  // refuse it.
   const undo = encodePayload({ calls: [client.call<Mailer>('mailer').send('2')] }, 'an undo')
   const call = { key: `${client.newId()}.1`, operation: 'charge', input: encodePayload('2', 'an input'), undo }
   const request = (operation: string, input: unknown) =>

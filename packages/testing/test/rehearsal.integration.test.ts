@@ -28,7 +28,9 @@ function defineService<const Name extends string>(name: Name) {
   return { participant, resource }
 }
 
-/** Starts two services. `rehearsal` expects one row in each of the named services for exactly the runs that committed. */
+/**
+ * Starts two services. `rehearsal` expects one row in each of the named services for exactly the runs that committed.
+ */
 async function start() {
   const services = { left: defineService('left'), right: defineService('right') }
   const verdict = await startInProcess({

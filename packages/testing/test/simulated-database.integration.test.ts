@@ -299,7 +299,10 @@ test.each(['prepare', 'commit'] as const)(
   },
 )
 
-/** A clock whose timers are all late, and then fire newest first. Node also reorders timers of different durations after a stall. */
+/**
+ * A clock whose timers are all late, and then fire newest first. Node also reorders timers of different durations after
+ * a stall.
+ */
 function reordering(clock: Clock): Clock {
   const callbacks: (() => void)[] = []
   return {

@@ -1,8 +1,9 @@
 import { type Clock, systemClock } from '@verdict/runtime'
 
 /**
- * The machine's clock, which a test can also move forward. A test gives a transaction a long budget, and spends it with `skip` once the transaction has
- * reached the right step. A short budget could run out before that step on a busy machine.
+ * The machine's clock, which a test can also move forward. A test gives a transaction a long budget, and spends it with
+ * `skip` once the transaction has reached the right step. A short budget could run out before that step on a busy
+ * machine.
  */
 export function skippingClock(): Clock & { skip(ms: number): void } {
   let skippedMs = 0

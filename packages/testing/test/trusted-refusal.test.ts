@@ -113,7 +113,8 @@ describe('a compensation', () => {
     const { calls } = (await send(support, 'checkout', callsOperation, {})) as CallReport
     const key = calls[0]?.key ?? ''
     for (const how of ['stopped', 'undone'] as const) {
-      const order = { how, by: 'alice', because: 'it is gone', isReceiverGone: true } as const // it cannot confirm that it lacks the call
+      // It cannot confirm that it lacks the call.
+      const order = { how, by: 'alice', because: 'it is gone', isReceiverGone: true } as const
       const end = () => endCall(verdict.world, 'checkout', key, order)
       await vi.waitFor(async () => expect(await end()).toMatchObject({ ended: true }))
     }

@@ -170,7 +170,8 @@ describe('a call with a compensation', () => {
     expect(new Set(undone.map(({ key }) => key)).size).toBe(2)
   })
 
-  // The first process is refused. Before it can write the compensation, another process retries, charges the card, and dies before its commit.
+  // The first process is refused. Before it can write the compensation, another process retries, charges the card, and
+  // dies before its commit.
   test('is never compensated by a refused attempt once another process has retried it', async () => {
     provider = 'declines'
     let opened = 0

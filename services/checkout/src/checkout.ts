@@ -30,8 +30,8 @@ export type Placed =
 export type ServiceUrls = Readonly<Record<'inventory' | 'payments' | 'orders', string> & { loyalty?: string }>
 
 /**
- * Places an order in all services or in none. `id` is the caller's idempotency key: the same key again returns the recorded outcome, and never charges
- * twice.
+ * Places an order in all services or in none. `id` is the caller's idempotency key: the same key again returns the
+ * recorded outcome, and never charges twice.
  */
 export async function placeOrder(verdict: Verdict, urls: ServiceUrls, id: string, order: Order): Promise<Placed> {
   const { orderId, customer, sku, quantity, cents } = order

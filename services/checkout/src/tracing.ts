@@ -24,8 +24,8 @@ export interface Answered {
 }
 
 /**
- * Handles a request inside a span of kind SERVER, the child of the caller's span when the headers name one. The reply's header `traceresponse` returns
- * the trace id to the caller (W3C Trace Context, level 2).
+ * Handles a request inside a span of kind SERVER, the child of the caller's span when the headers name one. The reply's
+ * header `traceresponse` returns the trace id to the caller (W3C Trace Context, level 2).
  */
 export async function traced<Reply extends Answered>(
   request: IncomingMessage,

@@ -24,7 +24,10 @@ export async function earn(
   await database.query(add, [member, points, points])
 }
 
-/** Creates the tables, unless they exist. They have one row for each customer who has points, and one for each order that earned them. */
+/**
+ * Creates the tables, unless they exist. They have one row for each customer who has points, and one for each order
+ * that earned them.
+ */
 export async function migrate(database: Database): Promise<void> {
   const id = 'varchar(255) character set utf8mb4 collate utf8mb4_bin'
   await database.query(`create table if not exists member (id ${id} primary key, points bigint not null)`)

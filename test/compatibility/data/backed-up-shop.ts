@@ -1,4 +1,5 @@
-// The system whose backup is recorded. `orders` has its own database, `payments` shares one with `ledger`, and `stock` uses LMDB.
+// The system whose backup is recorded. `orders` has its own database, `payments` shares one with `ledger`, and `stock`
+// uses LMDB.
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

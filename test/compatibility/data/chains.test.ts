@@ -1,4 +1,7 @@
-/** Call chains and HTTP beside the real code of 0.3.0, which is read from the history of the repository. Its replica decides every transaction here. */
+/**
+ * Call chains and HTTP beside the real code of 0.3.0, which is read from the history of the repository. Its replica
+ * decides every transaction here.
+ */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,5 @@
-// Instances of 0.3.0 must be able to read the notes that this version stores with jobs, because they share the table and receive relayed jobs.
+// Instances of 0.3.0 must be able to read the notes that this version stores with jobs, because they share the table
+// and receive relayed jobs.
 
 import { decodePayload, encodePayload, participantName } from '@verdict/protocol'
 import { encodeCallRefusal, withStoringParticipant } from '@verdict/protocol/internal'

@@ -1,4 +1,5 @@
-// The deferred calls and the schedule that are recorded in each store of a participant, and what a later version must find of them.
+// The deferred calls and the schedule that are recorded in each store of a participant, and what a later version must
+// find of them.
 
 import assert from 'node:assert/strict'
 import type { NewCall, ResourceFacts } from '@verdict/participant'
@@ -119,7 +120,10 @@ export async function checkCallsAndSchedule(
   assert.partialDeepStrictEqual(passed, [{ key: keys.forMailer, operation: 'send', at: later }])
 }
 
-/** The operations of the calls that the prepared branch changes: `printer.print` before its commit, and `publish` afterwards. */
+/**
+ * The operations of the calls that the prepared branch changes: `printer.print` before its commit, and `publish`
+ * afterwards.
+ */
 export async function callsOfPreparedBranch(facts: ResourceFacts): Promise<readonly string[]> {
   const found = await Promise.all([keys.forPrinter, keys.prepared].map((key) => storesOf(facts).calls.find(key)))
   return found.flatMap((call) => call?.operation ?? [])

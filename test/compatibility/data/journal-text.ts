@@ -1,6 +1,8 @@
 import type { Client } from 'pg'
 
-/** What SQL makes of a server's catalog, in the order in which it can be run. Each is a query with one column `text`. */
+/**
+ * What SQL makes of a server's catalog, in the order in which it can be run. Each is a query with one column `text`.
+ */
 const statements: readonly string[] = [
   `select format('create table verdict.%I (%s);', c.relname, string_agg(format('%I %s%s%s%s', a.attname,
       format_type(a.atttypid, a.atttypmod),

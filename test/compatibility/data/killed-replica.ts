@@ -1,4 +1,5 @@
-// Runs a replica on the store in the folder given, notes what it has acknowledged in a file, and dies while the store is open.
+// Runs a replica on the store in the folder given, notes what it has acknowledged in a file, and dies while the store
+// is open.
 
 import { writeFileSync } from 'node:fs'
 import { groupIdOf, parseManifest } from '@verdict/coordinator'

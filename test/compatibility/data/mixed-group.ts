@@ -1,4 +1,7 @@
-/** One half of a mixed system: a replica and a service of the same release. This file also runs on the sources of the last release. */
+/**
+ * One half of a mixed system: a replica and a service of the same release. This file also runs on the sources of the
+ * last release.
+ */
 import { groupIdOf, type Manifest, startCoordinator } from '@verdict/coordinator'
 import type { ReplicaId } from '@verdict/raft'
 import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
@@ -22,8 +25,9 @@ const stallMs = 1_500
 const yearMs = 365 * 86_400_000
 
 /**
- * Resolves once the group has a leader. The other replica draws its election timeout from a whole year, so it does not become the leader. Its shortest
- * timeout must stay short, because for that long it refuses to vote after a leader's message, even for a leader that has stepped down in a stall.
+ * Resolves once the group has a leader. The other replica draws its election timeout from a whole year, so it does not
+ * become the leader. Its shortest timeout must stay short, because for that long it refuses to vote after a leader's
+ * message, even for a leader that has stepped down in a stall.
  */
 export async function startHalf(
   name: Name,

@@ -1,4 +1,7 @@
-/** The README's order in every combination of this version and an earlier release, while the servers are upgraded one by one. */
+/**
+ * The README's order in every combination of this version and an earlier release, while the servers are upgraded one by
+ * one.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { describe, expect, test } from 'vitest'
@@ -16,7 +19,10 @@ const idleMs = 3_000
 /** A server of 0.5 logs this when a new service checks which servers it can reach. */
 const probeWarning = /TLS handshake error: (EOF|.*connection reset by peer|.*broken pipe)/
 
-/** Places orders, and checks that each is visible in both databases when it returns. Returns the time of the fastest one. */
+/**
+ * Places orders, and checks that each is visible in both databases when it returns. Returns the time of the fastest
+ * one.
+ */
 async function placeOrders(shop: MixedShop, orders: Version, stock: Version): Promise<number> {
   await using end = new AsyncDisposableStack()
   const pools = [shop.urlOf('orders'), shop.urlOf(`stock-${stock}`)].map((connectionString) =>
@@ -54,7 +60,10 @@ async function expectPromptOrders(shop: MixedShop): Promise<void> {
   expect(logged.filter((line) => !probeWarning.test(line))).toEqual([])
 }
 
-/** Waits until the new services use the short path for an order that follows a pause. Beside a leader of 0.5, they need its first announcement. */
+/**
+ * Waits until the new services use the short path for an order that follows a pause. Beside a leader of 0.5, they need
+ * its first announcement.
+ */
 async function untilShortPath(shop: MixedShop, pauseMs = 500): Promise<void> {
   let hops: number | undefined
   for (let round = 0; round < maxRounds && hops !== shortPathHops; round += 1) {

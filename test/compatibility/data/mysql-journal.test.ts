@@ -57,7 +57,8 @@ describe.skipIf(programs === undefined).each(recordings)('a MySQL journal of $ve
     expect(await resource.look(fresh.id)).toMatchObject({ state: 'committed', mode: 'logged' })
     await resource.stop()
 
-    // The prepared branch has postponed the new index, so the next start adds it. Instances of 0.3.0 still find the index that they name.
+    // The prepared branch has postponed the new index, so the next start adds it. Instances of 0.3.0 still find the
+    // index that they name.
     await resource.start({ participant: payments })
     await resource.stop()
     const connection = await createConnection(uri)

@@ -1,4 +1,7 @@
-/** A replica and the service `old` in one process. `previous-release.test.ts` runs this file on the sources of the last release. */
+/**
+ * A replica and the service `old` in one process. `previous-release.test.ts` runs this file on the sources of the last
+ * release.
+ */
 import { makeManifest } from '@verdict/coordinator'
 import type { ReplicaId } from '@verdict/raft'
 import { systemRandom } from '@verdict/runtime'

@@ -5,7 +5,10 @@ import { comesTrue } from '../../../infra/servers/until.ts'
 import { confirmed, mailTomorrow, type RecordedShop, Shop, transfer } from './backed-up-shop.ts'
 import type { Recording } from './recording.ts'
 
-/** Records what `verdict backup` writes for a running system, and the backup of the system's LMDB store. `draft` is a temporary folder. */
+/**
+ * Records what `verdict backup` writes for a running system, and the backup of the system's LMDB store. `draft` is a
+ * temporary folder.
+ */
 export async function recordBackup(recording: Recording, draft: string): Promise<void> {
   await using shop = await Shop.start(draft)
   for (const name of ['orders', 'payments']) await query(shop.database('postgres'), `create database ${name}`)

@@ -6,7 +6,9 @@ import { confirmed } from './backed-up-shop.ts'
 import type { Recording } from './recording.ts'
 import { type RecordedServers, serveBank, serverNames, storeNames, transfer } from './served-bank.ts'
 
-/** Records the volumes of three stopped servers, their secret, a token of each role, and the stores of their services. */
+/**
+ * Records the volumes of three stopped servers, their secret, a token of each role, and the stores of their services.
+ */
 export async function recordServers(recording: Recording): Promise<void> {
   await using cluster = await Cluster.create(serverNames)
   await cluster.start()

@@ -1,4 +1,5 @@
-// Records what this version writes: `node --conditions=@verdict/source test/compatibility/data/record.ts <version>`. Later versions must open it.
+// Records what this version writes: `node --conditions=@verdict/source test/compatibility/data/record.ts <version>`.
+// Later versions must open it.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -73,7 +74,10 @@ try {
   rmSync(draft, { recursive: true })
 }
 
-/** Log and store of a replica that was stopped: the log begins behind what has been compacted, its end is applied in the space. */
+/**
+ * Log and store of a replica that was stopped: the log begins behind what has been compacted, its end is applied in the
+ * space.
+ */
 async function recordReplica(manifest: Manifest, consensus: Consensus): Promise<void> {
   const prefix = prefixes[consensus]
   const path = await emptyStore(`${prefix}replica`, manifest, consensus)

@@ -76,7 +76,10 @@ export interface RecordedMessages {
   readonly raft: Readonly<Record<string, string>>
 }
 
-/** Files of a store, by the ending that they are recorded with. The second is there while the store of a replica is open. */
+/**
+ * Files of a store, by the ending that they are recorded with. The second is there while the store of a replica is
+ * open.
+ */
 const storeFiles = [
   ['.mdb.gz', 'data.mdb'],
   ['.redo.gz', 'redo'],

@@ -39,8 +39,8 @@ export type Ask<C extends Commands> = <N extends keyof C & string>(
 ) => ReturnType<C[N]>
 
 /**
- * Runs a program of this clone on the packages of an earlier commit, until `end` is disposed. The program gets the address of NATS as its argument, prints
- * `ready`, and then replies to commands over IPC.
+ * Runs a program of this clone on the packages of an earlier commit, until `end` is disposed. The program gets the
+ * address of NATS as its argument, prints `ready`, and then replies to commands over IPC.
  */
 export async function startRelease<C extends Commands>(
   commit: string,
@@ -73,8 +73,8 @@ export async function startRelease<C extends Commands>(
 }
 
 /**
- * Writes the packages of an earlier commit into a folder. A program in that folder imports them as `@verdict/*`. They use the libraries of this clone, so
- * nothing is installed.
+ * Writes the packages of an earlier commit into a folder. A program in that folder imports them as `@verdict/*`. They
+ * use the libraries of this clone, so nothing is installed.
  */
 export function checkOutSources(commit: string, folder: string): void {
   const paths = [':(glob)packages/*/package.json', ':(glob)packages/*/src/**']

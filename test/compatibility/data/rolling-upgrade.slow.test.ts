@@ -1,4 +1,7 @@
-/** An installation that an earlier release has created is upgraded under load, rolled back, and upgraded again. No order may fail. */
+/**
+ * An installation that an earlier release has created is upgraded under load, rolled back, and upgraded again. No order
+ * may fail.
+ */
 import { mkdtempDisposableSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

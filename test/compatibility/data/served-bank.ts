@@ -11,7 +11,10 @@ export const storeNames: readonly string[] = ['north', 'north-left', 'south']
 /** What is recorded beside the volumes. The secret was made for the recording, and protects nothing. */
 export interface RecordedServers {
   readonly secret: string
-  /** One token of each role, and in `restricted` one that may call only `south`. They contain the addresses of the recording. */
+  /**
+   * One token of each role, and in `restricted` one that may call only `south`. They contain the addresses of the
+   * recording.
+   */
   readonly tokens: Readonly<Record<'service' | 'participant' | 'client' | 'restricted' | 'tool' | 'operator', string>>
   readonly group: string
   /** The ids of the replicas, in the order of `serverNames`. */

@@ -1,4 +1,5 @@
-// Starts today's `verdict server` on the recorded volumes of each release, with the secret and the tokens of that release.
+// Starts today's `verdict server` on the recorded volumes of each release, with the secret and the tokens of that
+// release.
 
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,7 @@
-/** A participant and a client that pass a call along a path of services. This file also runs on the sources of the last release. */
+/**
+ * A participant and a client that pass a call along a path of services. This file also runs on the sources of the last
+ * release.
+ */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -39,7 +42,10 @@ export type VisitedService = {
   read(key: string): Promise<{ readonly value: unknown; readonly held: number }>
 }
 
-/** The base URLs of both services. They lead to a server of this process that only fails, because the requests must travel over NATS. */
+/**
+ * The base URLs of both services. They lead to a server of this process that only fails, because the requests must
+ * travel over NATS.
+ */
 const urls = { old: '', new: '' }
 
 /** Calls the next service of a path. A route has no `context`, and needs none for its requests. */

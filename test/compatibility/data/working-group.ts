@@ -25,8 +25,8 @@ import {
 } from '../../../packages/coordinator/test/samples.ts'
 import { everyKind } from './samples.ts'
 
-// What a group has in its state while it works: sessions with claims, settings, records of each form, marks of what was forgotten. The log of a
-// replica that is killed with it is recorded, and later releases go on with what was held.
+// What a group has in its state while it works: sessions with claims, settings, records of each form, marks of what was
+// forgotten. The log of a replica that is killed with it is recorded, and later releases go on with what was held.
 
 /** The number of epochs for which records are retained. */
 const keptEpochs = 3

@@ -1,4 +1,5 @@
-// Serves Express and Fastify in transactions, calls them with each client, and prints what happened. `http.test.ts` runs it in a user's project.
+// Serves Express and Fastify in transactions, calls them with each client, and prints what happened. `http.test.ts`
+// runs it in a user's project.
 const events = require('node:events')
 const { readFileSync } = require('node:fs')
 const http = require('node:http')

@@ -1,4 +1,6 @@
-/** Runs requests in transactions with old and new versions of the HTTP clients and frameworks, also on the oldest Node. */
+/**
+ * Runs requests in transactions with old and new versions of the HTTP clients and frameworks, also on the oldest Node.
+ */
 import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'

@@ -1,4 +1,5 @@
-// Requests responses of the given lengths in a transaction, reads each one late, and prints the lengths that arrived. `http.test.ts` runs it in a user's project.
+// Requests responses of the given lengths in a transaction, reads each one late, and prints the lengths that arrived.
+// `http.test.ts` runs it in a user's project.
 const events = require('node:events')
 const { createServer } = require('node:http')
 const { text } = require('node:stream/consumers')

@@ -14,7 +14,9 @@ const files = [
   'test/processes/libraries/mysql-libraries.test.ts',
 ]
 
-/** That test sends a quote to a server with NO_BACKSLASH_ESCAPES, which old versions escape wrongly on any connection. */
+/**
+ * That test sends a quote to a server with NO_BACKSLASH_ESCAPES, which old versions escape wrongly on any connection.
+ */
 const withoutUnescapedQuotes = '^(?!.*texts arrive as they are)'
 
 test.skipIf(mysqlPrograms() === undefined).each(['3.11.0', '3.21.1', 'latest'])(

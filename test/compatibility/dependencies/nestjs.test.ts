@@ -1,4 +1,7 @@
-/** The programs of docs/guides/nestjs.md in each supported version of NestJS, with the real GraphQL and microservice packages. */
+/**
+ * The programs of docs/guides/nestjs.md in each supported version of NestJS, with the real GraphQL and microservice
+ * packages.
+ */
 import { execFile } from 'node:child_process'
 import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// A preload that keeps a process from connecting to anything but the loopback ports in ALLOWED_PORTS. It prints each other attempt, and then fails it.
+// A preload that keeps a process from connecting to anything but the loopback ports in ALLOWED_PORTS. It prints each
+// other attempt, and then fails it.
 const dgram = require('node:dgram')
 const dns = require('node:dns')
 const { writeSync } = require('node:fs')

@@ -7,7 +7,8 @@ import { afterAll } from 'vitest'
 import { drizzle, mikroOrm, sequelize, testReplicas, typeOrm } from '../../processes/libraries/replicas/libraries.ts'
 import { usePostgresStandby } from '../../processes/libraries/replicas/servers.ts'
 
-// Read replicas with older versions of the libraries. This Drizzle does not list its replicas, and this MikroORM is built on Knex.
+// Read replicas with older versions of the libraries. This Drizzle does not list its replicas, and this MikroORM is
+// built on Knex.
 
 const dependencies = {
   pg: '8.11.0',

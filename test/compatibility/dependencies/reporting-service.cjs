@@ -1,4 +1,5 @@
-// The service `orders` or `stock`, which reports an event to a tool in each transaction. `reporting-tools.test.ts` runs it in a user's project.
+// The service `orders` or `stock`, which reports an event to a tool in each transaction. `reporting-tools.test.ts` runs
+// it in a user's project.
 const { SERVICE: name, TOOL, VENDOR_URL, DATABASE_URL, PORT, STOCK_URL } = process.env
 
 // Tracers must start before the packages that they instrument are loaded.

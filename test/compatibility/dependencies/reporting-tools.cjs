@@ -1,5 +1,6 @@
-// Starts each tool with a mock as its vendor, and with its other connections switched off. `report` records an event without waiting for it.
-// A tool that keeps events in a buffer has `flush`, which the service calls at its shutdown, or `flushesBeforeExit` if the process must end by itself.
+// Starts each tool with a mock as its vendor, and with its other connections switched off. `report` records an event
+// without waiting for it. A tool that keeps events in a buffer has `flush`, which the service calls at its shutdown, or
+// `flushesBeforeExit` if the process must end by itself.
 
 function startDatadog(url, options) {
   process.env.DD_INSTRUMENTATION_TELEMETRY_ENABLED = 'false'
@@ -94,7 +95,8 @@ module.exports = {
     }
   },
 
-  // As a stream it runs in the thread of the service. As a transport it would run in a worker, where there are no transactions.
+  // As a stream it runs in the thread of the service. As a transport it would run in a worker, where there are no
+  // transactions.
   'pino-loki'(url) {
     const log = require('pino')(require('pino-loki').pinoLoki({ host: url.origin, batching: false }))
     return { report: (event) => log.info(event) }

@@ -1,4 +1,7 @@
-/** Runs two services with each popular tool that sends in the background, and without the option `allow`. The vendors are mocks. */
+/**
+ * Runs two services with each popular tool that sends in the background, and without the option `allow`. The vendors
+ * are mocks.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync } from 'node:fs'

@@ -122,7 +122,10 @@ export function startVerdict(args: readonly string[], environment: Environment, 
   return start(['--conditions=@verdict/source', commandLine, ...args], environment, until)
 }
 
-/** Starts `verdict server` with `nats-server` on its path, and waits until its replica votes. It founds its group sooner than it would by default. */
+/**
+ * Starts `verdict server` with `nats-server` on its path, and waits until its replica votes. It founds its group sooner
+ * than it would by default.
+ */
 export function startVerdictServer(args: readonly string[], environment: Environment): Promise<Running> {
   const PATH = [dirname(natsProgram()), process.env['PATH']].join(delimiter)
   return startVerdict(['server', ...args, '--founding-wait', '1'], { PATH, ...environment }, /^.*Voting as .*$/)

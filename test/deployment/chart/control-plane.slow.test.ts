@@ -154,7 +154,8 @@ describe.skipIf(missingPrograms.length > 0)('the chart on a control plane', { ti
       release.kubelet.crashes = (_, image) => image === 'bad'
       await upgrade(release, 'bad')
       await release.stallsAt('verdict-2', ['verdict-2'])
-      // Until the previous updater has noticed the upgrade, it is ready, and Helm takes that for the end of the rollback.
+      // Until the previous updater has noticed the upgrade, it is ready, and Helm takes that for the end of the
+      // rollback.
       await vi.waitFor(async () => {
         const path = '--output=jsonpath={.status.readyReplicas}'
         expect(await release.kubectl(['get', 'deployment', 'verdict-updater', path])).toBe('')

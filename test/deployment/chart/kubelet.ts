@@ -1,5 +1,5 @@
-// Stands in for the kubelets of one namespace. It runs the updater and the hook as processes, with the token of their service account.
-// Servers do not run: it only reports them as ready or as crashing.
+// Stands in for the kubelets of one namespace. It runs the updater and the hook as processes, with the token of their
+// service account. Servers do not run: it only reports them as ready or as crashing.
 
 import type { ChildProcess } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'

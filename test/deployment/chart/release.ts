@@ -57,7 +57,10 @@ export class Release implements AsyncDisposable {
     await vi.waitFor(async () => expect(await this.states()).toEqual(states), patiently)
   }
 
-  /** Waits until an updater has decided to wait for this pod, or until more servers than `deleted` are gone. Then checks that only those are. */
+  /**
+   * Waits until an updater has decided to wait for this pod, or until more servers than `deleted` are gone. Then checks
+   * that only those are.
+   */
   async stallsAt(name: string, deleted: readonly string[]): Promise<void> {
     await vi.waitFor(async () => {
       if (this.kubelet.deleted.some((each, index) => each !== deleted[index])) return

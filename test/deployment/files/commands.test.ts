@@ -41,7 +41,9 @@ echo ID
 for (const program of [...noted, ...others, 'apt', 'mv'])
   writeFileSync(join(folder.path, program), note, { mode: 0o755 })
 
-/** The commands of a page, each as its words: run by a shell, where every program but the shell's own only notes them. */
+/**
+ * The commands of a page, each as its words: run by a shell, where every program but the shell's own only notes them.
+ */
 function commandsOf(page: string): readonly (readonly string[])[] {
   const blocks = [...page.matchAll(/^ *```sh\n([\s\S]*?)^ *```/gm)].map(([, block = '']) => block)
   expect(blocks.length).toBeGreaterThan(0)
@@ -82,7 +84,10 @@ async function problemOf(words: readonly string[]): Promise<string | undefined> 
 const services = Object.keys(compose({}, 'compose.replicas.yaml').services)
 const values = parse(deployed('helm/values.yaml')) as Record<string, object>
 
-/** The words of `verdict` that a command runs here or in a container; undefined where it runs none. @throws Error for what is not there */
+/**
+ * The words of `verdict` that a command runs here or in a container; undefined where it runs none.
+ * @throws Error for what is not there
+ */
 function verdictIn([program = '', ...words]: readonly string[]): readonly string[] | undefined {
   const inside = words.indexOf('verdict')
   if (program === 'verdict') return words

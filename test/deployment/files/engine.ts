@@ -37,8 +37,8 @@ type Services = Readonly<Record<string, ComposeService | undefined>>
 const done: Ended = { code: 0, out: '', err: '' }
 
 /**
- * Stands for Docker Compose and its engine, as far as the manual's commands need them: containers are processes of this machine, and their volumes are
- * folders. It knows no other commands, services and flags.
+ * Stands for Docker Compose and its engine, as far as the manual's commands need them: containers are processes of this
+ * machine, and their volumes are folders. It knows no other commands, services and flags.
  */
 export class Engine implements AsyncDisposable {
   /** Stands for `infra/deploy` of a clone. */

@@ -36,7 +36,10 @@ export function image(): {
   }
 }
 
-/** The arguments with which the entry point of the image starts `verdict`, in a container with these variables and this command. */
+/**
+ * The arguments with which the entry point of the image starts `verdict`, in a container with these variables and this
+ * command.
+ */
 export function argumentsOfVerdict(environment: Environment, command: readonly string[] = []): readonly string[] {
   using bin = mkdtempDisposableSync(join(tmpdir(), 'verdict-entrypoint-'))
   writeFileSync(join(bin.path, 'verdict'), `#!/bin/sh\nprintf '%s\\n' "$@"\n`, { mode: 0o755 })

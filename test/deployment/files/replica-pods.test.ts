@@ -35,7 +35,10 @@ beforeEach(async () => {
 
 afterEach(() => folder.remove())
 
-/** `kubectl exec` and `cp` on folders instead of pods, as kubectl has it: what is copied to a folder that is there comes into it. */
+/**
+ * `kubectl exec` and `cp` on folders instead of pods, as kubectl has it: what is copied to a folder that is there comes
+ * into it.
+ */
 const kubectl = `
 pods=$FOLDER/pods
 if [ "$1" = exec ]; then

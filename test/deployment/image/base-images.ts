@@ -11,7 +11,10 @@ const node = { image: 'node:24-bookworm-slim', version: '24.16', debian: 'bookwo
 /** The version of nats-server in the Dockerfile. */
 export const natsVersion: string = /^COPY --from=nats:([\d.]+)-alpine /m.exec(deployed('Dockerfile'))?.[1] ?? 'none'
 
-/** Adds a minimal Debian with the Node of conda-forge, and the user and the PATH of the official image. Its npm works offline. */
+/**
+ * Adds a minimal Debian with the Node of conda-forge, and the user and the PATH of the official image. Its npm works
+ * offline.
+ */
 export async function addNodeImage(buildah: Buildah, npmRegistry: string): Promise<void> {
   const commands = condaForgeCommands('nodejs', node.version)
   if (commands === undefined) throw new Error('This machine has no micromamba.')

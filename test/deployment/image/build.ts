@@ -23,7 +23,9 @@ export interface Image {
   readonly healthCheck: Command
 }
 
-/** Packs this clone and builds its Dockerfile, as the manual says. Everything but the tarballs is written to `folder`. */
+/**
+ * Packs this clone and builds its Dockerfile, as the manual says. Everything but the tarballs is written to `folder`.
+ */
 export async function buildImage(folder: string): Promise<Image> {
   const tarball = pack(join(clone, 'packed')).get('verdict')
   if (tarball === undefined) throw new Error('The package verdict was not packed.')

@@ -3,7 +3,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Command } from '../../../infra/servers/process.ts'
 
-/** Buildah with a store of its own. It has no network, so it cannot pull an image, and its mounts end with each call. */
+/**
+ * Buildah with a store of its own. It has no network, so it cannot pull an image, and its mounts end with each call.
+ */
 export class Buildah {
   readonly #command: Command
 

@@ -26,8 +26,8 @@ export interface ContainerSpec {
 }
 
 /**
- * Prepares the root of a container, and then runs the remaining arguments. The first arguments are the container's folder, the image's folder, the host
- * name, `ro` or `rw`, and three for each mount, followed by `--`.
+ * Prepares the root of a container, and then runs the remaining arguments. The first arguments are the container's
+ * folder, the image's folder, the host name, `ro` or `rw`, and three for each mount, followed by `--`.
  */
 const startScript = `set -e
 cd "$1"
@@ -52,8 +52,8 @@ mount -o "remount,bind,$mode" root
 exec "$@"`
 
 /**
- * A container of an image, in the network of a test host. It has its own files, host name and process ids, so its program is process 1, as under Docker.
- * It has no cgroup and no seccomp filter.
+ * A container of an image, in the network of a test host. It has its own files, host name and process ids, so its
+ * program is process 1, as under Docker. It has no cgroup and no seccomp filter.
  */
 export class Container extends Process {
   readonly spec: ContainerSpec

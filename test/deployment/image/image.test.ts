@@ -1,4 +1,7 @@
-/** Builds the Dockerfile, and runs the image on the test hosts as the Compose file and the chart describe. `npm test -- --mode image` runs this file. */
+/**
+ * Builds the Dockerfile, and runs the image on the test hosts as the Compose file and the chart describe.
+ * `npm test -- --mode image` runs this file.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

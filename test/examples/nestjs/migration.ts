@@ -1,4 +1,5 @@
-// Restarts with a prepared branch and `migrationsRun`, and prints the migrated row. The first instance stops instead of crashing.
+// Restarts with a prepared branch and `migrationsRun`, and prints the migrated row. The first instance stops instead of
+// crashing.
 import { setTimeout } from 'node:timers/promises'
 import { Module } from '@nestjs/common'
 import { ConfigModule, ConfigService } from '@nestjs/config'

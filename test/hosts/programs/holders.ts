@@ -1,5 +1,5 @@
-// Many clients, each with its own connection, a lock, an entry in an instance list and a watch: `holders.ts COUNT`. When its input ends, it checks that
-// all of these still work, and prints a line for each fault.
+// Many clients, each with its own connection, a lock, an entry in an instance list and a watch: `holders.ts COUNT`.
+// When its input ends, it checks that all of these still work, and prints a line for each fault.
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'verdict'

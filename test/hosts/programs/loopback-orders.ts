@@ -1,4 +1,5 @@
-// The README's orders service, on a free port of the loopback interface: `loopback-orders.ts STOCK...`. It responds with the receipt of each order.
+// The README's orders service, on a free port of the loopback interface: `loopback-orders.ts STOCK...`. It responds
+// with the receipt of each order.
 import type { AddressInfo } from 'node:net'
 import express, { type ErrorRequestHandler } from 'express'
 import pg from 'pg'

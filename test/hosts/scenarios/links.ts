@@ -1,4 +1,5 @@
-// Scenarios that are written as links. `a-b` is cut, `a:b` loses what a sends to b, and `a-b,stock-c` are two cuts. The server c leads.
+// Scenarios that are written as links. `a-b` is cut, `a:b` loses what a sends to b, and `a-b,stock-c` are two cuts. The
+// server c leads.
 import type { Scenario } from '../scenario.ts'
 
 const links = ['a-b', 'a-c', 'b-c', 'orders-a', 'orders-b', 'orders-c', 'stock-a', 'stock-b', 'stock-c']

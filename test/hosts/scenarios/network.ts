@@ -1,4 +1,5 @@
-// Faults of the network. Services follow the leader, so scenarios that differ only in the first servers differ only for releases that do not follow.
+// Faults of the network. Services follow the leader, so scenarios that differ only in the first servers differ only for
+// releases that do not follow.
 import type { Positions } from '../arrange.ts'
 import { flap } from '../procedures.ts'
 import type { Scenarios } from '../scenario.ts'

@@ -31,7 +31,10 @@ async function revokeToken(site: Site): Promise<void> {
   await site.b.restart() // it must find servers that have reloaded their configuration
 }
 
-/** Runs short scripts while a follower is silent. An attempt to connect to that server must not keep a script from ending. */
+/**
+ * Runs short scripts while a follower is silent. An attempt to connect to that server must not keep a script from
+ * ending.
+ */
 async function runScripts(site: Site): Promise<void> {
   site.network.cut(site.desk, site.b)
   for (let count = 0; count < scripts; count += 1)

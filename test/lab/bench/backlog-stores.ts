@@ -10,7 +10,10 @@ import { memoryFolder } from '../../../infra/servers/memory-folder.ts'
 import { type MysqlPrograms, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 
-/** A server, or a folder, with several databases. It does not wait for a disk, because that wait would hide the cost of its queries. */
+/**
+ * A server, or a folder, with several databases. It does not wait for a disk, because that wait would hide the cost of
+ * its queries.
+ */
 export interface BacklogStore extends AsyncDisposable {
   create(database: string): Promise<void>
   resource(database: string): Resource<object>

@@ -1,4 +1,7 @@
-/** The rate of ordinary jobs beside a backlog of jobs that cannot run, compared with the rate in an empty outbox. It is a part of `npm run bench -- growth`. */
+/**
+ * The rate of ordinary jobs beside a backlog of jobs that cannot run, compared with the rate in an empty outbox. It is
+ * a part of `npm run bench -- growth`.
+ */
 import { EventEmitter, once } from 'node:events'
 import type { Resource } from '@verdict/participant'
 import { startInProcess } from '@verdict/testing'
@@ -45,7 +48,10 @@ const plan = z.object({ operation: z.string(), count: z.number(), lane: z.number
 type ShopOptions = Pick<ServiceOptions, 'name' | 'world' | 'settings' | 'onEvent'>
 type Shop = Awaited<ReturnType<typeof startShop>>
 
-/** A service whose operation `plan` defers jobs. The operation `other` is renamed after the outbox was filled, which strands its jobs. */
+/**
+ * A service whose operation `plan` defers jobs. The operation `other` is renamed after the outbox was filled, which
+ * strands its jobs.
+ */
 function startShop(options: ShopOptions, database: Resource<object>, onJob: (lane: number) => void, other: string) {
   const send = { input: z.number(), run: (lane: number) => onJob(lane) }
   const { name } = options

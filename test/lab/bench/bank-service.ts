@@ -1,4 +1,7 @@
-/** One bank of the benchmark as a process: a participant of Verdict, a service that runs steps of sagas, or driven by hand for the baseline. */
+/**
+ * One bank of the benchmark as a process: a participant of Verdict, a service that runs steps of sagas, or driven by
+ * hand for the baseline.
+ */
 import { createSocket } from 'node:dgram'
 import { createLog, startTelemetry } from '@verdict/telemetry'
 import { type BankName, banks, startBank } from './bank.ts'

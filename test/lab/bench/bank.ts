@@ -14,11 +14,15 @@ export type BankName = (typeof banks)[number]
 
 /** Branches of a bank: those in flight, and as many again that have received their outcome and are being ended. */
 export const capacity: number = Number(process.env['CAPACITY'] ?? 160)
-/** Sessions stay open during the turns of other systems, as the baseline's do, because reopening them would be measured as a cost of a transfer. */
+/**
+ * Sessions stay open during the turns of other systems, as the baseline's do, because reopening them would be measured
+ * as a cost of a transfer.
+ */
 export const idleSessionMs = 3_600_000
 
 /**
- * Starts a bank as a service. Its operations move money into or out of an account, read it or all accounts, or write it as a deferred call.
+ * Starts a bank as a service. Its operations move money into or out of an account, read it or all accounts, or write it
+ * as a deferred call.
  * @param announce notifies the client that waits on this port that its deferred call is done
  */
 export function startBank(

@@ -5,7 +5,10 @@ import { type BankName, banks } from './bank.ts'
 /** Connections of a bank's baseline: as many branches as are ever in flight, and some for the second phase alone. */
 const branchConnections = 64
 const finishConnections = 16
-/** Second phases that may lag behind the answers: with those in flight they stay below the servers' prepared transactions. */
+/**
+ * Second phases that may lag behind the answers: with those in flight they stay below the servers' prepared
+ * transactions.
+ */
 const maxLagging = 128
 
 /** The request to prepare, for a bank of the baseline. */
@@ -16,8 +19,8 @@ export interface Prepare {
 }
 
 /**
- * The baseline: a bank whose prepared transactions are driven by hand, with no journal, no recovery and no log. One round trip
- * prepares, one commits; messages are published with one inbox for all answers.
+ * The baseline: a bank whose prepared transactions are driven by hand, with no journal, no recovery and no log. One
+ * round trip prepares, one commits; messages are published with one inbox for all answers.
  */
 export async function serveBaseline(
   bank: BankName,
@@ -25,7 +28,8 @@ export async function serveBaseline(
   natsUrl: string,
 ): Promise<() => Promise<void>> {
   const nats = await connect({ servers: natsUrl, noAsyncTraces: true })
-  // Connections stay open during the turns of other systems, because reopening them would be measured as a cost of the baseline.
+  // Connections stay open during the turns of other systems, because reopening them would be measured as a cost of the
+  // baseline.
   const poolOptions = { connectionString: databaseUrl, idleTimeoutMillis: 0 }
   const branches = new pg.Pool({ ...poolOptions, max: branchConnections })
   const finishing = new pg.Pool({ ...poolOptions, max: finishConnections })

@@ -1,7 +1,7 @@
 /**
- * The transfer: one debit and one credit at two services, each with its own database server, as one transaction. Beside it, in the
- * same run and in turns, the baseline (`floor` in the output): the same two prepared transactions driven by hand, with no log; and, where one is
- * named, an older checkout. `npm run bench -- --help`.
+ * The transfer: one debit and one credit at two services, each with its own database server, as one transaction. Beside
+ * it, in the same run and in turns, the baseline (`floor` in the output): the same two prepared transactions driven by
+ * hand, with no log; and, where one is named, an older checkout. `npm run bench -- --help`.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -116,7 +116,8 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
   }
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   const systems = new Map<Name, System>()
-  // Each system has a separate NATS server, because groups and services with the same names would receive each other's messages.
+  // Each system has a separate NATS server, because groups and services with the same names would receive each other's
+  // messages.
   await using servers = new AsyncDisposableStack()
   // --before and --tls compare two systems that must differ in nothing else.
   const hasServers = usesServers(values['plain-nats'] || values.before !== undefined || values.tls)

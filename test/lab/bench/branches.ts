@@ -1,6 +1,6 @@
 /**
- * What many branches, and many transactions in doubt, cost a leader: one replica on a disk, in one process with participants that only
- * vote and acknowledge. `npm run bench -- branches --help`.
+ * What many branches, and many transactions in doubt, cost a leader: one replica on a disk, in one process with
+ * participants that only vote and acknowledge. `npm run bench -- branches --help`.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as pause } from 'node:timers/promises'

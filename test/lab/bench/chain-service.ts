@@ -6,7 +6,9 @@ import type { OperationContract } from '@verdict/protocol'
 import pg from 'pg'
 import { startService } from 'verdict'
 
-/** The operations of each service. `write` changes one row, and `forward` then also calls `forward` in the next service. */
+/**
+ * The operations of each service. `write` changes one row, and `forward` then also calls `forward` in the next service.
+ */
 export interface Link {
   readonly name: string
   readonly operations: Record<'write' | 'forward', OperationContract<number, void>>
@@ -19,7 +21,10 @@ async function write(account: number): Promise<void> {
   await pool.query('update account set cents = cents + 1 where id = $1', [account])
 }
 
-/** Serves `POST /ACCOUNT/COPIES`: writes, sends that many copies of the body to the next service at once, and responds with a body of the same size. */
+/**
+ * Serves `POST /ACCOUNT/COPIES`: writes, sends that many copies of the body to the next service at once, and responds
+ * with a body of the same size.
+ */
 async function route(request: IncomingMessage): Promise<Uint8Array> {
   const [, account = 0, copies = 0] = String(request.url).split('/').map(Number)
   const body = await buffer(request)

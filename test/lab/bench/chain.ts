@@ -1,4 +1,7 @@
-/** What delegated calls and HTTP bodies cost: an owner and three services, each with a PostgreSQL server. `npm run bench -- chain --help`. */
+/**
+ * What delegated calls and HTTP bodies cost: an owner and three services, each with a PostgreSQL server.
+ * `npm run bench -- chain --help`.
+ */
 import { randomBytes } from 'node:crypto'
 import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -144,7 +147,10 @@ function nextAccount(): number {
   return lastAccount
 }
 
-/** @param copies how many requests the service sends to the next one. With 1, the request goes on to the end of the chain. */
+/**
+ * @param copies how many requests the service sends to the next one. With 1, the request goes on to the end of the
+ *   chain.
+ */
 async function post({ urls }: Chain, name: string, copies: number, body: Buffer<ArrayBuffer>): Promise<void> {
   const response = await fetch(`${urls[name]}/${nextAccount()}/${copies}`, { method: 'POST', body })
   const reply = Buffer.from(await response.arrayBuffer())
@@ -159,7 +165,10 @@ async function callEach(tx: Transaction): Promise<void> {
 /** The median times of one kind of transaction: of all of it, and of its callback without the commit. */
 type Times = Record<'totalMs' | 'callsMs', number>
 
-/** Runs the four kinds of transaction in turns. Returns the times of the direct calls and of the chain, for each way of calling. */
+/**
+ * Runs the four kinds of transaction in turns. Returns the times of the direct calls and of the chain, for each way of
+ * calling.
+ */
 async function measureRound(chain: Chain, turns: number) {
   const body = randomBytes(100)
   const timed = (work: (tx: Transaction) => Promise<void>) => ({ work, samples: [] as Times[] })

@@ -25,8 +25,9 @@ const fields = {
 type Compared = Readonly<Record<'perSecond' | 'cpuSecondsPer1000', number>>
 
 /**
- * Prints the ratios of rates and of CPU to those of another system, each of two turns that follow each other: of an older checkout (`before`), of the
- * same transactions where the log decides (`logged`), of those without a deferred call (`one-phase`), or of a saga.
+ * Prints the ratios of rates and of CPU to those of another system, each of two turns that follow each other: of an
+ * older checkout (`before`), of the same transactions where the log decides (`logged`), of those without a deferred
+ * call (`one-phase`), or of a saga.
  */
 export function reportRatios(
   { system, inFlight, json }: { readonly system: string; readonly inFlight: number; readonly json: boolean },

@@ -5,7 +5,10 @@ import { type RunningService, type ServiceOptions, startService } from 'verdict'
 /** How long the first connection may take on a busy machine. */
 const connectLimitMs = 60_000
 
-/** Starts a service without a database, named `bench` by default. Unlike `startService`, it waits until the client has reached the coordinators. */
+/**
+ * Starts a service without a database, named `bench` by default. Unlike `startService`, it waits until the client has
+ * reached the coordinators.
+ */
 export async function startClient(
   options: Partial<Pick<ServiceOptions, 'name' | 'servers' | 'calls' | 'leaseTtlMs'>> = {},
 ): Promise<RunningService> {

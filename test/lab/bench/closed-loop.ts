@@ -7,7 +7,10 @@ const patienceMs = 10_000
 /** Writes, and reports to the callback whether the write succeeded. */
 export type Write = (whenAnswered: (isDone: boolean) => void) => void
 
-/** Keeps so many writes in flight: each answer begins the next. Callbacks, since promises would cost the load more than the writes. */
+/**
+ * Keeps so many writes in flight: each answer begins the next. Callbacks, since promises would cost the load more than
+ * the writes.
+ */
 export function measure(write: Write, { inFlight, warmUpMs, measureMs }: Round): Promise<Measured> {
   const { promise, resolve, reject } = Promise.withResolvers<Measured>()
   const histogram = createHistogram()

@@ -38,8 +38,9 @@ export interface Summary {
   readonly cpu: Turn['cpu']
   readonly cpuOfOff: Spread
   /**
-   * CPU of all but the sink as a ratio to `off`, by the yardstick of the servers: PostgreSQL and NATS do the same for each transfer in
-   * every variant, so their CPU shows how fast the machine was during a turn. Variations of the machine cancel out.
+   * CPU of all but the sink as a ratio to `off`, by the yardstick of the servers: PostgreSQL and NATS do the same for
+   * each transfer in every variant, so their CPU shows how fast the machine was during a turn. Variations of the
+   * machine cancel out.
    */
   readonly costOfOff: Spread
   readonly spansPerTransfer: number

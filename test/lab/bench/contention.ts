@@ -1,4 +1,7 @@
-/** The contended workload of `npm run bench`: transfers in both directions between a few accounts, which deadlock across the two banks. */
+/**
+ * The contended workload of `npm run bench`: transfers in both directions between a few accounts, which deadlock across
+ * the two banks.
+ */
 import type { Work } from './generator-process.ts'
 import { median, spreadOf, textOf } from './median.ts'
 import type { Measurement, System } from './system.ts'
@@ -20,7 +23,10 @@ export interface ContentionOptions {
 
 const headings = 'in flight  accounts  kind         in order/s  any order/s  share (min..max)     p99 ms  failed'
 
-/** Prints the rate of transfers that deadlock as a share of the rate of those that cannot. Each ratio is of two turns that follow each other. */
+/**
+ * Prints the rate of transfers that deadlock as a share of the rate of those that cannot. Each ratio is of two turns
+ * that follow each other.
+ */
 export async function measureContention(system: System, options: ContentionOptions): Promise<void> {
   const { levels, measureMs, rounds, json } = options
   if (!json) console.log(headings)

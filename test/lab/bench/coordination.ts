@@ -1,6 +1,6 @@
 /**
- * Locks and settings: three replicas as processes on one machine, durable, and a client in this process. Beside them etcd with three members, when it is
- * on PATH. `npm run bench -- coordination --help`.
+ * Locks and settings: three replicas as processes on one machine, durable, and a client in this process. Beside them
+ * etcd with three members, when it is on PATH. `npm run bench -- coordination --help`.
  */
 import { spawn } from 'node:child_process'
 import { mkdtempDisposableSync } from 'node:fs'

@@ -21,7 +21,9 @@ export async function connectEtcd(client: EtcdClient, url: string, connections: 
   return (key, value, whenAnswered) => puts[next++ % connections]?.(key, value, whenAnswered)
 }
 
-/** By Node's HTTP/2 and nothing over it: it leaves etcd more of a small machine's CPU than any client that people use. */
+/**
+ * By Node's HTTP/2 and nothing over it: it leaves etcd more of a small machine's CPU than any client that people use.
+ */
 async function overHttp2(url: string): Promise<Put> {
   const session: ClientHttp2Session = connect(url)
   await once(session, 'connect')

@@ -1,6 +1,7 @@
 /**
- * What a dead leader costs: three replicas as processes, whose leader is killed as `kill -9` does, again and again. And what a slow one
- * does not: leaders that stand still for a part of the election time-out. `npm run bench -- failover --help`.
+ * What a dead leader costs: three replicas as processes, whose leader is killed as `kill -9` does, again and again. And
+ * what a slow one does not: leaders that stand still for a part of the election time-out.
+ * `npm run bench -- failover --help`.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -27,7 +28,10 @@ const { values } = parseArgs({
 
 /** Pause between two proposals while there may be no leader. It limits the precision of the times. */
 const proposeEveryMs = 5
-/** The pause between two kills, once all replicas are back. It lets heartbeats become regular, so that timers are not aligned with the kills. */
+/**
+ * The pause between two kills, once all replicas are back. It lets heartbeats become regular, so that timers are not
+ * aligned with the kills.
+ */
 const killPauseMs = 300
 const stallParts = [0.25, 0.5, 0.9] as const
 const percentiles = [50, 90, 99, 100] as const

@@ -3,11 +3,14 @@ import { createInterface, type Interface } from 'node:readline'
 import { cleanEnvironment, ended, Guard } from '../../../infra/servers/process.ts'
 
 /**
- * What each transaction does. `read-write`: it reads at one bank and writes at the other. `logged`: the same, and its callback reads the id, so that the
- * log has to decide. `one-phase`: it writes at one bank. `deferring`: the same, and it defers a call of that bank. `deferred`: the same, and what is measured
- * is the time from the commit to the end of the call. `passing`: the same with a call of the other bank, which has no part in the transaction. `keeping`: two that write at one bank, of which one defers a call to the next day, and what is measured
- * is its time as a multiple of the other's. `crossing`: an interactive transfer in a random direction, which debits first and so can deadlock. `in-order`: the
- * same, but it always calls the first bank first. `crossing-one-shot` and `in-order-one-shot`: the same as one-shots, without and with `ordered`.
+ * What each transaction does. `read-write`: it reads at one bank and writes at the other. `logged`: the same, and its
+ * callback reads the id, so that the log has to decide. `one-phase`: it writes at one bank. `deferring`: the same, and
+ * it defers a call of that bank. `deferred`: the same, and what is measured is the time from the commit to the end of
+ * the call. `passing`: the same with a call of the other bank, which has no part in the transaction. `keeping`: two
+ * that write at one bank, of which one defers a call to the next day, and what is measured is its time as a multiple of
+ * the other's. `crossing`: an interactive transfer in a random direction, which debits first and so can deadlock.
+ * `in-order`: the same, but it always calls the first bank first. `crossing-one-shot` and `in-order-one-shot`: the same
+ * as one-shots, without and with `ordered`.
  */
 export type Work =
   | 'transfer'

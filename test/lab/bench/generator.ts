@@ -103,7 +103,10 @@ async function verdict(): Promise<Running> {
   }
   const deferLater = (account: number, delayMs: number) => (tx: Transaction) =>
     tx.after<Bank>('bank-a', { delayMs }).touch({ account })
-  /** Returns how many times as long a transaction takes that defers a call. One follows the other, so what the machine does meanwhile strikes both. */
+  /**
+   * Returns how many times as long a transaction takes that defers a call. One follows the other, so what the machine
+   * does meanwhile strikes both.
+   */
   const keepingRatio = async (account: number): Promise<number> => {
     const tookMs = { plain: 0, keeping: 0 }
     const both = ['plain', 'keeping'] as const
@@ -234,7 +237,10 @@ async function measure({
   }
 }
 
-/** Begins one snapshot in each interval between two times. A slow snapshot delays the next, and none begins after the end. */
+/**
+ * Begins one snapshot in each interval between two times. A slow snapshot delays the next, and none begins after the
+ * end.
+ */
 async function takeSnapshots(beginMs: number, endMs: number, everyMs: number): Promise<SnapshotCost[]> {
   if (snapshot === undefined) throw new Error(`The system ${SYSTEM} has no snapshots.`)
   const costs: SnapshotCost[] = []

@@ -10,8 +10,8 @@ const [width, height, gap] = [360, 220, 12]
 const frame = { left: 52, right: 14, top: 34, bottom: 34 } as const
 
 /**
- * The curves as an SVG, two in a row, with both axes logarithmic: there a straight grey line is what grows as its cause does, and whatever is flatter
- * grows more slowly.
+ * The curves as an SVG, two in a row, with both axes logarithmic: there a straight grey line is what grows as its cause
+ * does, and whatever is flatter grows more slowly.
  */
 export function chartOf(curves: readonly Curve[]): string {
   const rows = Math.ceil(curves.length / 2)

@@ -1,4 +1,7 @@
-/** How the cost of a transaction grows with what there is of other things: one chart each. `npm run bench -- growth --help`. */
+/**
+ * How the cost of a transaction grows with what there is of other things: one chart each.
+ * `npm run bench -- growth --help`.
+ */
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { postgres } from '@verdict/postgres'

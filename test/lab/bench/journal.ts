@@ -3,13 +3,17 @@ import type { System } from './system.ts'
 
 /** Rows of a service that has run for a while: of an hour with a hundred transactions a second. */
 const rows = 400_000
-/** After a checkpoint the first change of each page is logged with the whole page: with few transfers that is most of what is written. */
+/**
+ * After a checkpoint the first change of each page is logged with the whole page: with few transfers that is most of
+ * what is written.
+ */
 const transfers = 800
 const checkpoints = 3
 
 /**
- * Bytes of PostgreSQL's log for one branch whose journal is large, the change of the account included: all that is written from one checkpoint on.
- * The rows that fill the journal have ids like those of real transactions, as they lay in the index when these were made.
+ * Bytes of PostgreSQL's log for one branch whose journal is large, the change of the account included: all that is
+ * written from one checkpoint on. The rows that fill the journal have ids like those of real transactions, as they lay
+ * in the index when these were made.
  */
 export async function walOfBranch(system: System): Promise<number> {
   const clients = system.databases.map(({ url }) => new pg.Client(url))
@@ -38,8 +42,8 @@ async function positionsOf(clients: readonly pg.Client[]): Promise<number> {
 }
 
 /**
- * Copies a row that is there under other ids, from so many copies to so many: the random part, which makes each id the transaction's own, is drawn
- * anew.
+ * Copies a row that is there under other ids, from so many copies to so many: the random part, which makes each id the
+ * transaction's own, is drawn anew.
  */
 export async function fillJournal(client: pg.Client, from: number, to: number): Promise<void> {
   if (from === to) return

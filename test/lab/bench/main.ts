@@ -1,4 +1,5 @@
-// `npm run bench -- [NAME] [options]`: runs the benchmark with this name, or without a name that of transfers and orders.
+// `npm run bench -- [NAME] [options]`: runs the benchmark with this name, or without a name that of transfers and
+// orders.
 import { argv } from 'node:process'
 
 const benchmarks = new Map<string, () => Promise<unknown>>([

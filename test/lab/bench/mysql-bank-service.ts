@@ -1,4 +1,7 @@
-/** One bank of the benchmark on MySQL or MariaDB as a process: a participant of Verdict, or driven by hand for the baseline. */
+/**
+ * One bank of the benchmark on MySQL or MariaDB as a process: a participant of Verdict, or driven by hand for the
+ * baseline.
+ */
 import { type BankName, banks } from './bank.ts'
 import { startMysqlBank } from './mysql-bank.ts'
 import { serveMysqlBaseline } from './mysql-baseline.ts'

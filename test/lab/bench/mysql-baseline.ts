@@ -7,8 +7,9 @@ import type { Prepare } from './baseline.ts'
 const sessions = 200
 
 /**
- * The baseline on MySQL or MariaDB: a bank whose XA transactions are driven by hand, with no journal, no recovery and no log. One round trip prepares, one
- * commits. Both are of one session, since MariaDB keeps a prepared transaction with that.
+ * The baseline on MySQL or MariaDB: a bank whose XA transactions are driven by hand, with no journal, no recovery and
+ * no log. One round trip prepares, one commits. Both are of one session, since MariaDB keeps a prepared transaction
+ * with that.
  */
 export async function serveMysqlBaseline(
   bank: BankName,

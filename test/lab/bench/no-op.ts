@@ -6,8 +6,9 @@ const spansPerRun = 200_000
 const runs = 5
 
 /**
- * What one span costs when no SDK is registered, in microseconds: its parent from a message, the span with its attributes, work
- * under it, the field of a message that it sends, and one measurement. A median of runs in this process.
+ * What one span costs when no SDK is registered, in microseconds: its parent from a message, the span with its
+ * attributes, work under it, the field of a message that it sends, and one measurement. A median of runs in this
+ * process.
  */
 export function noOpSpanMicroseconds(): number {
   const tracer = trace.getTracer('@verdict/bench')

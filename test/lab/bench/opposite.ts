@@ -10,7 +10,10 @@ export const oppositeLoads = [
 
 export const oppositeHeadings = 'capacity  customers  load    one direction/s  both/s  share (min..max)  failed'
 
-/** Prints the rate of transfers in both directions as a share of the rate in one direction. Each ratio is of two turns that follow each other. */
+/**
+ * Prints the rate of transfers in both directions as a share of the rate in one direction. Each ratio is of two turns
+ * that follow each other.
+ */
 export async function measureOpposite(
   system: System,
   { capacity, customers, isBurst }: (typeof oppositeLoads)[number],

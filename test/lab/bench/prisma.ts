@@ -1,4 +1,7 @@
-/** The CPU time and memory of a branch that uses Prisma. `npm run bench -- prisma [8]`. It fails if either exceeds its limit. */
+/**
+ * The CPU time and memory of a branch that uses Prisma. `npm run bench -- prisma [8]`. It fails if either exceeds its
+ * limit.
+ */
 import { loadavg } from 'node:os'
 import { PrismaPg } from '@prisma/adapter-pg'
 import { startInProcess } from '@verdict/testing'

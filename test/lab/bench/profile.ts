@@ -22,8 +22,9 @@ const notBusy: ReadonlySet<string> = new Set(['(idle)', '(program)', '(root)'])
 const isTelemetry = /@opentelemetry\/|telemetry|tracing|metering|span\.ts/
 
 /**
- * The share of the busy time of JavaScript, in the warm half of all profiles of a folder, that went into telemetry's own code. It knows
- * nothing of what telemetry makes other code do (collecting garbage, longer messages), and nothing of how busy the machine was.
+ * The share of the busy time of JavaScript, in the warm half of all profiles of a folder, that went into telemetry's
+ * own code. It knows nothing of what telemetry makes other code do (collecting garbage, longer messages), and nothing
+ * of how busy the machine was.
  */
 export function telemetryShare(folder: string): number {
   let busy = 0

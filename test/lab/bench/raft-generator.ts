@@ -1,4 +1,7 @@
-/** The load on a log, in a separate process, controlled by lines of JSON on its input: writes of one size to keys in turn. */
+/**
+ * The load on a log, in a separate process, controlled by lines of JSON on its input: writes of one size to keys in
+ * turn.
+ */
 import { createInterface } from 'node:readline'
 import { connectNats } from '@verdict/runtime'
 import { registerKeyBytes } from '../../processes/raft/registers.ts'
@@ -9,7 +12,9 @@ import type { Round } from './generator-process.ts'
 
 /** An entry: a key and its value. */
 const entryBytes = 200
-/** Keys are written in turn, and then over again, so that the state does not grow and no key is written twice at once. */
+/**
+ * Keys are written in turn, and then over again, so that the state does not grow and no key is written twice at once.
+ */
 const keys = 10_000
 
 const { SYSTEM, NATS_URL = '', ETCD_URL = '', ETCD_CONNECTIONS = '16', ETCD_CLIENT = '' } = process.env

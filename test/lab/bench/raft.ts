@@ -1,6 +1,7 @@
 /**
- * The log, on Raft or Paxos: three replicas as processes on one machine, durable, written to by a client process over NATS. Beside it, in turns, etcd with
- * three members, when it is on PATH, and an older checkout, where one is named. `npm run bench -- raft --help`.
+ * The log, on Raft or Paxos: three replicas as processes on one machine, durable, written to by a client process over
+ * NATS. Beside it, in turns, etcd with three members, when it is on PATH, and an older checkout, where one is named.
+ * `npm run bench -- raft --help`.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { loadavg, tmpdir } from 'node:os'

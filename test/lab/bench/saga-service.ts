@@ -14,7 +14,10 @@ export interface SagaStep {
   readonly cents: number
 }
 
-/** A bank that runs the steps of sagas. Each is a local transaction, which also stores the step's id, so that no step takes effect twice. */
+/**
+ * A bank that runs the steps of sagas. Each is a local transaction, which also stores the step's id, so that no step
+ * takes effect twice.
+ */
 export async function serveSagaSteps(
   bank: BankName,
   databaseUrl: string,

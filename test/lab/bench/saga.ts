@@ -9,8 +9,8 @@ const sessions = 64
 const [replyTimeoutMs, retryMs] = [10_000, 100]
 
 /**
- * The alternative without atomic commit: a saga whose two steps are requests to the services, as with Verdict. A library
- * stores its progress in PostgreSQL, in a database beside that of the first bank.
+ * The alternative without atomic commit: a saga whose two steps are requests to the services, as with Verdict. A
+ * library stores its progress in PostgreSQL, in a database beside that of the first bank.
  */
 export async function startSaga(
   databaseUrl: string,

@@ -1,4 +1,7 @@
-/** A collector that reads what it is sent and discards it, as a separate process. `GET /` returns how much it has read so far. */
+/**
+ * A collector that reads what it is sent and discards it, as a separate process. `GET /` returns how much it has read
+ * so far.
+ */
 import { createServer } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import type { Received } from './sink-process.ts'

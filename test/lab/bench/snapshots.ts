@@ -13,7 +13,10 @@ export interface SnapshotBenchOptions {
   readonly json: boolean
 }
 
-/** Prints the figures for each load, and returns whether all meet the goal. Each ratio is of two turns that follow each other. */
+/**
+ * Prints the figures for each load, and returns whether all meet the goal. Each ratio is of two turns that follow each
+ * other.
+ */
 export async function measureSnapshots(system: System, options: SnapshotBenchOptions): Promise<boolean> {
   const { levels, measureMs, rounds, json } = options
   let isGoalMet = true

@@ -1,11 +1,12 @@
 /**
- * What telemetry costs: the transfer of `bench.ts` without it, with metrics alone, with a tenth of all transactions sampled, and with all
- * of them, in every process (client, services, replicas). `npm run bench -- telemetry --help`.
+ * What telemetry costs: the transfer of `bench.ts` without it, with metrics alone, with a tenth of all transactions
+ * sampled, and with all of them, in every process (client, services, replicas). `npm run bench -- telemetry --help`.
  *
- * Each turn starts a new system with empty stores, warms it up, measures, and stops it: what differs from one start to the next
- * (which code was compiled how, where a file lies) would otherwise look like a cost of one variant, however many rounds. Every round has
- * a turn of each variant, each round begins with another one, and a ratio compares two turns of the same round. `off again` is without
- * telemetry like `off`: its ratios show how much of the others' is chance.
+ * Each turn starts a new system with empty stores, warms it up, measures, and stops it: what differs from one start to
+ * the next (which code was compiled how, where a file lies) would otherwise look like a cost of one variant, however
+ * many rounds. Every round has a turn of each variant, each round begins with another one, and a ratio compares two
+ * turns of the same round. `off again` is without telemetry like `off`: its ratios show how much of the others' is
+ * chance.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -54,7 +55,10 @@ const inFlight = Number(values['in-flight'])
 const warmUpMs = Number(values['warm-up']) * 1_000
 const measureMs = Number(values.seconds) * 1_000
 
-/** Metrics are exported this often, instead of once a minute, so that each measured turn has an export, and so more than its share. */
+/**
+ * Metrics are exported this often, instead of once a minute, so that each measured turn has an export, and so more than
+ * its share.
+ */
 const metricIntervalMs = measureMs
 
 if (values.help) process.stdout.write(usage)

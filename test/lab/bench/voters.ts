@@ -31,8 +31,8 @@ const handedOver = 'ctl' // the kind of subject on which a group sends to partic
 export type Manner = 'acknowledges' | 'silent' | 'gone'
 
 /**
- * A bus that ends in this process: on its other side are participants that vote and acknowledge without doing anything, and a client.
- * What a leader costs can so be measured alone.
+ * A bus that ends in this process: on its other side are participants that vote and acknowledge without doing anything,
+ * and a client. What a leader costs can so be measured alone.
  */
 export class Voters implements Bus {
   readonly maxPayloadBytes: number = 1024 * 1024

@@ -1,6 +1,6 @@
 /**
- * The independent audit: reads all stores directly and the ledgers of all clients, and reports whether they agree. It shares no code
- * with what it audits, so that a fault there cannot hide itself here.
+ * The independent audit: reads all stores directly and the ledgers of all clients, and reports whether they agree. It
+ * shares no code with what it audits, so that a fault there cannot hide itself here.
  */
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,7 @@
-/** Reads the total of all banks again and again: in transactions that lock everything they read, and in snapshots, which lock nothing. */
+/**
+ * Reads the total of all banks again and again: in transactions that lock everything they read, and in snapshots, which
+ * lock nothing.
+ */
 import { setTimeout as pause } from 'node:timers/promises'
 import { ClientError, isInDoubt, isTransactionAborted, type Transaction } from '@verdict/client'
 import { z } from 'zod'

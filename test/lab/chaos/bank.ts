@@ -56,7 +56,10 @@ export function witnessIn(path: string): Witness {
 /** How long the other system takes to reply to a request. Meanwhile the process may be killed. */
 const replyMs = 20
 
-/** A deferred operation that hangs until a given time, as a request to a system that is down does. It must not delay `confirm`. */
+/**
+ * A deferred operation that hangs until a given time, as a request to a system that is down does. It must not delay
+ * `confirm`.
+ */
 const hang = {
   input: z.object({ untilMs: z.number() }),
   async run({ untilMs }: { readonly untilMs: number }): Promise<void> {

@@ -96,7 +96,10 @@ function lockedOf(all: readonly { readonly id: number }[], free: readonly { read
   return all.map(({ id }) => id).filter((id) => !found.has(id))
 }
 
-/** Reads an LMDB folder. The first letter of a key is its kind: `d` user data, `p` a prepared branch, `e` an ended branch, `c` a deferred call. */
+/**
+ * Reads an LMDB folder. The first letter of a key is its kind: `d` user data, `p` a prepared branch, `e` an ended
+ * branch, `c` a deferred call.
+ */
 export async function readStore(bank: string, path: string, accounts: number, openingCents: number): Promise<Books> {
   const store = open<Buffer, Buffer>(path, {
     readOnly: true,

@@ -39,7 +39,10 @@ hold with the clients' results. Exit code 1 if anything is wrong; logs, ledgers 
 `
 
 const progressEveryMs = 10_000
-/** A run needs one successful snapshot for so much time of faults. The pauses between the faults leave room for many more. */
+/**
+ * A run needs one successful snapshot for so much time of faults. The pauses between the faults leave room for many
+ * more.
+ */
 const faultMsPerSnapshot = 20_000
 const load = { accounts: 24, ownAccounts: false, keepEvery: 8, paceMs: 300 } as const
 

@@ -40,11 +40,17 @@ const { name, servers, banks, ledgerFile, lanes, accounts, ownAccounts, keepEver
   .parse(JSON.parse(process.env['SETTINGS'] ?? '{}'))
 
 const againPauseMs = 200
-/** Part of the transfers that are one-shots: their branches lock at the same time, in no order, and so may wait for the auditor while it waits for them. */
+/**
+ * Part of the transfers that are one-shots: their branches lock at the same time, in no order, and so may wait for the
+ * auditor while it waits for them.
+ */
 const oneShots = ownAccounts ? 0.5 : 0.25
 /** Runs of one transfer: so many that only a system that never comes back exhausts them. */
 const maxRuns = 2_000
-/** The hops of a commit that the log decides, if the client has asked for the votes itself (R35). The normal commit has six. */
+/**
+ * The hops of a commit that the log decides, if the client has asked for the votes itself (R35). The normal commit has
+ * six.
+ */
 const shortPathHops = 5
 
 const before = unfinished()
@@ -121,7 +127,8 @@ async function runOnce(transfer: Begun, run: number): Promise<TransferResult> {
     // This run has done nothing, but an earlier one may have committed.
     if (isUnavailable(error)) return resultEntry(run === 1 ? 'aborted' : 'doubt', error.code, error.message)
     if (!isTransactionAborted(error)) throw error
-    // The request of an earlier run may still be decided otherwise, so this run's failure is final only once it is recorded.
+    // The request of an earlier run may still be decided otherwise, so this run's failure is final only once it is
+    // recorded.
     return resultEntry(run === 1 || error.recorded ? 'aborted' : 'doubt', error.reason.code, error.message)
   }
 }

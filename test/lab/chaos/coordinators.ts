@@ -58,7 +58,10 @@ export async function prepareServers(options: CoordinatorOptions): Promise<Coord
   }
 }
 
-/** The `nats-server` that a server has started. When it is killed, the server must exit, so that its supervisor restarts both. */
+/**
+ * The `nats-server` that a server has started. When it is killed, the server must exit, so that its supervisor restarts
+ * both.
+ */
 function natsOf(server: Supervised, member: Member): Target {
   const send = (name: NodeJS.Signals): void => {
     if (server.serves) signal(Number(member.natsPid), name)

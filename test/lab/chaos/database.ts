@@ -66,7 +66,8 @@ export class Database implements AsyncDisposable {
     const server = await startPostgres({
       ...(disk === undefined ? {} : { folder: disk.folder }),
       ...(host.launcher.length === 0 ? {} : { launcher: host.launcher, openTo: '10.0.0.0/8' }),
-      settings: { max_wal_size: '64MB', min_wal_size: '32MB' }, // so that a small disk has room for it, and not for ever
+      // So that a small disk has room for it, and not for ever.
+      settings: { max_wal_size: '64MB', min_wal_size: '32MB' },
     })
     return new Database(options, server)
   }

@@ -199,7 +199,9 @@ function fillStore(program: Supervised, disk: Disk): Fault {
 
 const wentOn = 'it went on without more room'
 
-/** Makes a database allocate space again and again, as a busier one would. The returned function reports its last error. */
+/**
+ * Makes a database allocate space again and again, as a busier one would. The returned function reports its last error.
+ */
 function nudge(database: Database): () => Promise<string | undefined> {
   let seen: string | undefined
   let over = false

@@ -8,7 +8,10 @@ import type { Supervised } from './supervised.ts'
 import type { System } from './system.ts'
 import type { TransferTotals } from './transfer-totals.ts'
 
-/** Once faults have stopped everything is settled within this: longer than any pause between two inquiries of a participant. */
+/**
+ * Once faults have stopped everything is settled within this: longer than any pause between two inquiries of a
+ * participant.
+ */
 export const idleDeadlineMs = 120_000
 const pollMs = 200
 const patientMs = 15_000 // for the answer of a database on a machine that is busy with other things
@@ -21,7 +24,10 @@ const openInPostgres = `select gid as what from pg_prepared_xacts
 const openInMysql = `select concat('transaction of session ', trx_mysql_thread_id, ' since ', trx_started) as what
   from information_schema.innodb_trx where trx_mysql_thread_id <> connection_id()`
 
-/** Waits until the system commits again and all transactions have ended. Returns what is still open after the time limit, or is wrong. */
+/**
+ * Waits until the system commits again and all transactions have ended. Returns what is still open after the time
+ * limit, or is wrong.
+ */
 export async function waitUntilIdle(system: System, totals: TransferTotals): Promise<readonly string[]> {
   const endsAtMs = performance.now() + idleDeadlineMs
   const left = (): number => Math.max(1, endsAtMs - performance.now())

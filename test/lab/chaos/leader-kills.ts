@@ -59,7 +59,8 @@ export async function killLeaders(
     databases: ['PostgreSQL', 'PostgreSQL'],
     clients,
     load: { ...load, paceMs },
-    // An operation of a one-shot may run again at another instance, without effect: here it can be counted that none did.
+    // An operation of a one-shot may run again at another instance, without effect: here it can be counted that none
+    // did.
     withSecondInstances: false,
     withAuditor: false,
     withSmallDisks: false,

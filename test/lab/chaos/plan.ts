@@ -26,7 +26,9 @@ export type FaultKind = keyof typeof weights
 
 export const faultKinds = Object.keys(weights) as readonly FaultKind[]
 
-/** A planned fault. A fraction selects the part of the system that it strikes, because the leader is known only then. */
+/**
+ * A planned fault. A fraction selects the part of the system that it strikes, because the leader is known only then.
+ */
 export interface PlannedFault {
   readonly kind: FaultKind
   /** Since the first one could have begun. */

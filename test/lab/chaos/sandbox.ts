@@ -4,9 +4,9 @@ const mark = 'CHAOS_SANDBOX'
 const enter = ['unshare', '--mount', '--net']
 
 /**
- * Moves this process into a new network and mount namespace, by starting itself again in them: all network interfaces and disks
- * that it makes go with it and its children, however it ends. Returns when it is there, or with the reason as a message if this
- * machine does not permit that.
+ * Moves this process into a new network and mount namespace, by starting itself again in them: all network interfaces
+ * and disks that it makes go with it and its children, however it ends. Returns when it is there, or with the reason as
+ * a message if this machine does not permit that.
  */
 export function enterSandbox(): { readonly hindrance: string | undefined } {
   if (process.env[mark] !== undefined) {

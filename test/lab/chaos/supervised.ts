@@ -24,7 +24,9 @@ export interface Target {
   resume(): void
 }
 
-/** A supervised process as the target of faults. It records the exits that were not planned, and those that were missed. */
+/**
+ * A supervised process as the target of faults. It records the exits that were not planned, and those that were missed.
+ */
 export class Supervised implements Target {
   readonly name: string
   readonly host: Host

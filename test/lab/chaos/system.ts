@@ -44,7 +44,10 @@ export interface SystemOptions {
   readonly withSmallDisks: boolean
 }
 
-/** A whole system on three hosts: NATS servers, databases, replicas, participants with several instances, clients, an auditor. */
+/**
+ * A whole system on three hosts: NATS servers, databases, replicas, participants with several instances, clients, an
+ * auditor.
+ */
 export class System implements AsyncDisposable {
   /** Logs, ledgers and data. */
   readonly folder: string

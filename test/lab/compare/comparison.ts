@@ -1,6 +1,9 @@
 import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts'
 
-/** One figure of each algorithm, as it stands in a cell of docs/internals/consensus.md, and of etcd where that is measured, too. */
+/**
+ * One figure of each algorithm, as it stands in a cell of docs/internals/consensus.md, and of etcd where that is
+ * measured, too.
+ */
 export type Figures = Readonly<Record<ConsensusName, string> & Partial<Record<'etcd', string>>>
 
 /** Options of all comparisons. Each uses some of them. */

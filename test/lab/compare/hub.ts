@@ -10,8 +10,8 @@ const maxLastMessages = 20
 const patienceMs = 5_000
 
 /**
- * Counts the groups of five that elect a leader after theirs has died under load, while the others reach each other through one replica alone:
- * one that lacks the last entries, or any.
+ * Counts the groups of five that elect a leader after theirs has died under load, while the others reach each other
+ * through one replica alone: one that lacks the last entries, or any.
  */
 export function compareHub({ any, seeds }: ComparisonOptions): Promise<Figures> {
   return forEach(async (consensus) => {

@@ -8,8 +8,8 @@ import { commandBytes, measurePause, paddedCommand } from './pause.ts'
 const commandsPerMegabyte = 1_000_000 / commandBytes
 
 /**
- * One of five replicas returns over a slow link, `behind` MB behind the others, just after the leader has gone silent. The other three are a majority, and
- * have the whole log and a fast network.
+ * One of five replicas returns over a slow link, `behind` MB behind the others, just after the leader has gone silent.
+ * The other three are a majority, and have the whole log and a fast network.
  * @returns the time from the leader's silence until a command is committed again
  */
 export async function playLaggard(
@@ -32,7 +32,8 @@ export async function playLaggard(
     await scene.outcomes(Array.from({ length }, (_, count) => replica.propose(paddedCommand(count))))
   }
 
-  // The laggard's link holds its requests until the followers no longer expect the leader, so that the laggard is usually the first to request support.
+  // The laggard's link holds its requests until the followers no longer expect the leader, so that the laggard is
+  // usually the first to request support.
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = defaultSettings
   const silentAtMs = simulation.nowMs + electionTimeoutMaxMs
   const returnAtMs = silentAtMs + electionTimeoutMinMs
@@ -40,7 +41,8 @@ export async function playLaggard(
   network.partition([id], [laggard])
   limitBandwidth(simulation, new Map([[laggard, 'both']]), rate, returnAtMs)
   await simulation.run({ untilMs: silentAtMs })
-  // Unlike after a crash, the bus does not report that the leader is gone, so the followers wait for their election timeouts.
+  // Unlike after a crash, the bus does not report that the leader is gone, so the followers wait for their election
+  // timeouts.
   network.partition([id], followers)
   return measurePause(scene)
 }

@@ -3,7 +3,10 @@ import { playLaggard } from './laggard.ts'
 import { commandBytes } from './pause.ts'
 import { playSlowLink } from './slow-link.ts'
 
-/** How many times as long as Raft's pause the pause of Paxos may be, apart from the time that missing entries need on the link. */
+/**
+ * How many times as long as Raft's pause the pause of Paxos may be, apart from the time that missing entries need on
+ * the link.
+ */
 const maxFactor = 3
 
 test.each([
@@ -21,7 +24,8 @@ test.each([
   },
 )
 
-// The backlog is smaller than in the manual's table, because it is slow to build. The majority lacks nothing, so the limit includes no time for a transfer.
+// The backlog is smaller than in the manual's table, because it is slow to build. The majority lacks nothing, so the
+// limit includes no time for a transfer.
 test.each([1, 2, 3])(
   "a lagging replica does not delay Paxos beyond three times Raft's pause (seed %i)",
   async (seed) => {

@@ -8,12 +8,17 @@ const patienceMs = 60_000
 /** The size of each command in the scenes that measure a pause. */
 export const commandBytes = 200
 
-/** Returns a command of `commandBytes`. There are only a few different ones, so that the state of a replica stays small. */
+/**
+ * Returns a command of `commandBytes`. There are only a few different ones, so that the state of a replica stays small.
+ */
 export function paddedCommand(count: number): Uint8Array {
   return command(`${count % 10}`.padEnd(commandBytes, '.'))
 }
 
-/** Proposes a command to each new leader. Returns the time from now until one is committed, or `Infinity` if the group has stopped. */
+/**
+ * Proposes a command to each new leader. Returns the time from now until one is committed, or `Infinity` if the group
+ * has stopped.
+ */
 export async function measurePause({ simulation, events, replicas }: Scene): Promise<number> {
   const begunMs = simulation.nowMs
   let seen = events.length

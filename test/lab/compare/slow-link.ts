@@ -8,7 +8,8 @@ import { measurePause, paddedCommand } from './pause.ts'
 const sendingMs = 0.1
 
 /**
- * One of three replicas is behind a slow link, and the leader dies just after it has sent `open` commands. Every majority that is left needs the slow link.
+ * One of three replicas is behind a slow link, and the leader dies just after it has sent `open` commands. Every
+ * majority that is left needs the slow link.
  * @returns the time until a command is committed again
  */
 export async function playSlowLink(

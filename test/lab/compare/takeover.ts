@@ -3,12 +3,18 @@ import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts
 import { Scene } from '../../../packages/raft/test/scene.ts'
 import { type ComparisonOptions, type Figures, forEach } from './comparison.ts'
 
-/** A message takes this long, and a flush a thousandth of it, so the time of a takeover shows how many of each follow one another. */
+/**
+ * A message takes this long, and a flush a thousandth of it, so the time of a takeover shows how many of each follow
+ * one another.
+ */
 const hopMs = 1
 const flushesPerHop = 1_000
 const commandBytes = 100
 
-/** Counts what follows one another from the first request for votes until the next leader is ready, and the bytes of all messages. */
+/**
+ * Counts what follows one another from the first request for votes until the next leader is ready, and the bytes of all
+ * messages.
+ */
 export function compareTakeover({ open }: ComparisonOptions): Promise<Figures> {
   return forEach(async (consensus) => {
     const { tookMs, bytes } = await takeOver(consensus, open)

@@ -5,8 +5,8 @@ import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts
 import type { ComparisonOptions, Figures } from './comparison.ts'
 
 /**
- * Two groups of each, because rates differ from one start to the next. They are measured in turns, in this order, so that neither is always
- * the first.
+ * Two groups of each, because rates differ from one start to the next. They are measured in turns, in this order, so
+ * that neither is always the first.
  */
 const groups: readonly ConsensusName[] = ['raft', 'paxos', 'paxos', 'raft']
 
@@ -15,7 +15,10 @@ interface Measured {
   readonly perSecond: number
 }
 
-/** Measures groups of real processes, and etcd if it is on PATH. Returns the writes per second of each, as a share of Raft's mean. */
+/**
+ * Measures groups of real processes, and etcd if it is on PATH. Returns the writes per second of each, as a share of
+ * Raft's mean.
+ */
 export async function compareWrites({ inFlight }: ComparisonOptions): Promise<Figures> {
   const program = join(import.meta.dirname, '..', 'bench', 'raft.ts')
   const options = [

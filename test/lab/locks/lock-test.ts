@@ -24,8 +24,8 @@ export interface LockTestResult {
 
 /**
  * Processes add to a set under one lock, while its holder is stopped until the next one has written, or is killed.
- * Locks of other systems lose entries in this test. `guarded` selects whether the processes write under the lease, or only
- * rely on having it.
+ * Locks of other systems lose entries in this test. `guarded` selects whether the processes write under the lease, or
+ * only rely on having it.
  */
 export async function runLockTest(options: {
   readonly guarded: boolean

@@ -1,6 +1,7 @@
 /**
- * Adds elements to a set that two databases have: reads it there without locks, pauses, and writes it back with one more, all under one lock. Prints
- * `holding` when it has read, and each element once that is committed. With `guarded` as its argument the lease stands in the commit.
+ * Adds elements to a set that two databases have: reads it there without locks, pauses, and writes it back with one
+ * more, all under one lock. Prints `holding` when it has read, and each element once that is committed. With `guarded`
+ * as its argument the lease stands in the commit.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isLeaseLost, isTransactionAborted, LeaseUnavailable } from '@verdict/client'

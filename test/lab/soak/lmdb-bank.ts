@@ -1,4 +1,6 @@
-/** The bank of the soak that keeps its accounts in an LMDB folder, as a process: the other one has a PostgreSQL server. */
+/**
+ * The bank of the soak that keeps its accounts in an LMDB folder, as a process: the other one has a PostgreSQL server.
+ */
 
 import { lmdb } from '@verdict/lmdb'
 import { refuse } from '@verdict/participant'

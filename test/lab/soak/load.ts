@@ -1,4 +1,7 @@
-/** The load of the soak: a closed loop of transfers between its banks in a separate process, controlled like that of the benchmark. */
+/**
+ * The load of the soak: a closed loop of transfers between its banks in a separate process, controlled like that of the
+ * benchmark.
+ */
 import { createHistogram } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
 import { isTransactionAborted } from '@verdict/client'
@@ -6,7 +9,9 @@ import { accounts, type Bank } from '../bench/bank.ts'
 import { startClient } from '../bench/client.ts'
 import type { Measured, Round } from '../bench/generator-process.ts'
 
-/** Of so many transfers one is refused by a bank, and so aborted; of so many one calls its banks one after the other. */
+/**
+ * Of so many transfers one is refused by a bank, and so aborted; of so many one calls its banks one after the other.
+ */
 const [refusedOf, interactiveOf] = [20, 10]
 
 const { NATS_URL } = process.env

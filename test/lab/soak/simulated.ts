@@ -46,8 +46,8 @@ export interface Run {
 }
 
 /**
- * Decides simulated transactions in a real log, as fast as it goes: epochs pass by numbers of transactions instead of time. Samples
- * are taken at the end of an epoch, as many as there is room for.
+ * Decides simulated transactions in a real log, as fast as it goes: epochs pass by numbers of transactions instead of
+ * time. Samples are taken at the end of an epoch, as many as there is room for.
  */
 export async function simulate(
   group: GroupOfOne,

@@ -1,4 +1,7 @@
-/** Runs for long, and looks whether anything grows: `npm run soak -- --minutes 30`, or `npm run soak -- --simulated 100000000`. */
+/**
+ * Runs for long, and looks whether anything grows: `npm run soak -- --minutes 30`, or
+ * `npm run soak -- --simulated 100000000`.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -25,7 +28,10 @@ Ends with 1 when the last quarter never shows less than ${maxGrowthShare * 100} 
 when too few transactions were decided to show a trend.
 `
 const samplesPerRun = 120
-/** So many entries of the log are kept for followers, and about as much of everything else is full by then: before that all grows. */
+/**
+ * So many entries of the log are kept for followers, and about as much of everything else is full by then: before that
+ * all grows.
+ */
 const minDecided = 2 * defaultSettings.retainedEntries
 const keptEpochs = 3
 

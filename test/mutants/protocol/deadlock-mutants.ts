@@ -5,7 +5,10 @@ const caughtBy: readonly Catcher[] = [
   { kind: 'histories', simulator: 'test/simulation/simulate.ts', from: 1, count: 40, given: [['deadlocks', 1]] },
 ]
 
-/** Rules of deadlock detection, each taken out. The comparison with the true wait-for graph catches most of these mutants. */
+/**
+ * Rules of deadlock detection, each taken out. The comparison with the true wait-for graph catches most of these
+ * mutants.
+ */
 export const deadlockMutants: readonly Mutant[] = [
   {
     fault: 'in simulated deadlocks: a cycle counts without a round that confirms it',

@@ -8,7 +8,10 @@ const ofSizes = (what: string, bytes: number) => [
   test('protocol/message-sizes', `${what} may have ${bytes} bytes, and no more`),
 ]
 
-/** The cores and messages of call chains, as far as the model cannot see a fault. The others are in test/protocol/model-mutants.ts. */
+/**
+ * The cores and messages of call chains, as far as the model cannot see a fault. The others are in
+ * test/protocol/model-mutants.ts.
+ */
 export const delegationMutants: readonly ProtocolMutant[] = [
   {
     rule: 'C1',

@@ -1,7 +1,10 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 
-/** A port that forwards to a server, and can be moved like a DNS name: connections that are open stay with the old server. */
+/**
+ * A port that forwards to a server, and can be moved like a DNS name: connections that are open stay with the old
+ * server.
+ */
 export class Address implements Disposable {
   /** The server that new connections reach. */
   target: { readonly port: number }

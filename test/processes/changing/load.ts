@@ -13,7 +13,9 @@ export interface Transfer {
   readonly outcome: 'committed' | 'aborted' | 'unknown'
 }
 
-/** The bank from which each caller takes its cents. They go to `payments`, so the last caller uses one-phase commits. */
+/**
+ * The bank from which each caller takes its cents. They go to `payments`, so the last caller uses one-phase commits.
+ */
 const sources = ['orders', 'orders', 'payments'] as const
 
 /** Callers that run transfers one after another, each on a separate account. */

@@ -29,7 +29,10 @@ export type Name = (typeof names)[number]
 const scriptTimeoutMs = 120_000 // pg_upgrade needs a few seconds on an idle machine
 const checkMs = 10_000 // for which an operator repeats a check that prints `f`
 
-/** Logical replication needs a key in `entry`. While `closed` has a row, a branch that takes cents cannot be prepared. A recovery empties that table. */
+/**
+ * Logical replication needs a key in `entry`. While `closed` has a row, a branch that takes cents cannot be prepared. A
+ * recovery empties that table.
+ */
 const tables = `${schema}
   alter table entry add id serial primary key;
   insert into account select n, 0 from generate_series(0, 9) n;
@@ -61,7 +64,10 @@ export const at = ({ port }: { readonly port: number }, name: Name) => ({
   url: `postgres://postgres@127.0.0.1:${port}/${name}`,
 })
 
-/** NATS, one replica, and two banks that each have their own PostgreSQL server. All are processes, and the client runs in this one. */
+/**
+ * NATS, one replica, and two banks that each have their own PostgreSQL server. All are processes, and the client runs
+ * in this one.
+ */
 export class System implements AsyncDisposable {
   readonly load: Load = new Load()
   /** The variables that the page's commands use. */
@@ -175,8 +181,8 @@ export class System implements AsyncDisposable {
   }
 
   /**
-   * Runs `meanwhile` while `payments` has a branch in doubt, because it has voted for a transfer and `orders` is kept from voting. The transfer
-   * commits afterwards.
+   * Runs `meanwhile` while `payments` has a branch in doubt, because it has voted for a transfer and `orders` is kept
+   * from voting. The transfer commits afterwards.
    */
   async whileInDoubt(meanwhile: () => unknown): Promise<void> {
     const orders = at(this.bank('orders').address, 'orders')

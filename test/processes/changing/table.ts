@@ -18,7 +18,10 @@ export interface Procedure<Steps extends AnySteps> {
   readonly isDiscarded?: (transfer: Transfer) => boolean
 }
 
-/** One run of a procedure, and how it ends. Unless the row says otherwise, the books balance, transfers commit, and `verdict status` finds nothing. */
+/**
+ * One run of a procedure, and how it ends. Unless the row says otherwise, the books balance, transfers commit, and
+ * `verdict status` finds nothing.
+ */
 export interface Row<Steps extends AnySteps> {
   readonly title: string
   /** What the operator does instead of a step. */
@@ -29,7 +32,10 @@ export interface Row<Steps extends AnySteps> {
   readonly status?: RegExp
   /** Whether new transfers fail. */
   readonly refuses?: true
-  /** Whether transfers are applied in part. Without `status`, this is a mistake of which the page says that Verdict cannot detect it. */
+  /**
+   * Whether transfers are applied in part. Without `status`, this is a mistake of which the page says that Verdict
+   * cannot detect it.
+   */
   readonly splits?: true
   /** What the operator does once `verdict status` has reported the cause. Transfers must then commit again. */
   readonly repair?: (steps: Steps, system: System) => unknown
@@ -94,7 +100,10 @@ async function carryOut<Steps extends AnySteps>(
   }
 }
 
-/** The transfers that are applied in part, twice, or against what the client has learned, in the databases that the addresses lead to. */
+/**
+ * The transfers that are applied in part, twice, or against what the client has learned, in the databases that the
+ * addresses lead to.
+ */
 async function wrongTransfers(system: System, { isDiscarded }: Procedure<AnySteps>): Promise<string[]> {
   const entries = await Promise.all(
     names.map((name) => query<{ transfer: string }>(at(system.bank(name).address, name), 'select transfer from entry')),

@@ -28,7 +28,10 @@ interface Fault {
   repair(text: string): Promise<unknown>
 }
 
-/** Each of these faults has its own service or lock, so they happen at the same time. `stock` takes part in every order, and has no fault. */
+/**
+ * Each of these faults has its own service or lock, so they happen at the same time. `stock` takes part in every order,
+ * and has no fault.
+ */
 const faults: readonly Fault[] = [
   {
     name: 'database stopped',
@@ -216,7 +219,10 @@ function isAbout({ problem, action, level }: Fault): (shown: Shown) => boolean {
   return (shown) => shown.level === (level ?? 'act') && problem.test(shown.text) && action.test(shown.text)
 }
 
-/** Within 30 s every tool must show all these faults, and nothing else that needs an operator. No failure may count against `stock`. */
+/**
+ * Within 30 s every tool must show all these faults, and nothing else that needs an operator. No failure may count
+ * against `stock`.
+ */
 async function expectDiagnosis(caused: readonly Fault[]): Promise<void> {
   await watchAll(30, (found) => {
     const others = found.filter((shown) => !caused.some((fault) => isAbout(fault)(shown)))
@@ -246,8 +252,8 @@ interface WatchOptions {
 }
 
 /**
- * Polls the tools until each has shown findings that are right, and returns these. The time is counted in ticks of a timer, so it passes more slowly
- * while the machine is too busy to run this process.
+ * Polls the tools until each has shown findings that are right, and returns these. The time is counted in ticks of a
+ * timer, so it passes more slowly while the machine is too busy to run this process.
  */
 async function watchAll(
   seconds: number,

@@ -24,10 +24,15 @@ const services = [...separate, ...together]
 
 export type ServiceName = (typeof services)[number]
 
-/** Services that get orders in turn. Their number is odd, so each gets both kinds. Every order also writes in `stock`. */
+/**
+ * Services that get orders in turn. Their number is odd, so each gets both kinds. Every order also writes in `stock`.
+ */
 const ordered = ['payments', 'shipping', 'invoices', 'archive', 'ratings', 'loyalty', 'counters'] as const
 
-/** NATS with the generated permissions, three replicas, services with a database each, a client under a light load, and the console. */
+/**
+ * NATS with the generated permissions, three replicas, services with a database each, a client under a light load, and
+ * the console.
+ */
 export interface FaultyShop {
   /** The address of NATS with the login of an operator. */
   readonly operatorUrl: string

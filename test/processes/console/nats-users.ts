@@ -4,7 +4,9 @@ import type { Ended } from '../../../packages/cli/test/replica/replica.ts'
 /** Whether a user loses the permission for a subject. */
 export type IsWithdrawn = (user: string, subject: string, use: 'publish' | 'subscribe') => boolean
 
-/** A NATS configuration with the users that `verdict group permissions --json` has printed. Every password is `secret`. */
+/**
+ * A NATS configuration with the users that `verdict group permissions --json` has printed. Every password is `secret`.
+ */
 export function configurationOf({ out }: Ended, isWithdrawn: IsWithdrawn = () => false): string {
   const { users } = JSON.parse(out) as GroupUsers
   const known = users.map(({ user, publish, subscribe }) => ({

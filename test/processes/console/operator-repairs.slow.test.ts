@@ -113,8 +113,8 @@ test('an operator repairs a series of faults by following the console', async ({
   const checkout = end.use(await connect({ servers: login('checkout'), owner: 'checkout' }))
   await sell(checkout, { order: 'first', cents: 100 })
 
-  // The night: orders dies after its vote, and its prepared transaction is ended by hand. The disk of payments is full. n2 may no longer speak to the
-  // other replicas, and the disk of n3 is lost.
+  // The night: orders dies after its vote, and its prepared transaction is ended by hand. The disk of payments is full.
+  // n2 may no longer speak to the other replicas, and the disk of n3 is lost.
   isNight = true
   const id = await sell(checkout, { order: 'second', cents: 250 })
   isNight = false

@@ -15,7 +15,10 @@ const [healthyMs, faultyMs] = [12 * 60_000, 45_000]
 
 const pauseMs = 150
 
-/** Makes the picture of the README and docs/operate/monitoring.md: the console of `verdict dev` while a shop takes orders and its payments begin to fail. */
+/**
+ * Makes the picture of the README and docs/operate/monitoring.md: the console of `verdict dev` while a shop takes
+ * orders and its payments begin to fail.
+ */
 export async function photographConsole(browser: Browser, folder: string): Promise<void> {
   await using end = new AsyncDisposableStack()
   const data = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-picture-'))).path

@@ -1,4 +1,7 @@
-/** A program that runs services. Its argument is a JSON array of `ServiceAddresses`. After SIGUSR2 it dies as soon as it has voted. */
+/**
+ * A program that runs services. Its argument is a JSON array of `ServiceAddresses`. After SIGUSR2 it dies as soon as it
+ * has voted.
+ */
 import { defineParticipant, type ParticipantEvent, refuse } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
 

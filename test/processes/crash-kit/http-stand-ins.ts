@@ -1,4 +1,5 @@
-// Runs the crash kit on an operation that calls another service by HTTP, and prints the result. `joinHttp` changes the process for good.
+// Runs the crash kit on an operation that calls another service by HTTP, and prints the result. `joinHttp` changes the
+// process for good.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

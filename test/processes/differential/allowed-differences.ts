@@ -19,7 +19,10 @@ interface Site {
   readonly strand: number
   /** The steps that may have begun earlier: those before it in its strand, and all of other strands. */
   readonly earlier: readonly Step[]
-  /** Whether the code last waited for something other than the branch. Verdict then cannot determine which client the code belongs to. */
+  /**
+   * Whether the code last waited for something other than the branch. Verdict then cannot determine which client the
+   * code belongs to.
+   */
   readonly followsWait: boolean
 }
 
@@ -50,8 +53,8 @@ const writes: readonly Kind[] = [
 ]
 
 /**
- * The only constructs for which Verdict may refuse a program or warn about it. Without this list, refusing everything would pass the test.
- * Keep each entry as narrow as the manual's description of it.
+ * The only constructs for which Verdict may refuse a program or warn about it. Without this list, refusing everything
+ * would pass the test. Keep each entry as narrow as the manual's description of it.
  */
 const constructs: Readonly<Record<string, Construct>> = {
   'a write or a transaction through the pool inside a transaction': ({ step, around }) =>
@@ -98,7 +101,8 @@ const constructs: Readonly<Record<string, Construct>> = {
   "the last generated id after another client's insert": ({ step, around }) =>
     usesPool(step) && around.some(({ kind }) => kind === 'invoice') && contains(step.steps, writes),
 
-  // A client without a transaction does not keep parallel strands waiting, and PostgreSQL cannot restore what `lastval` returns.
+  // A client without a transaction does not keep parallel strands waiting, and PostgreSQL cannot restore what `lastval`
+  // returns.
   'on PostgreSQL, the last generated id outside of a transaction, while a parallel strand writes': (
     { step, around, strand },
     { strands },
@@ -249,15 +253,18 @@ const constructs: Readonly<Record<string, Construct>> = {
     },
 }
 
-/** Returns the name of a construct in the program that allows a refusal or a warning, or undefined if the program must run without either. */
+/**
+ * Returns the name of a construct in the program that allows a refusal or a warning, or undefined if the program must
+ * run without either.
+ */
 export function allowedDifference(program: Program, service: Service): string | undefined {
   const sites = sitesIn(program)
   return Object.entries(constructs).find(([, matches]) => sites.some((site) => matches(site, program, service)))?.[0]
 }
 
 /**
- * Whether a transaction may begin another one through the pool that Verdict takes for parallel code. In strict mode that one waits for its turn until the
- * budget ends.
+ * Whether a transaction may begin another one through the pool that Verdict takes for parallel code. In strict mode
+ * that one waits for its turn until the budget ends.
  */
 export function mayWaitForItself(program: Program, traits: Traits): boolean {
   return sitesIn(program).some((site) => usesPoolUnseen(site, traits) && contains(site.step.steps, ['transaction']))
@@ -285,7 +292,10 @@ function sitesOf(units: readonly Step[], strand: number, parallel: readonly Step
   return sites
 }
 
-/** The isolation level that an inner transaction or a session asks for, explicitly or by default. Undefined for other steps. */
+/**
+ * The isolation level that an inner transaction or a session asks for, explicitly or by default. Undefined for other
+ * steps.
+ */
 function askedLevel({ step, around }: Site, { setup }: Program): Level | undefined {
   if (!isTransaction(step)) return step.level
   return step.level ?? around.find(({ kind }) => kind === 'defaults')?.level ?? setup.poolLevel

@@ -38,14 +38,20 @@ interface Entry {
   readonly make: (traits: Traits) => Program
 }
 
-/** A program takes milliseconds, or a few lock timeouts. This is less than the budget of a transaction, so a hang cannot pass as a refusal. */
+/**
+ * A program takes milliseconds, or a few lock timeouts. This is less than the budget of a transaction, so a hang cannot
+ * pass as a refusal.
+ */
 const hangMs = 8_000
 /** A campaign ends after this many hangs, because each takes seconds and leaves its connections open. */
 const maxHangs = 3
 /** After this time the shrinker reports the smallest program that it has found. */
 const shrinkMs = 15_000
 
-/** Generates and checks programs. Only one campaign may run in a process at a time, because warnings do not identify their source. */
+/**
+ * Generates and checks programs. Only one campaign may run in a process at a time, because warnings do not identify
+ * their source.
+ */
 export async function runCampaign(campaign: Campaign): Promise<Report> {
   const { server, library, mode, examples, onProgram } = campaign
   const open = librariesOf(server.name)[library]
@@ -110,7 +116,10 @@ function entriesOf({ server, library, from, seeds, hasLayers, programs = [] }: C
   return [...Map.groupBy([...generated, ...given], ({ setup }) => JSON.stringify(setup)).values()].flat()
 }
 
-/** Generates a program that Verdict must run in both modes. Every second seed gives one, because a refusal hides the rest of a program. */
+/**
+ * Generates a program that Verdict must run in both modes. Every second seed gives one, because a refusal hides the
+ * rest of a program.
+ */
 function generateHarmless(seed: string, traits: Traits, setup: Setup): Program {
   for (let attempt = 1; ; attempt += 1) {
     const program = generate(`${seed} ${attempt}`, traits, setup)
@@ -118,7 +127,10 @@ function generateHarmless(seed: string, traits: Traits, setup: Setup): Program {
   }
 }
 
-/** Also reports a hang, and an error that the check or a callback throws. After these the state of the subject is unknown. */
+/**
+ * Also reports a hang, and an error that the check or a callback throws. After these the state of the subject is
+ * unknown.
+ */
 export async function checkWithinLimit(
   check: () => Promise<CheckResult>,
 ): Promise<{ readonly checkResult: CheckResult; readonly isUsable: boolean }> {

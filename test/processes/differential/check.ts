@@ -35,7 +35,8 @@ const shortBudgetMs = 1_000
 /**
  * Runs a program in a branch, and checks the result.
  *
- * - A committed program must have the results and effects of some serial run on a plain pool. In the default mode it may differ if Verdict has warned.
+ * - A committed program must have the results and effects of some serial run on a plain pool. In the default mode it
+ *   may differ if Verdict has warned.
  * - An aborted or refused program must leave nothing but what it wrote `outside`.
  * - Of two racing withdrawals, exactly one must take the money if any transaction commits.
  * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
@@ -170,7 +171,10 @@ function describeDifference(pool: Observation, branch: Observation): string | un
   return `only on the pool: [${without(onPool, inBranch)}], only in the branch: [${without(inBranch, onPool)}]`
 }
 
-/** The serial orders of the program's units that may give different results. The order that the branch seemed to take comes first. */
+/**
+ * The serial orders of the program's units that may give different results. The order that the branch seemed to take
+ * comes first.
+ */
 function serialOrders(program: Program, { results, completed }: BranchRun): Unit[][] {
   const spawnedBy = ({ step, strand }: Unit): Unit[] =>
     everyStep([step])
@@ -192,7 +196,10 @@ function serialOrders(program: Program, { results, completed }: BranchRun): Unit
     .map(({ order }) => order)
 }
 
-/** A statement that a unit spawns may run at any time after the unit before that one. Units that use no cell commute with all others. */
+/**
+ * A statement that a unit spawns may run at any time after the unit before that one. Units that use no cell commute
+ * with all others.
+ */
 function* interleavings(
   strands: readonly (readonly Unit[])[],
   spawnedBy: (unit: Unit) => Unit[],

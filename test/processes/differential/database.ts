@@ -98,7 +98,10 @@ const takeChanges = [
   'commit',
 ].join(';')
 
-/** These wait for the locks of sessions that programs take, so a lock that outlives its transaction is reported as a hang. */
+/**
+ * These wait for the locks of sessions that programs take, so a lock that outlives its transaction is reported as a
+ * hang.
+ */
 const awaitPostgresLocks = 'select pg_advisory_xact_lock(1)'
 const awaitMysqlLocks = "do get_lock('ledger', 60), release_lock('ledger')"
 
@@ -125,7 +128,8 @@ export async function startServer(name: ServerName): Promise<Server> {
   const server = await (programs ? startMysql(programs) : startPostgres())
   const connect = isPostgres ? connectToPostgres : connectToMysql
   const root = connect(server.url)
-  // Programs run as an ordinary user, because Verdict checks the statements of a user that sees the server's own views in another way.
+  // Programs run as an ordinary user, because Verdict checks the statements of a user that sees the server's own views
+  // in another way.
   await root.query(isPostgres ? 'create role clerk' : mysqlSetup(name))
   let databases = 0
   return {

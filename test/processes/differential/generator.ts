@@ -121,7 +121,10 @@ export function setupOf(pair: string, seed: number, isPostgres: boolean): Setup 
 /** This many consecutive seeds have the same layers. It divides `seedsPerSetup`. */
 export const seedsPerLayers = 5
 
-/** Chooses one or more layers, in a random order. It has its own random numbers, so a seed gives the same steps with and without layers. */
+/**
+ * Chooses one or more layers, in a random order. It has its own random numbers, so a seed gives the same steps with and
+ * without layers.
+ */
 export function layersOf(pair: string, seed: number, possible: readonly Layer[]): Layer[] {
   const below = randomNumbers(`${pair} layers ${Math.floor((seed - 1) / seedsPerLayers)}`)
   const left = [...possible]
@@ -207,7 +210,8 @@ export function generate(seed: string, traits: Traits, setup: Setup): Program {
       make(traits.hasManualTransactions && oneIn(3) ? 'manual' : 'transaction', steps, { level, throws: false })
     const locked = (): Step => {
       const guard = make('guard')
-      // On PostgreSQL above READ COMMITTED, the view is older than the lock. Only a write to the locked row then reveals a conflict.
+      // On PostgreSQL above READ COMMITTED, the view is older than the lock. Only a write to the locked row then
+      // reveals a conflict.
       const needsFreshView = traits.isPostgres && guard.variant !== 'update' && guard.variant !== 'upsert'
       const isFresh = (usualLevel ?? setup.poolLevel) === 'read committed'
       return inTransaction(needsFreshView && !isFresh ? 'read committed' : usualLevel, guard, make('withdraw'))
@@ -256,7 +260,10 @@ function unsupported({ isPostgres, hasManualTransactions, hasClients, destroysCl
   ]
 }
 
-/** The variants of a kind that the pair can express. A withdrawal in a procedure brings its own guard, so it is never chosen by chance. */
+/**
+ * The variants of a kind that the pair can express. A withdrawal in a procedure brings its own guard, so it is never
+ * chosen by chance.
+ */
 function variantsOf(kind: Kind, { isPostgres, hasCursors }: Traits): Variant[] {
   const all: readonly Variant[] = Reflect.get(variants, kind) ?? []
   const missing = ['procedure', ...(isPostgres ? [] : ['cte', 'advisory']), ...(hasCursors ? [] : ['library'])]

@@ -72,7 +72,10 @@ export class Interpreter {
     this.#isPostgres = environment.server.name === 'postgres'
   }
 
-  /** Runs the program as application code in a branch. This is not an `async` function, because that would start a returned query itself. */
+  /**
+   * Runs the program as application code in a branch. This is not an `async` function, because that would start a
+   * returned query itself.
+   */
   runInParallel(): PromiseLike<void> {
     if (this.#program.returnsQuery) return this.#lazyInsert()
     this.#running = this.#runStrands()
@@ -92,7 +95,9 @@ export class Interpreter {
     for (const unit of units) await this.#runUnit(unit)
   }
 
-  /** A query that is as lazy as the library's, but has no result, because an operation could not return the driver's. */
+  /**
+   * A query that is as lazy as the library's, but has no result, because an operation could not return the driver's.
+   */
   #lazyInsert(): PromiseLike<void> {
     const query = this.#environment.library.pool.query('insert into note values (0)')
     const start: PromiseLike<void>['then'] = (resolve, reject) => query.then(() => undefined).then(resolve, reject)
@@ -205,7 +210,8 @@ export class Interpreter {
       // A pool has no counterpart of the level that an operation sets for its branch.
       return this.#program.branchLevel && !scope.level ? undefined : level
     }
-    // MySQL does not show the level of a transaction, so the step tests whether a read repeats. At SERIALIZABLE the writer would wait for the reader.
+    // MySQL does not show the level of a transaction, so the step tests whether a read repeats. At SERIALIZABLE the
+    // writer would wait for the reader.
     if (levelsIn(this.#program).includes('serializable')) return undefined
     const count = (): Promise<unknown> => this.#select(scope, `select count(*) as v from deposit where strand = ${-id}`)
     const before = await count()
@@ -347,7 +353,8 @@ export class Interpreter {
       const count = Number(
         await this.#select(scope, `select count(*) as v from deposit where strand = ${scope.strand}`),
       )
-      // Above READ COMMITTED a branch keeps one view of the data. On MySQL a read under a lock must still be current, because it is on a pool.
+      // Above READ COMMITTED a branch keeps one view of the data. On MySQL a read under a lock must still be current,
+      // because it is on a pool.
       const hasOneView = levelsIn(this.#program).some((level) => level !== 'read committed')
       return !hasOneView || (!this.#isPostgres && scope.parent?.kind === 'lock') ? count : undefined
     },

@@ -30,7 +30,10 @@ export const postgresFaults: readonly string[] = [
   'local, pool at read-committed: client(lookup pool(transaction(setLocal.statement(lookup pool(lookup)))))',
 ]
 
-/** Verdict only warns about these programs, even in strict mode. They run in the default mode, because only there may a result differ after a warning. */
+/**
+ * Verdict only warns about these programs, even in strict mode. They run in the default mode, because only there may a
+ * result differ after a warning.
+ */
 export const postgresWarnings: readonly string[] = [
   'local, pool at read-committed: transaction(setLocal.statement(lookup pool(lookup)))',
   'local, pool at read-committed: transaction(lookup setLocal.function(pool(lookup)))',

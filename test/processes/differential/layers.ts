@@ -16,8 +16,8 @@ export function layersFor(library: string): readonly Layer[] {
 /**
  * Puts application code above the pools of a driver, before Verdict gets them.
  *
- * The layers record their calls, which must be the same in a branch as on a plain pool. Bound methods record nothing: if they miss the branch, their
- * statements are refused, or commit independently.
+ * The layers record their calls, which must be the same in a branch as on a plain pool. Bound methods record nothing:
+ * if they miss the branch, their statements are refused, or commit independently.
  */
 export class PoolLayers {
   readonly #layers: readonly Layer[]
@@ -50,7 +50,10 @@ export class PoolLayers {
     return pool
   }
 
-  /** The object on which the program calls `query` and takes clients: the pool itself, or one with the methods that the pool has now. */
+  /**
+   * The object on which the program calls `query` and takes clients: the pool itself, or one with the methods that the
+   * pool has now.
+   */
   entryTo<Pool extends object>(pool: Pool): Pool {
     if (!this.has('bound')) return pool
     const bound = ['query', this.#checkout].map((name) => [name, (Reflect.get(pool, name) as Method).bind(pool)])

@@ -28,7 +28,10 @@ export interface Session {
    * @param value the parameter `$1`, on PostgreSQL
    */
   query(text: string, value?: string): PromiseLike<unknown>
-  /** Runs work in a transaction, or in a savepoint if this session is a transaction. It rolls back and rejects if the work rejects. */
+  /**
+   * Runs work in a transaction, or in a savepoint if this session is a transaction. It rolls back and rejects if the
+   * work rejects.
+   */
   readonly transaction: (work: Work, asked?: Characteristics) => Promise<unknown>
   /** Reads the rows of a SELECT with the library's cursor, on PostgreSQL. */
   readonly cursor?: (text: string) => AsyncIterable<Rows>
@@ -59,7 +62,10 @@ export interface Library {
   readonly hasCursors?: boolean
   /** Gives the library to Verdict. Until then it is a plain pool. */
   join(options: JoinOptions): Resource<object>
-  /** Whether the library takes part by `follow`. It then has no hooks, and needs `tx.local` in the callback of a transaction. */
+  /**
+   * Whether the library takes part by `follow`. It then has no hooks, and needs `tx.local` in the callback of a
+   * transaction.
+   */
   readonly follows?: true
   /** Whether Verdict is given only the pool, and so does not see the callbacks of transactions. */
   readonly hidesCallbacks?: true

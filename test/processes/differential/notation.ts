@@ -14,7 +14,10 @@ import {
 const lazyQuery = 'return a lazy query'
 const oneWord = (level: Level): string => level.replace(' ', '-')
 
-/** A program on one line, such as `local, pool at read-committed, aborts: transaction.serializable(lock0(pause) throw) | add0`. */
+/**
+ * A program on one line, such as
+ * `local, pool at read-committed, aborts: transaction.serializable(lock0(pause) throw) | add0`.
+ */
 export function show(program: Program): string {
   const { setup, location, branchLevel, isTwoPhase, aborts, hasHooks, returnsQuery, strands } = program
   const flags = [

@@ -22,7 +22,8 @@ export const kinds = [
   // Single statements.
   'add', // updates a cell
   'read', // reads a cell
-  'peek', // reads a cell through the pool inside a transaction; the result is documented to differ, so it is not compared
+  // Reads a cell through the pool inside a transaction; the result is documented to differ, so it is not compared.
+  'peek',
   'cursor', // reads a cell several times, in batches
   'note', // an insert that conflicts with nothing
   'receipt', // an insert that generates an id
@@ -53,7 +54,10 @@ export const kinds = [
 
 export type Kind = (typeof kinds)[number]
 
-/** The ways in which a kind of step can be written. `function` and `procedure` hide the action from the text of the statement. */
+/**
+ * The ways in which a kind of step can be written. `function` and `procedure` hide the action from the text of the
+ * statement.
+ */
 export const variants = {
   late: ['afterCode', 'afterCallback', 'afterVote', 'afterOutcome'],
   setLocal: ['statement', 'parameter', 'function', 'computed', 'role', 'roleParameter'],
@@ -61,7 +65,8 @@ export const variants = {
   advisory: ['statement', 'function'],
   cursor: ['library', 'declare'],
   guard: ['forUpdate', 'update', 'upsert', 'function', 'advisory'],
-  // `debitFirst` gives the money back if the sum is negative. `procedure` does everything, between GET_LOCK and RELEASE_LOCK.
+  // `debitFirst` gives the money back if the sum is negative. `procedure` does everything, between GET_LOCK and
+  // RELEASE_LOCK.
   withdraw: ['statement', 'function', 'cte', 'debitFirst', 'procedure'],
 } as const satisfies Partial<Record<Kind, readonly string[]>>
 
@@ -98,7 +103,9 @@ export const layerKinds = [
   'bound', // the program uses methods that were bound before the service started
 ] as const
 
-/** Wrappers that send statements or change calls, but change no result on a pool. `active-layers.ts` implements them. */
+/**
+ * Wrappers that send statements or change calls, but change no result on a pool. `active-layers.ts` implements them.
+ */
 export const activeLayerKinds = [
   'ping', // SELECT 1 at each checkout
   'one-set', // SET at each checkout

@@ -11,7 +11,10 @@ import type { PostgresServer } from '../../../infra/servers/postgres.ts'
 import type { Shop } from '../../../infra/shop/shop.ts'
 
 const audit = join(import.meta.dirname, '..', '..', '..', 'infra', 'demo', 'audit.ts')
-/** Every transaction ends within this time after the last fault. It is longer than the longest pause between two inquiries. */
+/**
+ * Every transaction ends within this time after the last fault. It is longer than the longest pause between two
+ * inquiries.
+ */
 const endTimeoutMs = 20_000
 
 export const everyStore = ['inventory', 'orders', 'payments'] as const

@@ -27,7 +27,10 @@ interface TraceRequest {
 export class Collector implements AsyncDisposable {
   /** Requests since its manner was set. */
   requests = 0
-  /** Spans that had ended before it began to work, and reached it since, by process: `<service.name> <service.instance.id>`. */
+  /**
+   * Spans that had ended before it began to work, and reached it since, by process:
+   * `<service.name> <service.instance.id>`.
+   */
   readonly queuedSpans = new Map<string, number>()
   #manner: Manner = 'works'
   #mannerSinceMs = 0

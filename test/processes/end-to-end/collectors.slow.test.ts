@@ -15,7 +15,8 @@ const maxOrderMs = 2_000 // half of what the late collector takes, a fifth of wh
 const maxStopMs = 5_000 // two for the last telemetry, and the rest for what a stop takes without
 const maxQueuedSpans = 40
 const maxBatchSpans = 20
-const exportTimeoutMs = '60000' // longer than all orders take: after each export that fails, OpenTelemetry sends one more at a time, up to 30
+// Longer than all orders take: after each export that fails, OpenTelemetry sends one more at a time, up to 30.
+const exportTimeoutMs = '60000'
 
 const bad: readonly Manner[] = [
   'refuses connections',

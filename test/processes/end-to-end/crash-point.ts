@@ -3,7 +3,9 @@ import { join } from 'node:path'
 import type { Message } from '@verdict/protocol'
 import type { Process } from '../../../infra/servers/process.ts'
 
-/** A step of the protocol that can be seen at the edge of a process: a message leaves, a statement or a flush is done. */
+/**
+ * A step of the protocol that can be seen at the edge of a process: a message leaves, a statement or a flush is done.
+ */
 export type Step =
   | Extract<Message['type'], 'prepare' | 'vote' | 'commit' | 'decided' | 'outcome' | 'ack' | 'loneDecided'>
   | 'PREPARE TRANSACTION'
@@ -13,7 +15,10 @@ export type Step =
   | 'flush of an ended branch'
   | 'flush of a decision'
 
-/** Where a process can be made to crash. After a message: once the server of NATS has it. After the others: once they are done. */
+/**
+ * Where a process can be made to crash. After a message: once the server of NATS has it. After the others: once they
+ * are done.
+ */
 export type CrashPoint = `${'before' | 'after'} ${Step}`
 
 // One file for each armed process, by its pid. All files of one crash have the same token, and the process that takes
@@ -28,7 +33,10 @@ export interface ArmedCrash {
   victim(): Promise<Process>
 }
 
-/** Makes whichever of these services reaches the point first crash there, once, as `kill -9` does. They run with `crash-points.ts`. */
+/**
+ * Makes whichever of these services reaches the point first crash there, once, as `kill -9` does. They run with
+ * `crash-points.ts`.
+ */
 export function armCrash(services: readonly Process[], point: CrashPoint): ArmedCrash {
   mkdirSync(folder, { recursive: true })
   const token = join(mkdtempSync(join(folder, 'token-')), 'token')

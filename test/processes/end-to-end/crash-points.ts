@@ -1,6 +1,6 @@
 /**
- * Loaded into a service before its program (`--import`), so that it can be made to crash at a named point of the protocol: puts
- * itself between the service and the libraries at its edge. Nothing in the product knows of it.
+ * Loaded into a service before its program (`--import`), so that it can be made to crash at a named point of the
+ * protocol: puts itself between the service and the libraries at its edge. Nothing in the product knows of it.
  */
 import { registerHooks } from 'node:module'
 import type pg from 'pg'

@@ -41,7 +41,9 @@ export function open(target: string | RootDatabaseOptionsWithPath, options: Root
   return Object.assign(store, watched)
 }
 
-/** The first byte of a key is its type: `p` is a prepared branch of a participant, and `L` an entry of a replica's log. */
+/**
+ * The first byte of a key is its type: `p` is a prepared branch of a participant, and `L` an entry of a replica's log.
+ */
 function stepOf(key: Key, value: Buffer): Step | undefined {
   if (spaceOf(key) === 'p') return 'flush of a prepared branch'
   return spaceOf(key) === 'L' && value.includes(decideInMessagePack) ? 'flush of a decision' : undefined

@@ -31,7 +31,8 @@ export async function connect(options: ConnectionOptions): Promise<NatsConnectio
     if (step !== undefined) reach(`before ${step}`)
     publish(subject, payload, how)
     if (step === undefined || armedPoint() !== `after ${step}`) return
-    // Nothing else is published until the server has this message, so later messages of the same turn never leave the process.
+    // Nothing else is published until the server has this message, so later messages of the same turn never leave the
+    // process.
     silent = true
     void connection.flush().then(() => reach(`after ${step}`))
   }

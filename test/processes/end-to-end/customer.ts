@@ -25,7 +25,10 @@ export async function newKey(shop: Shop): Promise<string> {
   }
 }
 
-/** Retries with the same key until the shop returns an outcome. No reply, "in doubt" and "try again with this key" are not outcomes. */
+/**
+ * Retries with the same key until the shop returns an outcome. No reply, "in doubt" and "try again with this key" are
+ * not outcomes.
+ */
 export async function submitOrder(shop: Shop, key: string, order: Order): Promise<OrderReply> {
   for (;;) {
     const response = await post(shop, '/orders', { 'idempotency-key': key }, order)

@@ -15,7 +15,8 @@ import { type PostgresServer, startPostgres } from '../../../infra/servers/postg
 import { query } from '../../../infra/servers/query.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
-// Each bank has a separate database, and no session of one bank waits for a session of another. So the server sees no cycle.
+// Each bank has a separate database, and no session of one bank waits for a session of another. So the server sees no
+// cycle.
 const names = ['north', 'south', 'east', 'slow-north', 'slow-south', 'own', 'twin'] as const
 type Name = (typeof names)[number]
 
@@ -25,7 +26,10 @@ const addOne = 'update account set cents = cents + 1'
 const settings = { lockTimeoutMs: 30_000 }
 const budgetMs = 30_000
 
-/** The younger transaction is the victim. Ages are estimated from messages, so a test that chooses the victim makes them differ by this much. */
+/**
+ * The younger transaction is the victim. Ages are estimated from messages, so a test that chooses the victim makes them
+ * differ by this much.
+ */
 const ageGapMs = 200
 
 /** What operations do before and after they lock their row. */

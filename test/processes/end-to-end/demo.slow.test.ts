@@ -85,7 +85,10 @@ function orderFile(name: string, lines: readonly unknown[]): string {
   return file
 }
 
-/** Interrupts the demo, which has at least so many data folders, and checks that it exits with this code and leaves nothing behind. */
+/**
+ * Interrupts the demo, which has at least so many data folders, and checks that it exits with this code and leaves
+ * nothing behind.
+ */
 async function expectCleanInterrupt(demo: Demo, folders: number, code: number): Promise<void> {
   const found = new StartedProcesses(demo.pid)
   expect(found.folders.size).toBeGreaterThanOrEqual(folders)

@@ -15,7 +15,10 @@ export function documentedScript(name: string): string {
   return block
 }
 
-/** The commands that a page in docs/operate shows under `<!-- name -->`, each as its words, with this id substituted for `ID`. */
+/**
+ * The commands that a page in docs/operate shows under `<!-- name -->`, each as its words, with this id substituted for
+ * `ID`.
+ */
 export function documentedCommands(name: string, id = 'ID'): string[][] {
   return documentedScript(name)
     .trimEnd()

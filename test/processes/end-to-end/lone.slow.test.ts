@@ -81,7 +81,8 @@ describe.each(Object.keys(ways) as (keyof typeof ways)[])('a one-phase transacti
   })
 
   test.each<{ point: CrashPoint; expected: 'committed' | 'aborted' }>([
-    { point: 'before COMMIT', expected: way === 'by a call' ? 'aborted' : 'committed' }, // a one-shot is sent again, and runs
+    // A one-shot is sent again, and runs.
+    { point: 'before COMMIT', expected: way === 'by a call' ? 'aborted' : 'committed' },
     { point: 'after COMMIT', expected: 'committed' },
     { point: 'before loneDecided', expected: 'committed' },
     { point: 'after loneDecided', expected: 'committed' },

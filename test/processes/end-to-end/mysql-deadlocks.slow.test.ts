@@ -66,7 +66,10 @@ function mysqlBank(name: string, uri: string) {
   return bank(name, mysql({ uri }), run(addCent), run('do sleep(0.5)'))
 }
 
-/** Starts a server with the databases `bank` and `hidden`. The user `app` may use the second, and has none of the optional privileges. */
+/**
+ * Starts a server with the databases `bank` and `hidden`. The user `app` may use the second, and has none of the
+ * optional privileges.
+ */
 async function startServer(found: MysqlPrograms): Promise<void> {
   const server = stack.use(await startMysql(found.kind === 'MySQL' ? withPerformanceSchema(found) : found))
   const admin = await createConnection({ uri: server.url, multipleStatements: true })
@@ -88,7 +91,10 @@ function oneShot(first: string, second: string): Promise<unknown> {
   return verdict.submit([verdict.call<Bank>(first).first(null), verdict.call<Bank>(second).second(null)], once)
 }
 
-/** Runs one transaction for each bank, which locks the account there and then in the next bank. Returns the reasons of those that were aborted. */
+/**
+ * Runs one transaction for each bank, which locks the account there and then in the next bank. Returns the reasons of
+ * those that were aborted.
+ */
 async function runCycle(run: typeof interactive, banks: readonly string[]) {
   firstCalls = { left: banks.length, done: Promise.withResolvers() }
   const results = await Promise.allSettled(banks.map((name, at) => run(name, banks[(at + 1) % banks.length] ?? '')))

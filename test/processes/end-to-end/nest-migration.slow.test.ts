@@ -29,7 +29,9 @@ const definePayments = (source: DataSource) =>
     },
   })
 
-/** Leaves a prepared branch of `payments` without an instance, as a crash does. The transaction then gets its outcome. */
+/**
+ * Leaves a prepared branch of `payments` without an instance, as a crash does. The transaction then gets its outcome.
+ */
 async function leavePreparedBranch(stack: AsyncDisposableStack, source: DataSource, outcome: string): Promise<void> {
   const gate = Promise.withResolvers<void>()
   const other = defineParticipant({

@@ -12,7 +12,9 @@ import { newOrder, newOrders, penniless, soldOut } from './order.ts'
 import { shops } from './parts-shop/start.ts'
 
 const inFlight = 8
-const load = 32 // orders: after the first quarter, enough are left for some to be in flight at the fault and for others to begin after it
+// Orders: after the first quarter, enough are left for some to be in flight at the fault and for others to begin after
+// it.
+const load = 32
 
 let shop: Shop
 let books: Books
@@ -36,7 +38,10 @@ async function placeManyWhile(strike: () => Promise<void>): Promise<void> {
   await expectBalance()
 }
 
-/** Checks that nothing stays prepared, open or unsettled, and that the audit agrees with the outcomes that customers received. */
+/**
+ * Checks that nothing stays prepared, open or unsettled, and that the audit agrees with the outcomes that customers
+ * received.
+ */
 async function expectBalance(): Promise<void> {
   await books.closed()
   expect(await books.audit(ledger)).toMatchObject({ code: 0 })

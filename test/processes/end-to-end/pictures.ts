@@ -1,6 +1,6 @@
 /**
- * Makes the pictures of docs/operate/monitoring.md and docs/guides/tracing.md: photographs the console, places orders in the shop, and photographs the pages that a
- * trace backend shows of them.
+ * Makes the pictures of docs/operate/monitoring.md and docs/guides/tracing.md: photographs the console, places orders
+ * in the shop, and photographs the pages that a trace backend shows of them.
  */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'

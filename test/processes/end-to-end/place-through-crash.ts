@@ -13,7 +13,10 @@ export interface Crash {
   readonly expected: 'committed' | 'refused'
 }
 
-/** Places one order while a service crashes. Checks that all stores match the customer's outcome, and that nothing is left behind. */
+/**
+ * Places one order while a service crashes. Checks that all stores match the customer's outcome, and that nothing is
+ * left behind.
+ */
 export async function placeThroughCrash(
   shop: Shop,
   ledger: Ledger,

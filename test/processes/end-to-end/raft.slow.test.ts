@@ -84,7 +84,8 @@ test('an empty replica catches up under load, and replaces a removed replica', a
   const [newcomer, old] = ['n4' as ReplicaId, otherThan(leader)]
   await group.join(newcomer)
   expect((await group.change('add', newcomer)).voters).toContain(newcomer)
-  // The log is so short that the replica would need one state image after another if the leader did not retain entries while it catches up.
+  // The log is so short that the replica would need one state image after another if the leader did not retain entries
+  // while it catches up.
   const leaders = 1 + (await group.leader()).term - term
   const stateImages = (await group.status(newcomer))?.stateImagesInstalled
   expect(stateImages).toBeGreaterThanOrEqual(1)

@@ -7,7 +7,8 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 
-// The error for each kind of failed operation names the cause, the participant and whether a retry helps, and contains none of the caller's values.
+// The error for each kind of failed operation names the cause, the participant and whether a retry helps, and contains
+// none of the caller's values.
 
 const secret = 'hunter2'
 

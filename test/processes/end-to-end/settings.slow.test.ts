@@ -113,7 +113,8 @@ test('a setting is linearizable and a lock has one holder at a time, while leade
       return status.leader ?? ''
     }, 60_000)
     if (fault === 'frozen')
-      await site.freeze(leader, 2_000) // it resumes after the next leader is elected, with old requests still in its queue
+      // It resumes after the next leader is elected, with old requests still in its queue.
+      await site.freeze(leader, 2_000)
     else {
       await site.member(leader).kill()
       await pause(700)

@@ -3,7 +3,10 @@ import { readdirSync, readFileSync } from 'node:fs'
 /** Names of the folders that a shop and its servers keep their data in. */
 const dataFolder = /\/[^\0]*?\/(shop|verdict-mysql|verdict-postgres)-\w+/g
 
-/** All that a process has started, as far as it was seen: processes and the folders that they work in, by Linux's own account. */
+/**
+ * All that a process has started, as far as it was seen: processes and the folders that they work in, by Linux's own
+ * account.
+ */
 export class StartedProcesses {
   readonly pids: Set<number> = new Set()
   readonly folders: Set<string> = new Set()

@@ -76,8 +76,10 @@ async function serveGroup(namespace: string, servers: string): Promise<void> {
 const outOfReach = /No connection to NATS at .*(ECONNREFUSED|refused).*\. .*/
 const notAdmitted = /the server rejected the user shop .*Check the secret/
 
-// Tested elsewhere: subscriptions that NATS denies to an instance (packages/participant/test/permissions.integration.test.ts); replicas on a store that another
-// process has, or without theirs, and those that wait for NATS (packages/cli/test/replica); what PostgreSQL lacks (packages/postgres/test/starting.integration.test.ts).
+// Tested elsewhere: subscriptions that NATS denies to an instance
+// (packages/participant/test/permissions.integration.test.ts); replicas on a store that another process has, or without
+// theirs, and those that wait for NATS (packages/cli/test/replica); what PostgreSQL lacks
+// (packages/postgres/test/starting.integration.test.ts).
 const troubles: Readonly<Record<string, (context: TestContext) => Promise<Trouble>>> = {
   async 'a service whose PostgreSQL is down'() {
     await database.kill()

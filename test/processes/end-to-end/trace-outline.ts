@@ -1,8 +1,8 @@
 import type { Span, Trace } from '../../../infra/traces/backend.ts'
 
 /**
- * A trace as indented lines, one a span: `service name KIND`, with `error` and its type if the span has failed, and `linked` where
- * the span has links. Siblings are ordered by name, since those of different services start at once.
+ * A trace as indented lines, one a span: `service name KIND`, with `error` and its type if the span has failed, and
+ * `linked` where the span has links. Siblings are ordered by name, since those of different services start at once.
  */
 export function outlineOf({ spans }: Trace): string[] {
   const known = new Set(spans.map(({ spanId }) => spanId))

@@ -8,7 +8,8 @@ import { newOrder, penniless } from './order.ts'
 
 const takeUpMs = 30_000 // the budget of an order, and as much again for its spans to arrive
 
-// Transactions whose traces are looked at, by the tests and by the pictures of docs/guides/tracing.md. Each gives the transaction's id.
+// Transactions whose traces are looked at, by the tests and by the pictures of docs/guides/tracing.md. Each gives the
+// transaction's id.
 
 export async function committed(shop: Shop): Promise<string> {
   const key = await newKey(shop)
@@ -34,15 +35,17 @@ export async function recovered(shop: Shop): Promise<string> {
 }
 
 /**
- * The leader and checkout crash during prepare, and another leader resumes the commit when a participant inquires. On a busy machine the
- * transaction's time may be over before another replica leads, and it is aborted without that. Then another order is placed.
+ * The leader and checkout crash during prepare, and another leader resumes the commit when a participant inquires. On a
+ * busy machine the transaction's time may be over before another replica leads, and it is aborted without that. Then
+ * another order is placed.
  */
 export async function takenUp(shop: Shop, backend: TraceBackend): Promise<string> {
   const key = await newKey(shop)
   const crash = armCrash([await leaderOf(shop)], 'after prepare')
   const placing = submitOrder(shop, key, newOrder())
   await crash.victim()
-  // Checkout fails like a machine, whose connection stays open. After a kill, the branches that have not voted would be rolled back within 3 s.
+  // Checkout fails like a machine, whose connection stays open. After a kill, the branches that have not voted would be
+  // rolled back within 3 s.
   process.kill(Number(shop.checkout.pid), 'SIGSTOP')
   // Checked before the customer can retry.
   const isTakenUp = await until(() => takeUpOf(backend, key), takeUpMs).then(

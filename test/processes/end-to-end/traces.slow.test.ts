@@ -99,7 +99,10 @@ afterAll(async () => {
   await backend.stop()
 })
 
-/** The transaction's trace, once it has a span for which `isLast` holds: services export on their own, one after the other. */
+/**
+ * The transaction's trace, once it has a span for which `isLast` holds: services export on their own, one after the
+ * other.
+ */
 async function traceWith(id: string, isLast: (spans: readonly Span[]) => boolean): Promise<Trace> {
   return await until(async () => {
     const trace = await traceOf(backend, id)

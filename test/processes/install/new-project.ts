@@ -34,8 +34,9 @@ export function newProject() {
     /** Runs a command in the project, and returns what it prints. */
     run: async (command: string, ...args: string[]) => (await run(command, args, { cwd: folder.path, env })).stdout,
     /**
-     * Adds NestJS, undici, Vitest, TypeScript and Jest, for which npm would need many seconds. All but Jest are links to the copies in this repository. Jest is
-     * installed by pnpm in a separate folder, so that the packages from npm stay as they are.
+     * Adds NestJS, undici, Vitest, TypeScript and Jest, for which npm would need many seconds. All but Jest are links
+     * to the copies in this repository. Jest is installed by pnpm in a separate folder, so that the packages from npm
+     * stay as they are.
      */
     addTools: async () => {
       const link = (from: string, ...names: string[]): void => {
@@ -57,7 +58,10 @@ export function newProject() {
   }
 }
 
-/** Adds packages to a project with the workspace's pnpm, which fails if one of them has an install script that the project has not allowed or denied. */
+/**
+ * Adds packages to a project with the workspace's pnpm, which fails if one of them has an install script that the
+ * project has not allowed or denied.
+ */
 export function addByPnpm(user: ReturnType<typeof newProject>, ...packages: string[]): Promise<string> {
   return user.run('pnpm', 'add', ...packages)
 }

@@ -3,7 +3,10 @@ import { startNats } from '../../../infra/servers/nats.ts'
 import { ended, Guard, lineOf } from '../../../infra/servers/process.ts'
 import type { newProject } from './new-project.ts'
 
-/** Creates a group of one replica in a user's project, starts it with this Node, and returns the output of `verdict status`. */
+/**
+ * Creates a group of one replica in a user's project, starts it with this Node, and returns the output of
+ * `verdict status`.
+ */
 export async function statusOfNewReplica(user: ReturnType<typeof newProject>, node: string): Promise<object> {
   await using nats = await startNats()
   await user.run('npx', 'verdict', 'group', 'init', '--name', 'main', '--replicas', 'n1', '--folder', 'group')

@@ -11,7 +11,8 @@ import { z } from 'zod'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { type Shop, shops, tables } from './shops.ts'
 
-// An operation that misuses its library is refused, so a transaction is never reported as committed with missing or extra writes.
+// An operation that misuses its library is refused, so a transaction is never reported as committed with missing or
+// extra writes.
 
 let testDb: TestDatabase
 let verdict: InProcess
@@ -29,7 +30,10 @@ afterAll(async () => {
 })
 beforeEach(() => testDb.sql('update account set cents = 100'))
 
-/** Runs operations concurrently, each in a separate transaction. Returns `committed` or the reason of the abort for each. */
+/**
+ * Runs operations concurrently, each in a separate transaction. Returns `committed` or the reason of the abort for
+ * each.
+ */
 async function run<Db>(db: (pool: pg.Pool) => Db, ...works: ((db: Db) => unknown)[]): Promise<readonly string[]> {
   const till = defineParticipant({
     name: 'till',

@@ -9,7 +9,8 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
-// The callbacks of pools that take no part in transactions run in the context of their caller, which decides where their writes go.
+// The callbacks of pools that take no part in transactions run in the context of their caller, which decides where
+// their writes go.
 
 type Done = (error?: unknown) => void
 
@@ -32,7 +33,10 @@ beforeAll(async () => {
   return () => end.disposeAsync()
 })
 
-/** Makes a call for three requests at once, which share one connection. Returns the request in whose context each callback ran. */
+/**
+ * Makes a call for three requests at once, which share one connection. Returns the request in whose context each
+ * callback ran.
+ */
 function contextsOf(call: (done: Done) => unknown): Promise<unknown> {
   const contextOfCallback = () =>
     new Promise((resolve, reject) => void call((error) => (error ? reject(error) : resolve(request.getStore()))))

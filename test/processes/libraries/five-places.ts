@@ -26,7 +26,10 @@ type Code = (context: PlaceContext) => unknown
 interface RunOptions {
   /** Rolls the work back after the code has returned. */
   readonly aborts?: boolean
-  /** Is awaited when another branch votes, so before the outcome. A job has no other branch, and calls it after its outcome. */
+  /**
+   * Is awaited when another branch votes, so before the outcome. A job has no other branch, and calls it after its
+   * outcome.
+   */
   readonly atVote?: () => unknown
   /** For the place `own operation`: wraps the call in the transaction callback. */
   readonly aroundCall?: (call: () => Promise<unknown>) => Promise<unknown>
@@ -42,7 +45,10 @@ export interface Result {
 }
 
 export interface Places extends AsyncDisposable {
-  /** Runs code in one place, and resolves when the outcome is applied everywhere. Only the first attempt of a job runs the code. Only one run can be in progress. */
+  /**
+   * Runs code in one place, and resolves when the outcome is applied everywhere. Only the first attempt of a job runs
+   * the code. Only one run can be in progress.
+   */
   readonly run: (place: Place, code: Code, options?: RunOptions) => Promise<Result>
 }
 

@@ -17,7 +17,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { Pooler } from '../../../packages/postgres/test/pooler.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
-// Which connection code gets from the service's own database object, and what happens to work that would commit by itself.
+// Which connection code gets from the service's own database object, and what happens to work that would commit by
+// itself.
 
 const Note = new EntitySchema<{ id: number; text: string }>({
   name: 'note',

@@ -10,7 +10,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { proxies } from './proxies.ts'
 
-// Code that a service has put above its pool of mysql2 gives the same result in a transaction as outside, and an abort undoes its writes.
+// Code that a service has put above its pool of mysql2 gives the same result in a transaction as outside, and an abort
+// undoes its writes.
 
 type Method = (this: unknown, ...args: readonly unknown[]) => unknown
 type Send = (text: string) => Promise<unknown>

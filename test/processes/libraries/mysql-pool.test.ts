@@ -8,7 +8,8 @@ import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 
-// Which connection code gets from the service's own pool of mysql2, and what happens to work that would commit by itself.
+// Which connection code gets from the service's own pool of mysql2, and what happens to work that would commit by
+// itself.
 
 let server: MysqlServer
 let verdict: InProcess

@@ -15,7 +15,8 @@ import { type Certificates, makeCertificates } from '../../../infra/servers/nats
 import { MysqlScratch } from '../../../packages/cli/src/trial/mysql.ts'
 import { remoteHost } from './remote-host.ts'
 
-// A connection is never weaker than its address asks for. The server says whether a session is encrypted, and wrong certificates show what is verified.
+// A connection is never weaker than its address asks for. The server says whether a session is encrypted, and wrong
+// certificates show what is verified.
 
 /** The parameters that providers and other clients document. OURS stands for the file of the server's CA. */
 const forms: readonly (readonly [query: string, tls: string])[] = [
@@ -50,7 +51,10 @@ const forms: readonly (readonly [query: string, tls: string])[] = [
 
 const participant = participantName('shop')
 
-/** Starts a resource, and returns the protection that it reports, after a branch has asked the server about its own session. */
+/**
+ * Starts a resource, and returns the protection that it reports, after a branch has asked the server about its own
+ * session.
+ */
 async function protectionOf(resource: Resource<MysqlSession>): Promise<string | undefined> {
   await resource.start({ participant })
   try {

@@ -15,7 +15,8 @@ import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'v
 import { mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
-// A method above a pool may queue its calls, or answer them by itself. Neither may move a statement out of its transaction, or into another one.
+// A method above a pool may queue its calls, or answer them by itself. Neither may move a statement out of its
+// transaction, or into another one.
 
 type Method = (...call: readonly unknown[]) => unknown
 type Rows = readonly Record<string, unknown>[]

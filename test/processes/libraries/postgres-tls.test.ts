@@ -1,4 +1,5 @@
-// Asks a server of the test how Verdict's connections are protected. The URLs have the parameters that providers document, and the host of that server.
+// Asks a server of the test how Verdict's connections are protected. The URLs have the parameters that providers
+// document, and the host of that server.
 
 import { execFileSync } from 'node:child_process'
 import { chmodSync, chownSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

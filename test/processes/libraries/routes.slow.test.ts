@@ -16,7 +16,8 @@ import { type Database, isAvailable, startServer } from '../differential/databas
 import { type Library, librariesOf, type Session } from '../differential/libraries.ts'
 import { TenantHooks } from '../differential/tenant-hooks.ts'
 
-// Routes and operations of `shop` work in a real database. `other` keeps its data in memory. Both run whatever code a test gives them.
+// Routes and operations of `shop` work in a real database. `other` keeps its data in memory. Both run whatever code a
+// test gives them.
 
 type Name = 'shop' | 'other'
 type Code<Context> = (context: Context) => unknown
@@ -165,7 +166,10 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
   const cell = async (session = pool): Promise<unknown> =>
     library.rowsOf(await session.query('select v from cell where id = 0'))[0]?.['v']
 
-  /** Leaves the session of the branch idle for some round trips, in which a statement that does not wait for its turn is sent. */
+  /**
+   * Leaves the session of the branch idle for some round trips, in which a statement that does not wait for its turn is
+   * sent.
+   */
   async function idle(): Promise<void> {
     for (let trip = 0; trip < 5; trip += 1) await outside(() => database.execute('select 1')).then(() => setImmediate())
   }

@@ -9,7 +9,10 @@ const opening = 1_000_000
 /** Each has an account at both banks, so that none waits for another one's lock. */
 const customers = ['ann', 'ben', 'cem', 'dia'] as const
 
-/** A customer's pause between two transfers. It saves processor time while a test waits for an election or a new process. */
+/**
+ * A customer's pause between two transfers. It saves processor time while a test waits for an election or a new
+ * process.
+ */
 const defaultPauseMs = 120
 
 const deposit = operation({

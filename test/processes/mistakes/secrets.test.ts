@@ -20,8 +20,8 @@ import { withGroupClient } from '../../../packages/cli/src/requests/connection.t
 import { runReplica, verdict } from '../../../packages/cli/test/replica/replica.ts'
 import { Recorded } from '../../../packages/participant/test/recorded.ts'
 
-// No output of Verdict may contain any part of an invalid setting that could be a secret. Each setting is tested in each of the forms in which
-// platforms, editors and users leave it, with every component that reads it.
+// No output of Verdict may contain any part of an invalid setting that could be a secret. Each setting is tested in
+// each of the forms in which platforms, editors and users leave it, with every component that reads it.
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-secrets-'))
 const recorded = new Recorded()

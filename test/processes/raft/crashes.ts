@@ -16,8 +16,9 @@ export interface Crashes {
 }
 
 /**
- * Kills replicas as `kill -9` does, one after another, for some time, and starts them again: the leader, a follower, or two at once, so
- * that nothing can be committed until one is back. Each of these comes at least once. Ends with all of them up.
+ * Kills replicas as `kill -9` does, one after another, for some time, and starts them again: the leader, a follower, or
+ * two at once, so that nothing can be committed until one is back. Each of these comes at least once. Ends with all of
+ * them up.
  */
 export async function crashReplicas(group: Group, load: Load, durationMs: number): Promise<Crashes> {
   const crashes = { leaders: 0, followers: 0, pairs: 0 }

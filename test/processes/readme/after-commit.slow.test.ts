@@ -95,7 +95,9 @@ test('the limits of deferred calls are those of the protocol', () => {
   expect(words).toContain(`| ${maxDeferredPerBranch.toLocaleString('en')} calls and ${mib}`)
 })
 
-/** Runs `call` as a deferred call, and retries it until it succeeds. `callBudgetMs` is the time limit of one attempt. */
+/**
+ * Runs `call` as a deferred call, and retries it until it succeeds. `callBudgetMs` is the time limit of one attempt.
+ */
 async function callAfterCommit(call: (context: DeferredCallContext) => Promise<void>, callBudgetMs = 30_000) {
   let isDone = false
   const sinks = defineParticipant({
@@ -116,7 +118,9 @@ async function callAfterCommit(call: (context: DeferredCallContext) => Promise<v
   expect(isDone).toBe(true)
 }
 
-/** Runs a deferred call twice, by failing the first attempt between its request and the commit. Returns the call's key. */
+/**
+ * Runs a deferred call twice, by failing the first attempt between its request and the commit. Returns the call's key.
+ */
 async function callTwice(call: (context: DeferredCallContext) => Promise<void>): Promise<string> {
   const keys: string[] = []
   await callAfterCommit(async (context) => {
@@ -156,7 +160,9 @@ test('a Kafka message has the key of its call, each time', async () => {
   expect(await kafka.read()).toEqual([message, message])
 })
 
-/** Starts an HTTP server that responds with the status that `statusOf` returns, or never responds if that is undefined. */
+/**
+ * Starts an HTTP server that responds with the status that `statusOf` returns, or never responds if that is undefined.
+ */
 async function startHttp(statusOf: (body: unknown, times: number) => number | undefined) {
   const requests: { readonly key: unknown; readonly body: unknown }[] = []
   const server = createServer((request, response) => {
@@ -275,7 +281,8 @@ test('the program of the guide to schedules catches up on the latest missed run,
   first.kill()
   await ended(first)
   await query(database, 'truncate closings')
-  await query(database, "update verdict.schedule set last = last - interval '3 days'") // Simulates three days of downtime.
+  // Simulates three days of downtime.
+  await query(database, "update verdict.schedule set last = last - interval '3 days'")
   const instances = [startBooks(), startBooks()]
   const closings = () => query<{ due_at: Date }>(database, 'select due_at from closings')
   await vi.waitFor(async () => expect(await closings()).not.toEqual([]), patient)

@@ -1,4 +1,7 @@
-/** A service that charges cards, and one that cancels orders. The test of docs/guides/outbox.md kills the first one between request and commit. */
+/**
+ * A service that charges cards, and one that cancels orders. The test of docs/guides/outbox.md kills the first one
+ * between request and commit.
+ */
 import { defineParticipant } from 'verdict'
 import { postgres } from 'verdict/postgres'
 import { cancel } from '../../../examples/outbox/cancel.ts'

@@ -50,7 +50,9 @@ const verdict = async (...args: string[]): Promise<string> => {
   return out
 }
 
-/** Runs a command with `--json`, checks that the output has the fields of the example in the reference, and returns it. */
+/**
+ * Runs a command with `--json`, checks that the output has the fields of the example in the reference, and returns it.
+ */
 async function shown(command: string, ...args: string[]): Promise<unknown> {
   const data: unknown = JSON.parse(await verdict(...command.split(' '), ...args, '--json'))
   expect(shapeOf(data)).toEqual(shapeOf(documented(command)))

@@ -69,7 +69,9 @@ function copyOf(example: string) {
   return folder
 }
 
-/** Builds and starts both services, and orders more mugs than there are, then as many as there are. Returns the replies. */
+/**
+ * Builds and starts both services, and orders more mugs than there are, then as many as there are. Returns the replies.
+ */
 async function sell(
   folder: string,
   env: Readonly<Record<string, string>> = {},

@@ -1,4 +1,7 @@
-/** The recipes and the checklist of docs/guides/http.md, with the real frameworks. Each called service is a separate process. */
+/**
+ * The recipes and the checklist of docs/guides/http.md, with the real frameworks. Each called service is a separate
+ * process.
+ */
 import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -13,7 +13,10 @@ export interface KafkaServer extends AsyncDisposable {
   read(): Promise<readonly { readonly value: string; readonly headers: string }[]>
 }
 
-/** Starts the mock cluster of librdkafka with its command line, `kcat`. If that is not available, the test is skipped with the reason. */
+/**
+ * Starts the mock cluster of librdkafka with its command line, `kcat`. If that is not available, the test is skipped
+ * with the reason.
+ */
 export async function startKafka(topic: string): Promise<KafkaServer> {
   const kcat = kcatProgram()
   const options = ['-X', 'test.mock.num.brokers=1', '-d', 'mock']

@@ -122,7 +122,9 @@ async function deploy(framework: Framework, stack: AsyncDisposableStack) {
   return { nats, replica, postgres, at, old, orders, startStock, startOrders, entries, expectBalance }
 }
 
-/** Replaces the instance of `stock` under load, through a paused preview, and with an instance that loses its database. */
+/**
+ * Replaces the instance of `stock` under load, through a paused preview, and with an instance that loses its database.
+ */
 export async function checkReleases(framework: Framework): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const { postgres, at, old, orders, startStock, entries, expectBalance } = await deploy(framework, stack)

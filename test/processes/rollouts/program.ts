@@ -1,4 +1,5 @@
-// One instance of `orders` or `stock`. It sends `starting` to its parent from a start-up hook, which lasts until the message `proceed`.
+// One instance of `orders` or `stock`. It sends `starting` to its parent from a start-up hook, which lasts until the
+// message `proceed`.
 import { once } from 'node:events'
 import type { Server } from 'node:http'
 import { createRequire } from 'node:module'

@@ -1,4 +1,7 @@
-/** Call chains on a NATS server whose users `verdict group permissions` has printed. Every service and client has its own login. */
+/**
+ * Call chains on a NATS server whose users `verdict group permissions` has printed. Every service and client has its
+ * own login.
+ */
 
 import { once } from 'node:events'
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
@@ -21,7 +24,8 @@ import { until } from '../../../infra/servers/until.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
-// `orders` may call both services. NATS lets `kiosk` call only stock. NATS lets `desk` call both, but ledger does not list it.
+// `orders` may call both services. NATS lets `kiosk` call only stock. NATS lets `desk` call both, but ledger does not
+// list it.
 const names = [
   ...['--participants', 'stock,ledger', '--clients', 'orders,kiosk,desk'],
   ...['--calls', 'orders=stock,ledger', '--calls', 'kiosk=stock'],
@@ -87,7 +91,10 @@ const chains = {
 }
 const kinds = ['operations', 'HTTP'] as const
 
-/** Waits until no branch is left, well before the time limit of a transaction would end it, and returns the values of a key. */
+/**
+ * Waits until no branch is left, well before the time limit of a transaction would end it, and returns the values of a
+ * key.
+ */
 async function settled(key: string): Promise<unknown[]> {
   const all = Object.values(databases)
   await until(() => all.every((each) => each.locks().length + each.prepared().length === 0), 8_000)

@@ -39,7 +39,10 @@ const copy = (from: Files, to: Files): void => {
   for (const each of Object.keys(files) as (keyof Files)[]) copyFileSync(from[each], to[each])
 }
 
-/** Seconds that the server allows for a TLS handshake and for a login. Its default of 2 is too short for a process that starts on a busy machine. */
+/**
+ * Seconds that the server allows for a TLS handshake and for a login. Its default of 2 is too short for a process that
+ * starts on a busy machine.
+ */
 const timeout = 60
 
 /** Makes files for each user, and returns what the server has to know of them. */

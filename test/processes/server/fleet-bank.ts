@@ -1,4 +1,5 @@
-// One instance of a bank. `north` begins transfers to `south`. Its only setting for Verdict is the token in `VERDICT_NATS_URL`.
+// One instance of a bank. `north` begins transfers to `south`. Its only setting for Verdict is the token in
+// `VERDICT_NATS_URL`.
 import { setTimeout as sleep } from 'node:timers/promises'
 import express from 'express'
 import { Pool } from 'pg'

@@ -42,7 +42,10 @@ export class Ledgers implements AsyncDisposable {
     this.#running.use(await defineLedger('south', south).serve({ ...options, servers: southUrl }))
   }
 
-  /** Moves one cent from north to south. It retries an attempt that has certainly failed, because the servers may have just started. */
+  /**
+   * Moves one cent from north to south. It retries an attempt that has certainly failed, because the servers may have
+   * just started.
+   */
   async transfer(): Promise<void> {
     this.#client ??= this.#running.use(await connect({ owner: 'north', servers: this.#urls[0] }))
     const client = this.#client
@@ -62,7 +65,10 @@ export class Ledgers implements AsyncDisposable {
     await until(attempt, 60_000).catch(() => Promise.reject(lastError))
   }
 
-  /** Transfers until the group has reached this epoch, which only advances while there is work. Returns the number of transfers. */
+  /**
+   * Transfers until the group has reached this epoch, which only advances while there is work. Returns the number of
+   * transfers.
+   */
   async transferUntilEpoch(epoch: number): Promise<number> {
     let count = 0
     await until(async () => {
@@ -74,7 +80,10 @@ export class Ledgers implements AsyncDisposable {
     return count
   }
 
-  /** Commits a transfer whose branch at south stays prepared, and stops the services. After `serve`, south has to ask the group for the outcome. */
+  /**
+   * Commits a transfer whose branch at south stays prepared, and stops the services. After `serve`, south has to ask
+   * the group for the outcome.
+   */
   async transferHalfway(): Promise<void> {
     await until(() => this.#south.prepared().length === 0)
     this.#isSouthStuck = true

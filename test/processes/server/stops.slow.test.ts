@@ -27,7 +27,8 @@ async function restoreAsPrinted(message: string, backup = ''): Promise<void> {
 async function save(cluster: Cluster, { data, name }: Member): Promise<string> {
   const to = join(cluster.folder, 'backup')
   const source = ['--data-folder', join(data, name), '--group-file', join(data, 'manifest.json')]
-  // A replica writes its applied state with a delay, so the command refuses to save a group that has only just been founded.
+  // A replica writes its applied state with a delay, so the command refuses to save a group that has only just been
+  // founded.
   await vi.waitFor(() => verdict({}, 'group', 'save', '--to', to, ...source))
   return to
 }

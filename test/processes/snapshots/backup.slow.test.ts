@@ -113,7 +113,10 @@ async function payNext(): Promise<number> {
 const idsIn = async (database: string, table: string): Promise<number[]> =>
   (await query<{ id: number }>(at(database), `select id from ${table} order by id`)).map(({ id }) => id)
 
-/** Skips the delay of the jobs. Until then no job is running, so none is restored as an interrupted attempt, which would have to time out first. */
+/**
+ * Skips the delay of the jobs. Until then no job is running, so none is restored as an interrupted attempt, which would
+ * have to time out first.
+ */
 const makeJobsDue = () => query(at('orders'), 'update verdict.call set due = now(), at = null')
 
 /** Returns the transfers, which must be the same in all services. */
@@ -335,7 +338,8 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     isLoaded = false
     await Promise.all(load)
 
-    // The dumps begin only after the participants have ended the snapshot, so neither its budget nor `idleMs` can limit them.
+    // The dumps begin only after the participants have ended the snapshot, so neither its budget nor `idleMs` can limit
+    // them.
     const isInSnapshot = `state like 'idle in%' and backend_xmin is not null and application_name <> 'verdict backup'`
     await vi.waitFor(async () => expect(await sessions(isInSnapshot)).toBe(0), patience)
     await transfer({ delayMs: 3_600_000 })

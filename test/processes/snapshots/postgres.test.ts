@@ -10,8 +10,8 @@ import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { until } from '../../../packages/postgres/test/test-database.ts'
 
-// Snapshots of two PostgreSQL databases. `north` joins through TypeORM. `south` has a connection string, and shares its database with `ledger`, which
-// cannot prepare transactions.
+// Snapshots of two PostgreSQL databases. `north` joins through TypeORM. `south` has a connection string, and shares its
+// database with `ledger`, which cannot prepare transactions.
 
 const Account = new EntitySchema<{ id: number; cents: number }>({
   name: 'account',

@@ -7,7 +7,10 @@ import { participants } from './shop.ts'
 
 const protocolMethods: ReadonlySet<string> = new Set(Object.values(methods))
 
-/** What a run emits, and what the reference lists, in the same words: a line for each span, link, event, metric and attribute. */
+/**
+ * What a run emits, and what the reference lists, in the same words: a line for each span, link, event, metric and
+ * attribute.
+ */
 export class Catalogue {
   readonly #spans = new Map<string, { readonly attributes: Set<string>; readonly events: Set<string> }>()
   readonly #events = new Map<string, Set<string>>()
@@ -71,7 +74,9 @@ export class Catalogue {
   }
 }
 
-/** The rows of the table below a heading, in the words of a catalogue: the first columns, with the code in them alone. */
+/**
+ * The rows of the table below a heading, in the words of a catalogue: the first columns, with the code in them alone.
+ */
 export function tableOf(markdown: string, heading: string, columns: number): readonly string[] {
   const section = markdown.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? ''
   const rows = section.split('\n').filter((line) => line.startsWith('| ') && !line.startsWith('| ---'))

@@ -1,4 +1,5 @@
-// Commits orders → stock → ledger over HTTP with OpenTelemetry's instrumentations, and prints what was recorded. Both change the process for good.
+// Commits orders → stock → ledger over HTTP with OpenTelemetry's instrumentations, and prints what was recorded. Both
+// change the process for good.
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { createRequire } from 'node:module'

@@ -48,8 +48,8 @@ export function seenOf(span: ReadableSpan): Seen {
 }
 
 /**
- * Traces as a text: a tree for each trace, in the order in which spans are given, and a line for each span with its name, kind and
- * package, attributes, failure, events and links.
+ * Traces as a text: a tree for each trace, in the order in which spans are given, and a line for each span with its
+ * name, kind and package, attributes, failure, events and links.
  */
 export function picture(spans: readonly Seen[]): string {
   const traces = [...Map.groupBy(spans, ({ traceId }) => traceId).values()]

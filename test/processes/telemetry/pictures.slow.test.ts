@@ -13,7 +13,8 @@ import { Recorded } from './recorded.ts'
 import { fileOf, pictures, scenarios } from './scenarios.ts'
 import { Shop } from './shop.ts'
 
-// TELEMETRY_REWRITE=1 writes down what is seen now. Read the difference before you commit it: it is what the test is about.
+// TELEMETRY_REWRITE=1 writes down what is seen now. Read the difference before you commit it: it is what the test is
+// about.
 const isRewriting = process.env['TELEMETRY_REWRITE'] === '1'
 const path = new URL('emitted.json', import.meta.url)
 const pictured = Object.keys(scenarios).filter((name) => scenarios[name]?.pictured !== false)

@@ -25,7 +25,10 @@ class ReaderOnDemand extends MetricReader {
 
 export type Point = DataPoint<number | Histogram>
 
-/** An SDK in this process, for one test: what was recorded stays here. Disposing of it leaves the process as it was before. */
+/**
+ * An SDK in this process, for one test: what was recorded stays here. Disposing of it leaves the process as it was
+ * before.
+ */
 export class Recorded implements Disposable {
   readonly #started: Span[] = []
   readonly #reader = new ReaderOnDemand()

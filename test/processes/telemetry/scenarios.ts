@@ -5,7 +5,10 @@ import type { Client } from 'pg'
 import { until } from '../../../infra/servers/until.ts'
 import { type Inventory, longMs, type Payments, type Shop, type ShopSettings } from './shop.ts'
 
-/** Something that happens in a shop, and the settings that make it happen soon, or keep other things from happening meanwhile. */
+/**
+ * Something that happens in a shop, and the settings that make it happen soon, or keep other things from happening
+ * meanwhile.
+ */
 interface Scenario {
   readonly settings?: ShopSettings
   readonly happen: (shop: Shop) => Promise<void>
@@ -15,7 +18,10 @@ interface Scenario {
 
 /** Inquires about an outcome soon, and then again only when a leader announces itself. */
 const inquiring = { inquireAfterMs: 20, inquiryPauseMs: longMs, maxInquiryPauseMs: longMs, inquirySpreadMs: 1 }
-/** The pause before a resend. It is longer than a client's retry interval, and long enough for a reply to arrive before the next resend. */
+/**
+ * The pause before a resend. It is longer than a client's retry interval, and long enough for a reply to arrive before
+ * the next resend.
+ */
 const pauseMs = 1_000
 /** The client's repeated commit request, whose reply would change the picture. */
 const repeatedCommit = { type: 'commit', after: 1 } as const

@@ -28,7 +28,10 @@ function defineBank() {
 }
 type Bank = ReturnType<typeof defineBank>
 
-/** A busy machine makes these series, sooner or later: of calls that are repeated, and of branches that are aborted after their vote. */
+/**
+ * A busy machine makes these series, sooner or later: of calls that are repeated, and of branches that are aborted
+ * after their vote.
+ */
 const ofBusyMachines = /"(busy|maxKeptBytes)"|participant\.apply\.duration .*"aborted"/
 
 /** All series of all metrics: name and attributes of each. */

@@ -120,7 +120,9 @@ export type Inventory = ReturnType<typeof defineInventory>
 export type Payments = ReturnType<typeof definePayments>
 
 export interface ShopSettings {
-  /** Whether the client's clock runs at normal speed, for scenarios that wait for a resend or a timeout of the client. */
+  /**
+   * Whether the client's clock runs at normal speed, for scenarios that wait for a resend or a timeout of the client.
+   */
   readonly hasRealTimeClient?: true
   readonly payments?: Partial<ParticipantSettings>
   readonly coordinator?: Partial<CoordinatorSettings>
@@ -132,14 +134,20 @@ const raft = { heartbeatMs: 5, electionTimeoutMinMs: 10, electionTimeoutMaxMs: 2
 
 const slowdown = 20
 
-/** A client resends a request after about half a second, and has no setting for that. With this clock, a busy machine does not cause a resend. */
+/**
+ * A client resends a request after about half a second, and has no setting for that. With this clock, a busy machine
+ * does not cause a resend.
+ */
 const slowClock: Clock = {
   nowMs: () => systemClock.nowMs() / slowdown,
   wallMs: () => systemClock.wallMs(),
   after: (delayMs, callback) => systemClock.after(delayMs * slowdown, callback),
 }
 
-/** The real thing in one process: a coordinator, a client, an LMDB store and a database of PostgreSQL. Only the bus may lose things. */
+/**
+ * The real thing in one process: a coordinator, a client, an LMDB store and a database of PostgreSQL. Only the bus may
+ * lose things.
+ */
 export class Shop implements AsyncDisposable {
   readonly bus = new LossyBus()
   readonly #world: World = { clock: systemClock, random: systemRandom, bus: this.bus }
@@ -217,7 +225,10 @@ export class Shop implements AsyncDisposable {
     this.bus.publish(under.group(groupOf(id), ownerName(owner)), encodePacket({ request: 1, message }), { replyTo })
   }
 
-  /** Sends an unusable message to each role: from a participant to its group, from a client to a participant, and from that to the client. */
+  /**
+   * Sends an unusable message to each role: from a participant to its group, from a client to a participant, and from
+   * that to the client.
+   */
   async talkNonsense(): Promise<void> {
     const participant = participantName('payments')
     const nonsense = encodePacket({ request: 0, message: { type: 'hello' } })

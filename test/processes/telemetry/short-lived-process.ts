@@ -1,7 +1,8 @@
 import { metrics, trace } from '@opentelemetry/api'
 import { createLog, startTelemetry } from '@verdict/telemetry'
 
-// A program that never stops its telemetry, which must still be exported: a service that a signal ends, or a script that has done its work.
+// A program that never stops its telemetry, which must still be exported: a service that a signal ends, or a script
+// that has done its work.
 const [, , kind] = process.argv
 const log = createLog({ name: 'stock', level: 'info' })
 await startTelemetry({ service: 'stock', version: '1.0.0', log })

@@ -22,7 +22,10 @@ import { password, refusal, startTrial } from './command.ts'
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 120_000 })
 const polling = { timeout: 60_000, interval: 5 }
 
-/** A server with the databases `shop`, which has a prepared transaction, and `vacant`. The role `maker` may create databases, and `clerk` may not. */
+/**
+ * A server with the databases `shop`, which has a prepared transaction, and `vacant`. The role `maker` may create
+ * databases, and `clerk` may not.
+ */
 interface Server {
   readonly url: string
   /** Statements that list prepared transactions, and everything else that a trial must leave unchanged. */

@@ -257,7 +257,9 @@ test.each(['remembers its vote', 'was restarted since'])(
   },
 )
 
-/** beta only reads in a one-shot; its process then forgets, its data changes, and the one-shot arrives there once more. */
+/**
+ * beta only reads in a one-shot; its process then forgets, its data changes, and the one-shot arrives there once more.
+ */
 test('R8, R10: a late copy of a read-only branch that writes when it runs again is discarded', async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>

@@ -93,7 +93,10 @@ function withId(options: Omit<TransferOptions, 'key' | 'amount'>): { readonly id
   return options as { readonly id: string }
 }
 
-/** The result that a client gets. `given up` is an abort without a record, and `refused` means that the request was invalid. */
+/**
+ * The result that a client gets. `given up` is an abort without a record, and `refused` means that the request was
+ * invalid.
+ */
 export type RunResult =
   | 'nothing yet'
   | 'refused'

@@ -214,7 +214,8 @@ test('R16: a loss that is found after the transaction was settled is recorded, a
   expect(stage.group.record(transfer.id)).toMatchObject({ hazards: [{ participant: 'beta', kind: 'effects-lost' }] })
   const reports = stage.wire.all('hazard from beta').length
   await stage.pass(120_000)
-  expect(stage.wire.all('hazard from beta').length - reports).toBeLessThanOrEqual(2) // once each time that its outcome is resent
+  // Once each time that its outcome is resent.
+  expect(stage.wire.all('hazard from beta').length - reports).toBeLessThanOrEqual(2)
 })
 
 test('R16: rolling back a branch of a committed transaction by hand is a hazard', async () => {

@@ -84,7 +84,8 @@ test.each([1, 2, 3, 4, 5, 6])('R30: a call whose COMMIT is lost is made again, s
   await stage.rest()
 })
 
-// As in the tests before, but of the COMMIT that replaces the refused call by its undo. That is made at another service.
+// As in the tests before, but of the COMMIT that replaces the refused call by its undo. That is made at another
+// service.
 test.each([1, 2, 3, 4, 5, 6])(
   'R30: a refused call is undone once, whatever becomes of the COMMIT, seed %i',
   async (seed) => {

@@ -84,7 +84,8 @@ test('R12: an old copy of an aborted transaction is not prepared again after its
   await stage.until(() => stage.alpha.serving.size === 1)
   stage.wire.again(prepare)
   await stage.until(() => votes().length === 2)
-  expect(votes()).toEqual(['busy', 'refused']) // from the instance that remembers the outcome, and from the one that knows only the floor
+  // From the instance that remembers the outcome, and from the one that knows only the floor.
+  expect(votes()).toEqual(['busy', 'refused'])
   expect(stage.alpha.executed).toHaveLength(1)
 })
 

@@ -377,7 +377,10 @@ test('R11, R17: a running transaction is aborted before its idempotency key expi
   expect(stage.group.record(id)).toMatchObject({ outcome: 'aborted' })
 })
 
-/** Begins a run under an id that its group is about to forget, and lets it go on, before its `then`, once that has happened. */
+/**
+ * Begins a run under an id that its group is about to forget, and lets it go on, before its `then`, once that has
+ * happened.
+ */
 async function runUntilExpired(stage: Stage, then: 'call' | 'commit') {
   const id = stage.client.verdict.newId() as TransactionId
   await stage.until(() => stage.group.status().epoch === parseId(id).epoch + 29)

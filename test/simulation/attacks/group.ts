@@ -138,7 +138,10 @@ export class Group {
     return leader
   }
 
-  /** Loses all disks, and restores the group with one replica from a copy of the leader's disk, as `verdict group restore` does. */
+  /**
+   * Loses all disks, and restores the group with one replica from a copy of the leader's disk, as
+   * `verdict group restore` does.
+   */
   async loseAndRestore(epochMs: number, backup = this.leader.disk.snapshot()): Promise<void> {
     for (const lost of this.replicas) lost.powerCut()
     const replica = newReplicaId(this.replicas[0]?.name ?? '', this.#simulation.random.fork('restore')) as ReplicaId

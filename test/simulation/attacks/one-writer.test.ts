@@ -51,8 +51,9 @@ test('R10: if all branches have only read, none receives a commit request', asyn
   await stage.rest()
 })
 
-// A reply reports what its instance has seen, but a trigger or a notifying function writes unseen. So the request `finish` checks the store, and a branch
-// that has something to commit stays open. Otherwise the client would get `committed`, and these writes would be lost.
+// A reply reports what its instance has seen, but a trigger or a notifying function writes unseen. So the request
+// `finish` checks the store, and a branch that has something to commit stays open. Otherwise the client would get
+// `committed`, and these writes would be lost.
 test("R9: writes that a branch's replies did not report are committed with the rest", async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>
@@ -68,8 +69,9 @@ test("R9: writes that a branch's replies did not report are committed with the r
   expect(stage.alpha.database.effects().flatMap(({ notices }) => notices)).toEqual(['sold'])
 })
 
-// While the callback runs, the reader times out, and another transaction changes what was read. The writer must not commit on that. It gets its request only
-// once each reader has replied, and a branch that is gone does not reply that it has only read.
+// While the callback runs, the reader times out, and another transaction changes what was read. The writer must not
+// commit on that. It gets its request only once each reader has replied, and a branch that is gone does not reply that
+// it has only read.
 test('R7, R9: nothing is committed on what was read in a branch whose locks were free meanwhile', async () => {
   const stage = await Stage.set({ services: { alpha: { settings: { idleMs: 500 } }, beta: {} } })
   const { passed, open } = gate()
@@ -90,7 +92,8 @@ test('R7, R9: nothing is committed on what was read in a branch whose locks were
   expect(stage.balances()).toEqual({ alpha: 0, beta: 100 })
 })
 
-// Another instance of the reader would find no branch. That does not prove that the branch had only read, so only the instance that holds it gets the request.
+// Another instance of the reader would find no branch. That does not prove that the branch had only read, so only the
+// instance that holds it gets the request.
 test('R5, R9: no other instance replies for a reader whose instance is gone', async () => {
   const stage = await Stage.set({ services: { alpha: { instances: 2 }, beta: {} } })
   const { passed, open } = gate()
@@ -111,8 +114,9 @@ test('R5, R9: no other instance replies for a reader whose instance is gone', as
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-// The client dies after the commit, and another process runs the stored id again. It looks for a record first. If the writer had decided by itself, there
-// would be none, and the payment would be made twice. So the log decides under an idempotency key.
+// The client dies after the commit, and another process runs the stored id again. It looks for a record first. If the
+// writer had decided by itself, there would be none, and the payment would be made twice. So the log decides under an
+// idempotency key.
 test('R9, R17: under an idempotency key the log decides, and a second run does not pay again', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
@@ -128,8 +132,9 @@ test('R9, R17: under an idempotency key the log decides, and a second run does n
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
 })
 
-// The callback stores the id with its order, as programs of earlier releases may, and its process dies. Another process can only look the id up. If one
-// participant had decided, nothing would be recorded, as after a payment that was never requested, so the payment would be made again.
+// The callback stores the id with its order, as programs of earlier releases may, and its process dies. Another process
+// can only look the id up. If one participant had decided, nothing would be recorded, as after a payment that was never
+// requested, so the payment would be made again.
 test('R9: a transaction whose callback has read the id gets a record', async () => {
   const stage = await Stage.set()
   let noted: TransactionId | undefined
@@ -230,7 +235,8 @@ test('R9: a look does not report an aborted one-phase transaction as committed',
   expect(lookups.value).toMatchObject([{ outcome: 'aborted' }, { kind: 'none' }])
 })
 
-// The writer has committed, and its reply is lost. Only its row shows the commit, so silence means a doubt and never an abort.
+// The writer has committed, and its reply is lost. Only its row shows the commit, so silence means a doubt and never an
+// abort.
 test('R9: a writer that does not reply leaves the transaction in doubt, and its row determines the outcome', async () => {
   const stage = await Stage.set()
   const end = stage.wire.lose('loneDecided from beta')
@@ -247,8 +253,9 @@ test('R9: a writer that does not reply leaves the transaction in doubt, and its 
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
 })
 
-// A branch that has written nothing is committed in one phase, since something waits for its commit, and that runs. The reply is lost, and the instance
-// with it. Without a row another one would reply `aborted`, and the caller would run it again: the card would be charged twice.
+// A branch that has written nothing is committed in one phase, since something waits for its commit, and that runs. The
+// reply is lost, and the instance with it. Without a row another one would reply `aborted`, and the caller would run it
+// again: the card would be charged twice.
 test('R9: a commit that something has waited for leaves a row, though its branch had only read', async () => {
   const stage = await Stage.set()
   const end = stage.wire.lose('loneDecided from beta')
@@ -272,7 +279,8 @@ test('R9: a commit that something has waited for leaves a row, though its branch
   await stage.rest()
 })
 
-// Two branches have written, but one reports that only when it gets the request to end. The list has both, so both must vote. One has lost its branch.
+// Two branches have written, but one reports that only when it gets the request to end. The list has both, so both must
+// vote. One has lost its branch.
 test('R1, R9: all that have not ended vote: if one of two writers is gone, the other one does not commit', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {} } })
   const held = stage.wire.hold('commit from client')
@@ -294,7 +302,8 @@ test('R1, R9: all that have not ended vote: if one of two writers is gone, the o
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100, gamma: 100 })
 })
 
-// Once the commit was requested at the group, only the log can abort it, because the commit may have succeeded without a reply.
+// Once the commit was requested at the group, only the log can abort it, because the commit may have succeeded without
+// a reply.
 test('R3, R9: after a reader has ended, a commit of the log without a reply is in doubt, too', async () => {
   const stage = await Stage.set({ services: { alpha: {}, beta: {}, gamma: {} } })
   const end = stage.wire.lose('decided')
@@ -314,7 +323,8 @@ test('R3, R9: after a reader has ended, a commit of the log without a reply is i
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90, gamma: 100 })
 })
 
-// The branches of a one-shot take their locks at different times. If a reader ended before the others had theirs, a transfer could pass between them.
+// The branches of a one-shot take their locks at different times. If a reader ended before the others had theirs, a
+// transfer could pass between them.
 test('R7, R9: the branches of a one-shot are never ended before the others', async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>
@@ -348,8 +358,8 @@ test('R7, R9: a branch that has locked a key to change it does not end first', a
   await stage.rest()
 })
 
-// A participant of an earlier release knows neither `finish` nor a new field of `alone`: it would drop the field, and commit. So it is sent nothing new. It
-// does not report whether it has written, and counts as a writer.
+// A participant of an earlier release knows neither `finish` nor a new field of `alone`: it would drop the field, and
+// commit. So it is sent nothing new. It does not report whether it has written, and counts as a writer.
 test('R9: a participant of an earlier release receives no request that it does not know', async () => {
   const stage = await Stage.set({ services: { alpha: { endsReadOnly: false }, beta: {} } })
   const writing = stage.client.begin((verdict) => verdict.transaction(readThenWrite))
@@ -369,7 +379,8 @@ test('R9: a participant of an earlier release receives no request that it does n
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
 })
 
-// The request to end, or its reply, is lost or comes twice. No commit was requested, so the worst that can happen is an abort.
+// The request to end, or its reply, is lost or comes twice. No commit was requested, so the worst that can happen is an
+// abort.
 test.each(['finish', 'finished'] as const)('R9: a lost %s is repeated, and changes nothing', async (kind) => {
   const stage = await Stage.set()
   const end = stage.wire.lose(kind)
@@ -395,8 +406,8 @@ test('R9: a reader that never replies ends the transaction without effect, and f
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-// Each transaction empties its account only if the other account is full. If a reader's lock were free before its transaction had all its locks, both
-// would see a full account.
+// Each transaction empties its account only if the other account is full. If a reader's lock were free before its
+// transaction had all its locks, both would see a full account.
 test.each([1, 2, 3, 4])(
   'R7, R9: if two transactions each read what the other writes, at most one commits (%i)',
   async (seed) => {

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest'
 import type { ServiceContract } from './service.ts'
 import { Stage } from './stage.ts'
 
-/** Longer than a participant waits until it retries a silent service, and polls for calls that other instances have left. */
+/**
+ * Longer than a participant waits until it retries a silent service, and polls for calls that other instances have
+ * left.
+ */
 const longestPauseMs = 60_000
 
 /** Takes 10 from alpha for each of these, by an operation that defers the calls which give them. */

@@ -36,7 +36,10 @@ async function resultOf(stage: Stage, run: Run<unknown>, withinMs = 1_500): Prom
   return run.result === 'committed' ? run.result : String(run.error)
 }
 
-/** Runs each kind of transaction several times. Returns their different results, and the instances of beta that have executed anything meanwhile. */
+/**
+ * Runs each kind of transaction several times. Returns their different results, and the instances of beta that have
+ * executed anything meanwhile.
+ */
 async function load(stage: Stage, withinMs?: number): Promise<{ results: string[]; instances: string[] }> {
   const { client, beta } = stage
   const before = beta.executed.length

@@ -14,8 +14,9 @@ const paidOnce = { alpha: 90, beta: 110, gamma: 100, delta: 100 }
 const signature = ['--by', 'alice', '--because', 'the group was restored', '--yes']
 
 /**
- * Two clients use one idempotency key for different calls. The first run, from gamma to delta, is prepared at `holders` when these, its client and its
- * leader crash. The second run, from alpha to beta, commits. Then the group is lost, and is restored from a backup that has this commit.
+ * Two clients use one idempotency key for different calls. The first run, from gamma to delta, is prepared at `holders`
+ * when these, its client and its leader crash. The second run, from alpha to beta, commits. Then the group is lost, and
+ * is restored from a backup that has this commit.
  */
 async function restoreWithLosingRun(...holders: string[]): Promise<{ stage: Stage; id: TransactionId }> {
   const stage = await Stage.set({ retention, services: { alpha: {}, beta: {}, gamma: {}, delta: {} } })
@@ -101,7 +102,8 @@ test.each([['abort'], ['commit', '--partly'], ['commit', '--partly', '--against-
   },
 )
 
-// The restored group has no trace of the winning run any more, so it takes the operator's decision about the losing run for the outcome of the id.
+// The restored group has no trace of the winning run any more, so it takes the operator's decision about the losing run
+// for the outcome of the id.
 test.each([
   { command: ['abort'], result: 'aborted', balances: paidOnce },
   { command: ['commit', '--partly'], result: 'committed', balances: { ...paidOnce, gamma: 90, delta: 110 } },

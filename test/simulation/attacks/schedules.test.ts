@@ -22,7 +22,8 @@ function counted(stage: Stage, times: readonly string[]): Record<string, unknown
 
 const once = (times: readonly string[]): Record<string, unknown> => Object.fromEntries(times.map((time) => [time, 1]))
 
-// The process dies before it has moved the schedule, between the statement that does so and the one that keeps the call, or after both.
+// The process dies before it has moved the schedule, between the statement that does so and the one that keeps the
+// call, or after both.
 test.each([0, 2, 4, 6, 8, 10, 12])(
   'R33: four instances call once for each time, with one clock an hour ahead, and one process killed in between, after %i ms',
   async (afterMs) => {

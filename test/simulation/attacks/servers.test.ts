@@ -41,7 +41,8 @@ describe.each([
     const { cluster, group } = stage
     const before = cluster.moves.length
     await operate(stage)
-    await stage.pass(10_000) // a service waits up to 4 s for its turn, and 5 s more before it returns to a server that it has left in silence
+    // A service waits up to 4 s for its turn, and 5 s more before it returns to a server that it has left in silence.
+    await stage.pass(10_000)
     expect(cluster.moves.slice(before)).toEqual(expect.arrayContaining(services))
     expect(services.map((name) => cluster.serverOf(name))).toEqual(services.map(() => group.leader.name))
   }
@@ -92,7 +93,8 @@ describe.each([
       for await (const now of await verdict.setting<number>('price').watch()) if (now) seen.push(now.value)
     })
     let isWriting = true
-    // A watch skips a value that is replaced before its next poll, which may take seconds after a change of leader. So the writer waits for the watch.
+    // A watch skips a value that is replaced before its next poll, which may take seconds after a change of leader. So
+    // the writer waits for the watch.
     let longestLagMs = 0
     const writing = writer.begin(async (verdict) => {
       while (isWriting) {

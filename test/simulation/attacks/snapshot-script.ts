@@ -41,7 +41,9 @@ export async function untilAlphaPins(stage: Stage): Promise<void> {
   await stage.until(() => stage.wire.all('result from alpha').some(({ message }) => 'n' in message && message.n === 3))
 }
 
-/** Commits a transfer that alpha applies and beta does not learn of. Returns the function that lets beta learn of it. */
+/**
+ * Commits a transfer that alpha applies and beta does not learn of. Returns the function that lets beta learn of it.
+ */
 export async function commitHalf(stage: Stage): Promise<() => void> {
   const faults = [stage.wire.lose('outcome to beta'), stage.wire.lose('inquiry from beta')]
   await resultOf(stage, stage.client.transfer('alpha', 'beta'))
@@ -59,7 +61,10 @@ export async function resolveAtBeta(stage: Stage): Promise<void> {
   await stage.until(() => stage.group.record(id)?.settled === true)
 }
 
-/** The options of a service whose snapshots have other steps. If `change` returns undefined, its resource has no snapshots. */
+/**
+ * The options of a service whose snapshots have other steps. If `change` returns undefined, its resource has no
+ * snapshots.
+ */
 export function withSteps(change: (steps: BranchSnapshot) => BranchSnapshot | undefined): ServiceOptions {
   return {
     adapt(resource) {

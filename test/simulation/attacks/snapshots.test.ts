@@ -18,7 +18,8 @@ import {
 import { Stage } from './stage.ts'
 import { type Held, under } from './wire.ts'
 
-// The rules are those of docs/internals/snapshots.md. Each service begins with 100, and a transfer moves 10 from alpha to beta.
+// The rules are those of docs/internals/snapshots.md. Each service begins with 100, and a transfer moves 10 from alpha
+// to beta.
 
 const [before, after] = [
   [100, 100],

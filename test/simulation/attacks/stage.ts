@@ -37,8 +37,8 @@ export interface Cast extends GroupOptions {
 }
 
 /**
- * A group of three replicas, services and a client, in a simulation where nothing goes wrong unless a script causes it. The stage checks
- * that only one outcome is sent for each transaction, and that effects only follow a commit.
+ * A group of three replicas, services and a client, in a simulation where nothing goes wrong unless a script causes it.
+ * The stage checks that only one outcome is sent for each transaction, and that effects only follow a commit.
  */
 export class Stage {
   readonly simulation: Simulation
@@ -48,7 +48,10 @@ export class Stage {
   readonly #cluster: Cluster | undefined
   readonly #services = new Map<string, Service>()
   readonly #sentOutcomes = new Map<TransactionId, Outcome>()
-  /** The first failure that a check found inside a role's callback. If it were thrown there, the role would catch it and continue. */
+  /**
+   * The first failure that a check found inside a role's callback. If it were thrown there, the role would catch it and
+   * continue.
+   */
   #failure: unknown
   readonly #lone = new Set<TransactionId>()
 
@@ -132,7 +135,10 @@ export class Stage {
     return this.group.leader
   }
 
-  /** Starts whatever is dead, ends all partitions, and waits until nothing is open, prepared, locked or unsettled any more. */
+  /**
+   * Starts whatever is dead, ends all partitions, and waits until nothing is open, prepared, locked or unsettled any
+   * more.
+   */
   async rest(): Promise<void> {
     this.group.heal()
     this.#cluster?.links.healAll()

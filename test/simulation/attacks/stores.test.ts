@@ -14,7 +14,10 @@ const checkedMs = 5_500
 /** What the address of an instance of beta reaches. */
 type Reached = StoreIdentity | 'no tables' | 'nothing'
 
-/** Starts beta on the store blue. A script changes what its instances start on, and what the address of each one reaches. */
+/**
+ * Starts beta on the store blue. A script changes what its instances start on, and what the address of each one
+ * reaches.
+ */
 async function setUp(options: ServiceOptions = {}) {
   const stores = { startsOn: blue, reached: [] as Reached[] }
   const adapt: ServiceOptions['adapt'] = (resource) => {

@@ -12,7 +12,10 @@ const sickWorkers = 4
 /** Between two transactions of a worker: each event of a simulation takes real time. */
 const pauseMs = 40
 
-/** Transactions of two services, one after another and none in another's way; how many were committed, and how long each took. */
+/**
+ * Transactions of two services, one after another and none in another's way; how many were committed, and how long each
+ * took.
+ */
 class Traffic {
   readonly timesMs: number[] = []
   readonly runs: Run<unknown>[] = []

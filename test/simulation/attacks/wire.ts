@@ -20,7 +20,10 @@ export const under: Subjects = subjects(namespace())
 
 type Kind = Message['type']
 
-/** Selects messages by kind, sender and recipient: `vote`, `vote from beta`, `outcome to beta`, `prepare from n1 to beta`. */
+/**
+ * Selects messages by kind, sender and recipient: `vote`, `vote from beta`, `outcome to beta`,
+ * `prepare from n1 to beta`.
+ */
 export type Phrase = Kind | `${Kind} ${'from' | 'to'} ${string}`
 
 /** A message as it left. */
@@ -44,8 +47,8 @@ export interface Held {
 type Matches = (sent: Sent) => boolean
 
 /**
- * The wire between all processes, in the hand of a script: it holds, loses, doubles and forges single messages. Raft's own messages
- * are left alone: scripts crash and partition replicas instead.
+ * The wire between all processes, in the hand of a script: it holds, loses, doubles and forges single messages. Raft's
+ * own messages are left alone: scripts crash and partition replicas instead.
  */
 export class Wire {
   /** Everything that left, in its order. */

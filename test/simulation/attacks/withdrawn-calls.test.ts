@@ -12,9 +12,13 @@ import { expect, test } from 'vitest'
 import type { ServiceContract, ServiceOptions } from './service.ts'
 import { Stage } from './stage.ts'
 
-// alpha lends 10 to beta with a deferred call, whose compensation returns the 10. The two services must always end with 200 together.
+// alpha lends 10 to beta with a deferred call, whose compensation returns the 10. The two services must always end with
+// 200 together.
 
-/** Longer than a participant waits until it retries a silent service, and polls for calls that other instances have left. */
+/**
+ * Longer than a participant waits until it retries a silent service, and polls for calls that other instances have
+ * left.
+ */
 const longestPauseMs = 60_000
 
 const [lent, returned] = [
@@ -33,7 +37,10 @@ async function lend(stage: Stage): Promise<void> {
   expect(run.result).toBe('committed')
 }
 
-/** Sends an operator's request for the call that alpha stores for beta. Returns undefined if there is no such call, or no reply. */
+/**
+ * Sends an operator's request for the call that alpha stores for beta. Returns undefined if there is no such call, or
+ * no reply.
+ */
 async function decide(stage: Stage, end: Omit<CallEnd, 'by' | 'because'>): Promise<CallEnded | undefined> {
   const key = stage.alpha.database.deferredCalls().find(({ called }) => called === 'beta')?.key
   if (key === undefined) return undefined

@@ -1,8 +1,9 @@
 import type { SeededRandom } from '@verdict/runtime/simulated'
 
 /**
- * The ways in which a transaction reaches its services. `fan-out` calls the first service, and then the others in parallel. With `own-branch` and `local`, the
- * first service begins the transaction, and calls the others while it works in its own database.
+ * The ways in which a transaction reaches its services. `fan-out` calls the first service, and then the others in
+ * parallel. With `own-branch` and `local`, the first service begins the transaction, and calls the others while it
+ * works in its own database.
  */
 export const styles = [
   'in-turn',
@@ -34,7 +35,10 @@ export interface BurstPlan {
   readonly capacity: number
   /** How long each operation takes. */
   readonly workMs: number
-  /** The longest delay of a call or a prepare. With a delay, the parallel calls of several transactions reach each service in another order. */
+  /**
+   * The longest delay of a call or a prepare. With a delay, the parallel calls of several transactions reach each
+   * service in another order.
+   */
   readonly jitterMs: number
   /** Whether the transactions of one sender overtake each other, as if each had a process of its own. */
   readonly reorders: boolean
@@ -45,7 +49,8 @@ export interface BurstPlan {
 const tightRing = { size: 3, instances: 1, spare: 0, isRing: true, hasOneOwner: false, spreadMs: 0, jitterMs: 30 }
 
 /**
- * Draws several transactions for each slot. The capacity is the smallest that the manual allows for the number of services, or a little more.
+ * Draws several transactions for each slot. The capacity is the smallest that the manual allows for the number of
+ * services, or a little more.
  * @param style gives a tight ring in which all transactions have this style
  */
 export function drawBurst(random: SeededRandom, style?: Style): BurstPlan {

@@ -15,7 +15,10 @@ export interface PlannedCall extends Caller {
   /** The name that the operation must get as `caller`. */
   readonly from: string
   readonly writes: boolean
-  /** Whether it locks its rows before its calls. Then a second copy waits for the first one. Otherwise both copies delegate. */
+  /**
+   * Whether it locks its rows before its calls. Then a second copy waits for the first one. Otherwise both copies
+   * delegate.
+   */
   readonly locksFirst: boolean
   readonly usesSharedRow: boolean
   readonly pauseMs: number
@@ -33,7 +36,10 @@ export interface PlannedCall extends Caller {
 /** One transaction. */
 export interface CallTree extends Caller {
   readonly owner: string
-  /** What the owner does in its own database before its calls: in `tx.local`, or else in its own branch, as through a joined pool. */
+  /**
+   * What the owner does in its own database before its calls: in `tx.local`, or else in its own branch, as through a
+   * joined pool.
+   */
   readonly own: PlannedCall | undefined
 }
 
@@ -106,7 +112,10 @@ interface Position {
   readonly later: readonly string[]
 }
 
-/** Draws a tree. Calls follow an order of the services, in which an owner that is a service comes last, so that the others call it back. */
+/**
+ * Draws a tree. Calls follow an order of the services, in which an owner that is a service comes last, so that the
+ * others call it back.
+ */
 export function drawTree(
   random: SeededRandom,
   mix: TreeMix,
@@ -159,7 +168,10 @@ export function drawTree(
   return { ...drawCaller(owner, { key, depth: 0, later: order }), owner, own }
 }
 
-/** Draws what another copy of a call does. It may have read other data than the first one, and so lock in another order or make no calls. */
+/**
+ * Draws what another copy of a call does. It may have read other data than the first one, and so lock in another order
+ * or make no calls.
+ */
 export function drawCopy(random: SeededRandom, call: PlannedCall): PlannedCall {
   return random.pick([call, call, call, { ...call, locksFirst: !call.locksFirst }, { ...call, calls: [] }])
 }

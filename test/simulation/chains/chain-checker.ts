@@ -50,10 +50,16 @@ export interface TreeRecord {
   hasCaught: boolean
 }
 
-/** How long the locks of an aborted tree may stay if no fault is in the way: an operation may have to end its pause first. */
+/**
+ * How long the locks of an aborted tree may stay if no fault is in the way: an operation may have to end its pause
+ * first.
+ */
 export const releasedWithinMs = maxPauseMs + 200
 
-/** Records every run of an operation, and compares the runs with the results of the owners and the rows of the databases. */
+/**
+ * Records every run of an operation, and compares the runs with the results of the owners and the rows of the
+ * databases.
+ */
 export class ChainChecker {
   readonly trees = new Map<CallTree, TreeRecord>()
   /** Set this before the first tree begins. */
@@ -67,14 +73,23 @@ export class ChainChecker {
   readonly #makers = new Map<string, number>()
   /** The runs whose `afterCommit` callback has not been called. */
   readonly #awaitingCommit = new Set<Run>()
-  /** The transactions of those runs whose instance has seen that their branch is prepared. An instance that loses the database's reply may never see that. */
+  /**
+   * The transactions of those runs whose instance has seen that their branch is prepared. An instance that loses the
+   * database's reply may never see that.
+   */
   readonly #prepared = new Map<Run, TransactionId>()
-  /** The prepared runs whose instance has acknowledged the commit. An instance that inquires after the record has been deleted never learns the outcome. */
+  /**
+   * The prepared runs whose instance has acknowledged the commit. An instance that inquires after the record has been
+   * deleted never learns the outcome.
+   */
   readonly #acknowledged = new Set<Run>()
   /** The first failure that was found inside an operation, where an error would only become a refusal. */
   #failure: InvariantError | undefined
 
-  /** @param promptWithinMs given if no fault of the history may abort a tree. Then a tree must also abort within this time, unless it waits for locks. */
+  /**
+   * @param promptWithinMs given if no fault of the history may abort a tree. Then a tree must also abort within this
+   *   time, unless it waits for locks.
+   */
   constructor(simulation: Simulation, promptWithinMs: number | undefined, losesDelegations: boolean) {
     this.#losesDelegations = losesDelegations
     this.#simulation = simulation
@@ -103,7 +118,10 @@ export class ChainChecker {
     return this.#makers.has(key)
   }
 
-  /** An operation begins. All copies of a call must come from the same copy of its caller, also in a tree that aborts (rule C2). */
+  /**
+   * An operation begins. All copies of a call must come from the same copy of its caller, also in a tree that aborts
+   * (rule C2).
+   */
   begin(call: PlannedCall, madeBy: number, world: SimulatedWorld): Run {
     const { key } = call
     if (call.isHttp && this.hasRun(key)) this.#fail(`the HTTP request ${key} runs a second time (rule H11)`)
@@ -129,7 +147,10 @@ export class ChainChecker {
     else this.#fail(`run ${caller.number} called ${key}, and got the value of ${run?.key} for run ${run?.madeBy}`)
   }
 
-  /** Returns the `afterCommit` callback of a run that has written. It may be called only once, and only if that write has committed. */
+  /**
+   * Returns the `afterCommit` callback of a run that has written. It may be called only once, and only if that write
+   * has committed.
+   */
   newAfterCommit(run: Run): () => void {
     this.#awaitingCommit.add(run)
     return () => {
@@ -167,7 +188,8 @@ export class ChainChecker {
     }
     if (callsOf(tree).some(({ usesSharedRow }) => usesSharedRow)) return
     if (result.afterMs > this.#promptWithinMs) this.#fail(`${tree.key} needed ${result.afterMs} ms to be ${how}`)
-    // If the first delegation of a branch is lost, the owner does not know the branch, which then ends with the budget (rule R7).
+    // If the first delegation of a branch is lost, the owner does not know the branch, which then ends with the budget
+    // (rule R7).
     if (this.#losesDelegations) return
     this.#simulation.plan(releasedWithinMs, () => {
       for (const { name, database } of this.banks)
@@ -176,7 +198,10 @@ export class ChainChecker {
     })
   }
 
-  /** The operations that are still running in a process that is alive, and the `afterCommit` callbacks that such a process has yet to call. */
+  /**
+   * The operations that are still running in a process that is alive, and the `afterCommit` callbacks that such a
+   * process has yet to call.
+   */
   leftovers(): string[] {
     const running = this.#runs.filter((run) => !run.hasEnded && this.#isAlive(run))
     const committed = [...this.#acknowledged].filter(
@@ -197,7 +222,9 @@ export class ChainChecker {
     return this.banks.some(({ database }) => database.value(runRow(number)) !== undefined)
   }
 
-  /** The databases must have the effects of exactly those runs whose values have reached the owner of a committed tree. */
+  /**
+   * The databases must have the effects of exactly those runs whose values have reached the owner of a committed tree.
+   */
   atRest(): void {
     const deferred = this.#deferredEffects()
     for (const { tree, callback, result } of this.trees.values()) {
@@ -224,7 +251,10 @@ export class ChainChecker {
     }
   }
 
-  /** All calls of a tree to one service run in one branch, one after another, so each sees the writes of those before it (rule C4). */
+  /**
+   * All calls of a tree to one service run in one branch, one after another, so each sees the writes of those before it
+   * (rule C4).
+   */
   #checkTallies(tree: CallTree, accepted: readonly Run[]): void {
     for (const { name, database } of this.banks) {
       const seen = accepted.flatMap(({ key, tally }) => (this.planOf(key).to === name ? (tally ?? []) : []))
@@ -282,7 +312,10 @@ export class ChainChecker {
   }
 }
 
-/** The runs that make up a committed tree. Every call of it must have returned a value, even if its caller ignores errors (rules C4, C6). */
+/**
+ * The runs that make up a committed tree. Every call of it must have returned a value, even if its caller ignores
+ * errors (rules C4, C6).
+ */
 function acceptedRuns(caller: Run): Run[] {
   return caller.calls.flatMap((call) => {
     const run = caller.received.get(call.key)

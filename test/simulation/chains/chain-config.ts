@@ -14,7 +14,10 @@ export interface ChainConfig {
   readonly workload: ChainWorkloadOptions
   readonly roles: RoleSettings
   readonly rates: Rates
-  /** Whether the faults are so mild that every valid tree must commit: there are none, or messages are doubled and a few delegations or results are lost. */
+  /**
+   * Whether the faults are so mild that every valid tree must commit: there are none, or messages are doubled and a few
+   * delegations or results are lost.
+   */
   readonly isMild: boolean
   /** How many delegations and results `delegationLost` may lose. */
   readonly maxLosses: number
@@ -24,7 +27,10 @@ export interface ChainConfig {
 
 const mildShare = 0.3
 
-/** Share of the other histories in which processes and databases fail. In the rest only messages do, so that more trees commit in spite of faults. */
+/**
+ * Share of the other histories in which processes and databases fail. In the rest only messages do, so that more trees
+ * commit in spite of faults.
+ */
 const stormyShare = 0.55
 
 /** Each loss delays a tree until the next repetition of a call. The budget of a mild history has room for these. */
@@ -32,8 +38,8 @@ const maxMildLosses = 3
 const mildBudgetMs = 30_000
 
 /**
- * Draws a history in which most calls are HTTP requests. Its instances fail more often, and forget ended branches sooner. A mild history also has rolling
- * restarts, which must not abort a tree.
+ * Draws a history in which most calls are HTTP requests. Its instances fail more often, and forget ended branches
+ * sooner. A mild history also has rolling restarts, which must not abort a tree.
  */
 export function drawHttpConfig(random: SeededRandom, given: Overrides = []): ChainConfig {
   const config = drawChainConfig(random, given)

@@ -23,7 +23,8 @@ export function runHttpHistory(seed: number, options: HistoryOptions = {}): Prom
 }
 
 /**
- * Runs random call trees through one history that the seed decides. Checks the invariants of all histories, and those of `ChainChecker`.
+ * Runs random call trees through one history that the seed decides. Checks the invariants of all histories, and those
+ * of `ChainChecker`.
  * @throws SimulationError or Error, with the seed
  */
 export async function runChainHistory(

@@ -42,7 +42,10 @@ export const deadlockStates = [
   'committed after a deadlock',
 ] as const
 
-/** Compares what the deadlock detector does with the true wait-for graph of the databases, and counts the states that were reached. */
+/**
+ * Compares what the deadlock detector does with the true wait-for graph of the databases, and counts the states that
+ * were reached.
+ */
 export class DeadlockChecker {
   readonly reached = new Map<string, number>()
   readonly #system: System

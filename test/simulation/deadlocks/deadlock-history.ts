@@ -21,8 +21,8 @@ const faultPeriodMs = 2_500
 const lateMs = [5, 600] as const
 
 /**
- * Runs transactions that deadlock, or nearly do, through one history that the seed decides. Checks the invariants of `DeadlockChecker`. Those of all
- * histories know only one group, so they are checked unless there is a second one.
+ * Runs transactions that deadlock, or nearly do, through one history that the seed decides. Checks the invariants of
+ * `DeadlockChecker`. Those of all histories know only one group, so they are checked unless there is a second one.
  * @throws SimulationError or Error, with the seed
  */
 export async function runDeadlockHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
@@ -85,7 +85,10 @@ export async function runDeadlockHistory(seed: number, options: HistoryOptions =
   }
 }
 
-/** Injects faults at the reports, queries and victims of the detector until the system is calm, and counts them with those of the nemesis. */
+/**
+ * Injects faults at the reports, queries and victims of the detector until the system is calm, and counts them with
+ * those of the nemesis.
+ */
 function injectDetectorFaults(system: System, nemesis: Nemesis, rates: DetectorFaultRates): void {
   const { simulation } = system
   const random = simulation.random.fork('detector faults')

@@ -29,10 +29,16 @@ export interface Run {
 
 const budgetMs = 30_000
 
-/** How long a step waits for the step that it follows, which a fault may have prevented. It is above the lock timeout of a first attempt. */
+/**
+ * How long a step waits for the step that it follows, which a fault may have prevented. It is above the lock timeout of
+ * a first attempt.
+ */
 const maxFollowMs = 2_000
 
-/** Services whose only operation locks a row, and one client for each group that runs all plans of that group at the same time. */
+/**
+ * Services whose only operation locks a row, and one client for each group that runs all plans of that group at the
+ * same time.
+ */
 export class DeadlockWorkload implements CustomWorkload {
   readonly reportsLockWaits = true
   readonly runs = new Map<Plan, Run>()

@@ -40,7 +40,10 @@ type Scenario = (random: SeededRandom, row: (...avoided: Row[]) => Row) => reado
 /** The transactions of a ring begin within this time, and take their second lock after it. */
 const spreadMs = 60
 
-/** Each transaction holds a row, and then waits for the row of the next one. Sometimes the last edge appears only after the others have become old. */
+/**
+ * Each transaction holds a row, and then waits for the row of the next one. Sometimes the last edge appears only after
+ * the others have become old.
+ */
 const ring: Scenario = (random, row) => {
   const first = row()
   const rows = [first]
@@ -75,7 +78,10 @@ const timedOut: Scenario = (random, row) => {
   ]
 }
 
-/** A holder ends, and its session goes to a transaction that then waits for the former waiter. An old report names that session. */
+/**
+ * A holder ends, and its session goes to a transaction that then waits for the former waiter. An old report names that
+ * session.
+ */
 const released: Scenario = (random, row) => {
   const a = row()
   const b = row(a)
@@ -87,7 +93,10 @@ const released: Scenario = (random, row) => {
   ]
 }
 
-/** Transactions read and write one row of each of three services in random orders, so that cycles overlap and form again. */
+/**
+ * Transactions read and write one row of each of three services in random orders, so that cycles overlap and form
+ * again.
+ */
 const crowd: Scenario = (random, row) => {
   const a = row()
   const b = row(a)

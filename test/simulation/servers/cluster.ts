@@ -35,7 +35,10 @@ interface Replicas {
   onEvent(listener: (replica: string, event: CoordinatorEvent) => void): void
 }
 
-/** The NATS servers of `verdict server`. Replicas publish with the real `LeaderBeacon`, and all other processes use the real `FollowingBus`. */
+/**
+ * The NATS servers of `verdict server`. Replicas publish with the real `LeaderBeacon`, and all other processes use the
+ * real `FollowingBus`.
+ */
 export class Cluster {
   readonly links: Links
   readonly outages: Outages = new Outages()

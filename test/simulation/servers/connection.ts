@@ -23,7 +23,10 @@ export interface Holder {
   open(server: Server, onChange: (change: ConnectionChange) => void): Session
 }
 
-/** A connection as the NATS client has it: it stays at a server that answers its pings, and otherwise reconnects to any server. */
+/**
+ * A connection as the NATS client has it: it stays at a server that answers its pings, and otherwise reconnects to any
+ * server.
+ */
 export class Connection implements ServerConnection, Bus {
   server: string
   readonly #around: Surroundings

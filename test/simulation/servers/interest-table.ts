@@ -1,7 +1,10 @@
 import type { Interest } from '../../../packages/runtime/src/simulated/network.ts'
 import { matches } from '../../../packages/runtime/src/subject-syntax.ts'
 
-/** The subscriptions of one server at one moment. A table never changes, so another server can keep it as its stale view. */
+/**
+ * The subscriptions of one server at one moment. A table never changes, so another server can keep it as its stale
+ * view.
+ */
 export class InterestTable {
   readonly #byFilter: readonly (readonly Interest[])[]
 

@@ -1,6 +1,9 @@
 import type { Simulation } from '@verdict/runtime/simulated'
 
-/** After a one-way cut TCP gets no acknowledgements, so the other direction stalls too, at its first retransmission timeout. */
+/**
+ * After a one-way cut TCP gets no acknowledgements, so the other direction stalls too, at its first retransmission
+ * timeout.
+ */
 const stallMs = 400
 
 /** The links between hosts. Each process has its own host, which a replica shares with its NATS server. */

@@ -29,7 +29,10 @@ async function restart(stage: Stage, replica: SimulatedProcess): Promise<void> {
   )
 }
 
-/** Restarts the server of the present leader, as many times as there are servers. That is the worst order for a rolling restart. */
+/**
+ * Restarts the server of the present leader, as many times as there are servers. That is the worst order for a rolling
+ * restart.
+ */
 export async function restartInTurn(stage: Stage): Promise<void> {
   for (let count = 0; count < stage.group.replicas.length; count += 1) await restart(stage, stage.group.leader)
 }

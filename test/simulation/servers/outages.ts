@@ -4,7 +4,9 @@ interface Outage {
   untilMs: number
 }
 
-/** Records when each process was without NATS, as the servers see it. A connection that is merely silent is no outage. */
+/**
+ * Records when each process was without NATS, as the servers see it. A connection that is merely silent is no outage.
+ */
 export class Outages {
   readonly #all = new Map<string, Outage[]>()
   readonly #current = new Map<string, Outage>()

@@ -82,7 +82,10 @@ export class Server {
     }
   }
 
-  /** Routes a message of one of its own clients. The message crosses at most one route, and each queue group gets it once. */
+  /**
+   * Routes a message of one of its own clients. The message crosses at most one route, and each queue group gets it
+   * once.
+   */
   route(subject: string): Receivers {
     const tokens = subject.split('.')
     const views = [
@@ -100,7 +103,10 @@ export class Server {
     })
   }
 
-  /** Returns the subscriptions of its own clients that a message reaches: all that are in no queue group, or one member of `queue`. */
+  /**
+   * Returns the subscriptions of its own clients that a message reaches: all that are in no queue group, or one member
+   * of `queue`.
+   */
   #deliver(tokens: readonly string[], queue: string | undefined): Interest[] {
     const { random, links } = this.#around
     const members = this.#interest()
@@ -110,7 +116,10 @@ export class Server {
     return chosen.filter(({ endpoint }) => links.passes(this.host, endpoint.name))
   }
 
-  /** Updates the view of another server, which also precedes each message because a route keeps its order. Returns whether the route carries anything. */
+  /**
+   * Updates the view of another server, which also precedes each message because a route keeps its order. Returns
+   * whether the route carries anything.
+   */
   #sendInterest(peer: Server): boolean {
     const route = peer.#routes.get(this)
     if (route === undefined || !this.isRunning || !peer.isRunning) return false

@@ -5,7 +5,10 @@ import { type Server, type Surroundings, staleMs } from './server.ts'
 /** How long a client keeps a connection whose server does not answer its pings. */
 const clientPatienceMs = 6_000
 
-/** One TCP connection between a process and a server. A cut loses its messages, but only delays its subscriptions and flushes. */
+/**
+ * One TCP connection between a process and a server. A cut loses its messages, but only delays its subscriptions and
+ * flushes.
+ */
 export class Session {
   readonly server: Server
   readonly endpoint: Endpoint

@@ -6,7 +6,9 @@ import type { Simulation } from '@verdict/runtime/simulated'
 
 export const secondGroupName = 'other'
 
-/** Starts another coordinator group, whose only replica never fails. Its commits pass the barriers of the main group. */
+/**
+ * Starts another coordinator group, whose only replica never fails. Its commits pass the barriers of the main group.
+ */
 export function startSecondGroup(simulation: Simulation): GroupId {
   const replica = 'o1' as ReplicaId
   const manifest = makeManifest(secondGroupName, [replica], simulation.random.fork('second group'))

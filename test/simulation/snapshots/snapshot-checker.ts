@@ -6,7 +6,10 @@ import { InvariantError } from '../invariant-error.ts'
 /** `plain` is a local transaction outside Verdict. */
 export type WriteKind = 'logged' | 'one-phase' | 'plain'
 
-/** One write. At each of its banks it adds its own bit to the row of its writer, so the rows show exactly which writes a snapshot contains. */
+/**
+ * One write. At each of its banks it adds its own bit to the row of its writer, so the rows show exactly which writes a
+ * snapshot contains.
+ */
 export interface Write {
   readonly row: string
   readonly bit: number
@@ -132,7 +135,10 @@ export class SnapshotChecker {
     this.#checkOrder(reader, parts)
   }
 
-  /** What is seen became visible before everything that is not, so the snapshot shows one instant. Only two plain writes may be out of order. */
+  /**
+   * What is seen became visible before everything that is not, so the snapshot shows one instant. Only two plain writes
+   * may be out of order.
+   */
   #checkOrder(reader: string, parts: readonly Part[]): void {
     const missed = parts.filter(({ isSeen }) => !isSeen)
     for (const seen of parts.filter(({ isSeen }) => isSeen)) {

@@ -32,11 +32,17 @@ export interface SnapshotConfig {
   readonly roles: RoleSettings
   readonly rates: Rates
   readonly level: FaultLevel
-  /** Whether messages to and from a database take time. They are more than half of all events then, so most histories save them. */
+  /**
+   * Whether messages to and from a database take time. They are more than half of all events then, so most histories
+   * save them.
+   */
   readonly hasDatabaseLatency: boolean
 }
 
-/** The time limit of a write, and of a snapshot that begins while there are faults. It has room for the pause after a barrier that timed out. */
+/**
+ * The time limit of a write, and of a snapshot that begins while there are faults. It has room for the pause after a
+ * barrier that timed out.
+ */
 export const budgetMs = 1_800
 
 /**

@@ -16,7 +16,10 @@ const cueShare = 0.04
 /** So slow a clock notices neither that the majority is silent nor that a barrier is too old. */
 const slowClock = 0.01
 
-/** Injects faults at the steps of snapshots until the system is calm, and cues the writers where a write could break a snapshot. */
+/**
+ * Injects faults at the steps of snapshots until the system is calm, and cues the writers where a write could break a
+ * snapshot.
+ */
 export class SnapshotFaults {
   readonly #system: System
   readonly #nemesis: Nemesis
@@ -45,7 +48,10 @@ export class SnapshotFaults {
     })
   }
 
-  /** May separate the leader and the readers from the other replicas and the writers. The leader then still raises barriers while its successor commits. */
+  /**
+   * May separate the leader and the readers from the other replicas and the writers. The leader then still raises
+   * barriers while its successor commits.
+   */
   mayDepose(leader: SimulatedProcess): boolean {
     const { simulation, replicas, clients } = this.#system
     if (!this.#happens('leaderDeposed')) return false
@@ -97,7 +103,9 @@ export class SnapshotFaults {
     return { delayMs: this.#random.between(15, 40) + (isLong ? maxBarrierMs : 0) }
   }
 
-  /** Leaves a commit applied at only some banks. An operator's `resolve` makes the leader stop waiting for the others. */
+  /**
+   * Leaves a commit applied at only some banks. An operator's `resolve` makes the leader stop waiting for the others.
+   */
   #atOutcome(id: TransactionId): Fate {
     if (this.#isWithheld(id)) return 'lose'
     if (!this.#happens('outcomeLate')) return 'pass'

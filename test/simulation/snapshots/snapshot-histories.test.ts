@@ -5,7 +5,10 @@ import { runSnapshotHistory } from './snapshot-history.ts'
 
 const seeds = 40
 
-/** In these histories a callback is aborted, one attempt gets two barriers, and the operator dies between two of its requests. */
+/**
+ * In these histories a callback is aborted, one attempt gets two barriers, and the operator dies between two of its
+ * requests.
+ */
 const rareSeeds = [49, 199, 511_939_922]
 
 describe('snapshots beside writers, under late messages and failing processes', () => {

@@ -40,7 +40,10 @@ const series: readonly (readonly WriteKind[])[] = [
   ['one-phase', 'plain'],
 ]
 
-/** Readers that take snapshots, and writers that work only on cue, so that few writes suffice to race with each step of a snapshot. */
+/**
+ * Readers that take snapshots, and writers that work only on cue, so that few writes suffice to race with each step of
+ * a snapshot.
+ */
 export class SnapshotWorkload implements CustomWorkload {
   readonly #simulation: Simulation
   readonly #checker: SnapshotChecker

@@ -1,7 +1,9 @@
-// Replaces the outdated pods of the StatefulSet without taking the group's majority away. The rolling update of Kubernetes cannot do that: with the
-// policy `Parallel`, it deletes the last pod even while another pod is down, and it ignores the disruption budget.
+// Replaces the outdated pods of the StatefulSet without taking the group's majority away. The rolling update of
+// Kubernetes cannot do that: with the policy `Parallel`, it deletes the last pod even while another pod is down, and it
+// ignores the disruption budget.
 //
-// The chart passes this file to `node --eval`, so it works with the image of any release. The argument is `update` or `prepare`.
+// The chart passes this file to `node --eval`, so it works with the image of any release. The argument is `update` or
+// `prepare`.
 
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -37,11 +39,13 @@ export function nextStep(pods, size, revision) {
   )
   const readyCount = pods.filter(isReady).length
 
-  // Unready pods come first, because the update may repair them. One that runs may still vote, so the others must be a majority without it.
+  // Unready pods come first, because the update may repair them. One that runs may still vote, so the others must be a
+  // majority without it.
   const broken = outdated.findLast(
     (pod) => !isReady(pod) && !hasJustExited(pod) && (readyCount > size / 2 || !isRunning(pod)),
   )
-  // A container that has just exited may restart well. And while a new pod fails, the update may be bad, so an old pod keeps its chance to come back.
+  // A container that has just exited may restart well. And while a new pod fails, the update may be bad, so an old pod
+  // keeps its chance to come back.
   const isSuspect = pods.some((pod) => !outdated.includes(pod) && !pod.metadata.deletionTimestamp && isFailing(pod))
   if (broken && !isSuspect)
     return { action: 'delete', pod: broken, message: `Replacing ${nameOf(broken)}, which is not ready.` }
@@ -127,7 +131,10 @@ async function takeStep() {
   }
 }
 
-/** Runs until the pod is stopped. The readiness probe looks for the file `done`, so that `helm upgrade --wait` waits for the whole update. */
+/**
+ * Runs until the pod is stopped. The readiness probe looks for the file `done`, so that `helm upgrade --wait` waits for
+ * the whole update.
+ */
 async function update() {
   const doneFile = join(setting('STATE_FOLDER'), 'done')
   let lastMessage

@@ -7,15 +7,17 @@ export const exitCodes = {
   /** An option, a name, an id or the path of a manifest is invalid. */
   usage: 2,
   /**
-   * Not found: the transaction has no record or nothing to abort or resolve, it is too early to decide it after a restore, no store is recorded for the participant, the group has no such replica,
-   * the lock is free, or the setting has no value.
+   * Not found: the transaction has no record or nothing to abort or resolve, it is too early to decide it after a
+   * restore, no store is recorded for the participant, the group has no such replica, the lock is free, or the setting
+   * has no value.
    */
   notFound: 3,
   /** NATS or the group's leader could not be reached in time, or NATS permissions deny the request. */
   unavailable: 4,
   /**
-   * Refused: `--yes` is missing, the transaction to abort is already committed, a replica does not support the new format, the backup would be older
-   * than `--max-age` or would omit a participant, the group rejects a membership change, or the setting was changed concurrently.
+   * Refused: `--yes` is missing, the transaction to abort is already committed, a replica does not support the new
+   * format, the backup would be older than `--max-age` or would omit a participant, the group rejects a membership
+   * change, or the setting was changed concurrently.
    */
   unsafe: 5,
   /** An operator command timed out and may have taken effect. It is safe to repeat the command. */

@@ -22,7 +22,10 @@ import { isTokenRefusal } from '@verdict/runtime/internal'
 import { CommandError } from '../process/exit-codes.ts'
 import type { SideConnections } from './side-connections.ts'
 
-/** A request is sent again at a constant interval. Messages may be lost, and a new leader gets none from before its election. */
+/**
+ * A request is sent again at a constant interval. Messages may be lost, and a new leader gets none from before its
+ * election.
+ */
 const timing: ResendTiming = { resendMs: 300, maxResendMs: 300, unreachableMs: 300, unreachableTimeoutMs: Infinity }
 
 /** Few commands run at the same time, so their pauses need no random part. */
@@ -48,7 +51,10 @@ export interface GroupRequest<T extends Answer['type']> {
   readonly from: (replica: AnsweringReplica) => boolean
   /** Whether this reply ends the request, if not every one does. */
   readonly isEnough?: (reply: GroupReply<T>) => boolean
-  /** Whether the request is repeated through each server's own address, so that it also reaches a replica behind a broken link. */
+  /**
+   * Whether the request is repeated through each server's own address, so that it also reaches a replica behind a
+   * broken link.
+   */
   readonly usesEveryServer?: true
   /** That of the client by default. */
   readonly timeoutMs?: number | undefined
@@ -59,8 +65,8 @@ interface PendingRequest {
 }
 
 /**
- * Sends the requests of a command, and repeats them until there is a reply. All of them are idempotent. It has its own inbox, because that of
- * `@verdict/client` rejects the replies to operator commands, and prints warnings.
+ * Sends the requests of a command, and repeats them until there is a reply. All of them are idempotent. It has its own
+ * inbox, because that of `@verdict/client` rejects the replies to operator commands, and prints warnings.
  */
 export class GroupClient {
   readonly subjects: Subjects
@@ -98,7 +104,8 @@ export class GroupClient {
   }
 
   /**
-   * Sends an operator command to the leader. Undefined if there was no reply in time; the leader may have run it all the same.
+   * Sends an operator command to the leader. Undefined if there was no reply in time; the leader may have run it all
+   * the same.
    * @throws as `request`
    */
   sendOrder<T extends Answer['type']>(group: GroupId, message: Request, answer: T): Promise<GroupReply<T> | undefined> {
@@ -108,7 +115,8 @@ export class GroupClient {
 
   /**
    * Sends a request until there is a reply. Undefined if there was none in time.
-   * @throws CommandError if a NATS permission is missing, the group cannot read the request, or the reply cannot be read
+   * @throws CommandError if a NATS permission is missing, the group cannot read the request, or the reply cannot be
+   *   read
    */
   request<T extends Answer['type']>(options: GroupRequest<T>): Promise<GroupReply<T> | undefined> {
     const { subject, message, answer, from, isEnough = () => true, timeoutMs = this.timeoutMs } = options
@@ -140,7 +148,8 @@ export class GroupClient {
     }
     let timer = clock.after(0, () => {
       advance('begun')
-      // A refused permission proves that the first attempt was not delivered. Later ones may fail after a permission was taken away.
+      // A refused permission proves that the first attempt was not delivered. Later ones may fail after a permission
+      // was taken away.
       void bus.refusalOf?.([subject]).then((refusal) => refusal && reject(permissionError(refusal, this.owner)))
     })
     this.#waiting.set(request, {
@@ -181,7 +190,9 @@ export class GroupClient {
   }
 }
 
-/** No leader replied in time. `advice` explains what the user can do; an operator command may have been run (`unknown`). */
+/**
+ * No leader replied in time. `advice` explains what the user can do; an operator command may have been run (`unknown`).
+ */
 export function noReplyError(
   { timeoutMs }: GroupClient,
   group: GroupId,

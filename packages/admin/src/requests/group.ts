@@ -15,7 +15,10 @@ export interface KnownGroup {
   readonly replicas: readonly string[]
 }
 
-/** How long the leader may take to reply after a follower has: a follower without a leader may have left the group, or be cut off from it. */
+/**
+ * How long the leader may take to reply after a follower has: a follower without a leader may have left the group, or
+ * be cut off from it.
+ */
 const leaderGraceMs = 500
 
 /**

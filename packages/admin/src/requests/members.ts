@@ -136,7 +136,9 @@ function notCaughtUpError(replica: string): MemberChangeError {
   return new MemberChangeError('unsafe', `${replica} has not caught up with the log yet.`)
 }
 
-/** Entries that a replica may lack and still count as up to date. A leader gives it its vote with about as many missing. */
+/**
+ * Entries that a replica may lack and still count as up to date. A leader gives it its vote with about as many missing.
+ */
 const maxLag = 1024
 
 /**

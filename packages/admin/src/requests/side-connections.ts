@@ -17,8 +17,8 @@ export function sideConnectionsOf(access: NatsAccess): SideConnections {
 }
 
 /**
- * One more connection to each server of a token. A server that is cut from its peers answers only through its own address. The connections are opened when
- * they are first needed, which does not happen while all replicas answer.
+ * One more connection to each server of a token. A server that is cut from its peers answers only through its own
+ * address. The connections are opened when they are first needed, which does not happen while all replicas answer.
  */
 export class SideConnections implements AsyncDisposable {
   readonly #connectors: readonly (() => Promise<Bus>)[]

@@ -199,7 +199,10 @@ export class Broker {
     return receivers
   }
 
-  /** Chooses a member by a generator, so that the choice fits no pattern of the traffic, and the same history gives the same choices. */
+  /**
+   * Chooses a member by a generator, so that the choice fits no pattern of the traffic, and the same history gives the
+   * same choices.
+   */
   #oneOf(members: readonly Subscription[]): readonly Subscription[] {
     this.#draw = (Math.imul(this.#draw, 1_664_525) + 1_013_904_223) >>> 0 // Knuth's and Lewis' generator
     const index = Math.floor((this.#draw / 2 ** 32) * members.length)

@@ -1,7 +1,10 @@
 /** Largest message, headers included: the default of `nats-server`. */
 export const maxPayloadBytes: number = 1024 * 1024
 
-/** Longest line of the protocol after its first word, as with `nats-server`. It limits the memory for a line without an end. */
+/**
+ * Longest line of the protocol after its first word, as with `nats-server`. It limits the memory for a line without an
+ * end.
+ */
 const maxLineBytes = 4096
 
 /** Options of a client, with the protocol's names. */

@@ -3,7 +3,10 @@ interface TreeNode<Listener> {
   readonly next: Map<string, TreeNode<Listener>>
 }
 
-/** The subscriptions, in a tree by the tokens of their filters. In a filter `*` stands for one token and `>` for all that follow. */
+/**
+ * The subscriptions, in a tree by the tokens of their filters. In a filter `*` stands for one token and `>` for all
+ * that follow.
+ */
 export class SubscriptionTree<Listener> {
   readonly #root: TreeNode<Listener> = createNode()
 

@@ -39,7 +39,10 @@ export interface SavedGroup {
   readonly replica: string
   /** The folder of the backup. */
   readonly folder: string
-  /** When the last decision in the backup was made, or null if that is no longer known. A replica may lag behind its group. */
+  /**
+   * When the last decision in the backup was made, or null if that is no longer known. A replica may lag behind its
+   * group.
+   */
   readonly lastDecision: string | null
 }
 
@@ -50,7 +53,8 @@ export interface SavedReplica {
 }
 
 /**
- * Copies the store of a running replica, as of one moment, and the group's manifest. The folder is made as a whole or not at all.
+ * Copies the store of a running replica, as of one moment, and the group's manifest. The folder is made as a whole or
+ * not at all.
  * @param sinceMs refuses a replica without a decision since then: it may lag behind its group
  * @throws CommandError
  */
@@ -235,7 +239,9 @@ async function sourceIn(folder: string): Promise<Source> {
   )
 }
 
-/** Refuses only a store in use. Any other problem shows when the store is copied, and its disk may be mounted read-only. */
+/**
+ * Refuses only a store in use. Any other problem shows when the store is copied, and its disk may be mounted read-only.
+ */
 async function refuseRunning(store: string): Promise<void> {
   await identifyLmdbStore(store).catch((error: unknown) => {
     if (error instanceof StoreError && error.code === 'in-use') throw error

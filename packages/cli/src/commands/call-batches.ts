@@ -8,8 +8,9 @@ import { describeCalls, showCall } from './call-list.ts'
 import type { GroupOptions } from './options.ts'
 import { program } from './start-command.ts'
 
-// `verdict call retry`, `stop` and `discard` with a filter. They read the matching calls page by page, and change each page as one batch. An order to stop or
-// discard names its calls by key, so a leader or an instance that does not know filters cannot apply it to other calls.
+// `verdict call retry`, `stop` and `discard` with a filter. They read the matching calls page by page, and change each
+// page as one batch. An order to stop or discard names its calls by key, so a leader or an instance that does not know
+// filters cannot apply it to other calls.
 
 /** Calls that the preview lists. */
 const previewed = 10
@@ -20,7 +21,10 @@ const batchesPerReport = 50
 /** What a command does with the matching calls. */
 export type BatchAction = { readonly how: 'retried' } | (CallEnd & { readonly how: 'stopped' | 'discarded' })
 
-/** Retries, stops or discards the calls that match a filter if `--yes` was given. Otherwise it counts them and lists the first ones. */
+/**
+ * Retries, stops or discards the calls that match a filter if `--yes` was given. Otherwise it counts them and lists the
+ * first ones.
+ */
 export async function changeMatching(
   context: CommandContext,
   typed: string,

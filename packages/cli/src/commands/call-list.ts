@@ -21,7 +21,10 @@ export interface CallList {
   readonly matching?: number
   /** With a filter or a paging option: the value of `--after` for the next page, or null on the last page. */
   readonly next?: string | null
-  /** Up to 50 failed and waiting calls, the earliest of each state first. With a filter or a paging option: the matching calls, ordered by key. */
+  /**
+   * Up to 50 failed and waiting calls, the earliest of each state first. With a filter or a paging option: the matching
+   * calls, ordered by key.
+   */
   readonly calls: readonly {
     readonly key: string
     readonly operation: string
@@ -132,7 +135,10 @@ const noteTexts: Readonly<Record<string, string>> = {
   'other-service': 'for another service',
 } satisfies Record<CallList['calls'][number]['notes'][number], string>
 
-/** A table of calls after an empty line, or nothing if there is no call. It has the column NOTE only if some call has a note. */
+/**
+ * A table of calls after an empty line, or nothing if there is no call. It has the column NOTE only if some call has a
+ * note.
+ */
 export function describeCalls(calls: CallList['calls'], nowMs: number, paint: Paint): string {
   if (calls.length === 0) return ''
   const hasNotes = calls.some(({ notes }) => notes.length > 0)

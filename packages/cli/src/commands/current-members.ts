@@ -18,8 +18,8 @@ interface CurrentMembers {
 }
 
 /**
- * Returns the members of a group: from the options, else from its replicas. If none replies, as before the first start, it takes those that the group
- * began with from the manifest.
+ * Returns the members of a group: from the options, else from its replicas. If none replies, as before the first start,
+ * it takes those that the group began with from the manifest.
  * @throws CommandError
  */
 export async function currentMembers(context: CommandContext, options: MemberOptions): Promise<CurrentMembers> {
@@ -58,7 +58,9 @@ function truncatedNameError(replica: string): CommandError {
   )
 }
 
-/** The leader knows the members. Without one its followers name them: they may lack a permission that has to be printed. */
+/**
+ * The leader knows the members. Without one its followers name them: they may lack a permission that has to be printed.
+ */
 function membersOf(context: CommandContext, options: GroupOptions, name: GroupName): Promise<KnownGroup> {
   return context.withGroupClient(options, async (client) => {
     const known = await findGroup(client, name).catch(() => undefined)

@@ -23,9 +23,9 @@ export interface MadeGroup {
 }
 
 /**
- * Makes the folder of a new group: the manifest, and one empty store for each replica (rule R15). A replica never makes its own store: after the loss
- * of its disk it would vote a second time in a term. Everything is made in a staging folder that is then moved into place, so the group exists as a
- * whole or not at all.
+ * Makes the folder of a new group: the manifest, and one empty store for each replica (rule R15). A replica never makes
+ * its own store: after the loss of its disk it would vote a second time in a term. Everything is made in a staging
+ * folder that is then moved into place, so the group exists as a whole or not at all.
  * @param consensus the algorithm by which the replicas agree, for the group's whole life; each store knows it
  * @throws CommandError if the folder is not empty
  */

@@ -31,7 +31,10 @@ export function addHazardsCommand(commands: Command, context: CommandContext): v
 /** What `verdict hazards --json` prints. */
 export interface HazardList {
   readonly group: string
-  /** Number of transactions with an open hazard, counted up to 1,000; `hazards` lists the hazards of at most 50 transactions. */
+  /**
+   * Number of transactions with an open hazard, counted up to 1,000; `hazards` lists the hazards of at most 50
+   * transactions.
+   */
   readonly hazardous: number
   readonly hazards: readonly {
     readonly id: string
@@ -49,7 +52,10 @@ export interface HazardList {
 
   readonly troubles: readonly {
     readonly id: string
-    /** The label that the client gave the transaction, or null: only the listed transactions that are decided and not settled have it. */
+    /**
+     * The label that the client gave the transaction, or null: only the listed transactions that are decided and not
+     * settled have it.
+     */
     readonly about: string | null
     /** Null if the leader itself fails to handle the transaction. */
     readonly participant: string | null

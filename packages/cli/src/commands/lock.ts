@@ -30,7 +30,9 @@ export function addLockCommand(program: Command, context: CommandContext): void 
   addEndCommand(locks, 'lock', context)
 }
 
-/** Adds the command that revokes a claim. Its holder is notified within seconds, and cannot commit under it any more. */
+/**
+ * Adds the command that revokes a claim. Its holder is notified within seconds, and cannot commit under it any more.
+ */
 export function addEndCommand(to: Command, kind: 'lock' | 'election', context: CommandContext): void {
   withDecisionOptions(to.command('end <name>'))
     .description(

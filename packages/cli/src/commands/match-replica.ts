@@ -27,8 +27,8 @@ export function matchAddedReplica(members: GroupMembers, text: string): string {
 }
 
 /**
- * Finds a replica to remove, by its id alone. The next replica that is added under a name takes it over, so a repeated command with a name would
- * remove the new one as well.
+ * Finds a replica to remove, by its id alone. The next replica that is added under a name takes it over, so a repeated
+ * command with a name would remove the new one as well.
  * @throws CommandError
  */
 export function matchLeavingReplica(members: GroupMembers, text: string): string {

@@ -113,8 +113,8 @@ interface Orders {
 }
 
 /**
- * Replaces a member after the new replica has the log. The order of the two steps keeps the number of replicas low that must be running. A lost
- * replica is removed first, which helps the group at once; a running one is removed last.
+ * Replaces a member after the new replica has the log. The order of the two steps keeps the number of replicas low that
+ * must be running. A lost replica is removed first, which helps the group at once; a running one is removed last.
  */
 async function replace(
   { order, awaitLog, isReachable }: Orders,

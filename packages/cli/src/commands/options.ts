@@ -56,7 +56,10 @@ export function withRequestOptions(command: Command): Command {
     .hook('preAction', (_, action) => useToken(action))
 }
 
-/** On the machine of a server, commands need no address. With a token they need no `--owner`, because the token has a name. */
+/**
+ * On the machine of a server, commands need no address. With a token they need no `--owner`, because the token has a
+ * name.
+ */
 function useToken(command: Command): void {
   const isDefault = (option: string): boolean => command.getOptionValueSource(option) === 'default'
   const hasAddress = !isDefault('servers') && command.getOptionValue('servers') !== ''

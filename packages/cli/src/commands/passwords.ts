@@ -13,8 +13,9 @@ export interface Passwords {
 }
 
 /**
- * Returns the lines of a file that define these variables for a server's configuration, as in `NATS_PASSWORD_MAIN_N1: "…"`, and no others: a server
- * refuses a definition that is not used. A missing password is generated, and added to the file.
+ * Returns the lines of a file that define these variables for a server's configuration, as in
+ * `NATS_PASSWORD_MAIN_N1: "…"`, and no others: a server refuses a definition that is not used. A missing password is
+ * generated, and added to the file.
  * @throws CommandError
  */
 export function passwordLines(file: string, variables: readonly string[], random: Random): Passwords {

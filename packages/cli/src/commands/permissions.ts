@@ -46,7 +46,10 @@ export interface ServiceNames {
 export interface NatsUser {
   readonly user: string
   readonly roles: readonly Role['kind'][]
-  /** Further roles whose permissions a replica's login has. They are not in `roles`, because released programs compare that with `['replica']`. */
+  /**
+   * Further roles whose permissions a replica's login has. They are not in `roles`, because released programs compare
+   * that with `['replica']`.
+   */
   readonly additionalRoles?: readonly Role['kind'][]
   readonly publish: readonly string[]
   readonly subscribe: readonly string[]
@@ -78,8 +81,10 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
 }
 
 /**
- * Returns the NATS users for `verdict server --nats` and all that use it. The servers share one user, and the group need not exist yet.
- * @throws ProtocolError for an invalid name, CommandError if `calls` has a name that is not listed, or a service has a name of the servers
+ * Returns the NATS users for `verdict server --nats` and all that use it. The servers share one user, and the group
+ * need not exist yet.
+ * @throws ProtocolError for an invalid name, CommandError if `calls` has a name that is not listed, or a service has a
+ *   name of the servers
  */
 export function usersOfServers(group: GroupName, parts: ServiceNames): GroupUsers {
   const user = `${group}-${serverOwner}`
@@ -123,7 +128,10 @@ function mergeRoles(roles: readonly UserRole[], parts: ServiceNames): readonly N
   return [...users.values()]
 }
 
-/** @throws CommandError `usage`, because a misspelled client would otherwise keep the permission to call every participant */
+/**
+ * @throws CommandError `usage`, because a misspelled client would otherwise keep the permission to call every
+ *   participant
+ */
 function checkCalls({ calls = [], clients = [], participants = [] }: ServiceNames): void {
   const check = (name: string, listed: readonly string[], option: string): void => {
     if (listed.includes(name)) return
@@ -149,7 +157,8 @@ function clientRole(name: string, parts: ServiceNames): Role {
 }
 
 /**
- * The owner name of a user with the client role. A participant relays deferred calls under the first 24 characters of its name.
+ * The owner name of a user with the client role. A participant relays deferred calls under the first 24 characters of
+ * its name.
  * @throws ProtocolError if another service or client has the same prefix, because NATS could not tell them apart
  */
 function clientOwner(name: string, { participants = [], clients = [] }: ServiceNames): string {

@@ -206,8 +206,9 @@ function addServerCommand(program: Command): void {
 }
 
 /**
- * Removes the quotes and white space that files of variables leave around the settings of a server, and unsets the empty ones. Commander reads them as they
- * are, so `VERDICT_DATA="/data"` would name a folder in the working directory instead of the volume.
+ * Removes the quotes and white space that files of variables leave around the settings of a server, and unsets the
+ * empty ones. Commander reads them as they are, so `VERDICT_DATA="/data"` would name a folder in the working directory
+ * instead of the volume.
  */
 function cleanVariables(environment: NodeJS.ProcessEnv): void {
   const cleaned = envOf(environment)
@@ -217,7 +218,9 @@ function cleanVariables(environment: NodeJS.ProcessEnv): void {
   }
 }
 
-/** Refuses texts that would silently name a folder in the working directory, although the operator means another place. */
+/**
+ * Refuses texts that would silently name a folder in the working directory, although the operator means another place.
+ */
 function localPath(text: string): string {
   if (text.trim() === '') throw new InvalidArgumentError('Expected a path, but the value is empty.')
   if (/^[a-z][a-z\d+]*:\/\//i.test(text)) throw new InvalidArgumentError('Expected a path on this machine, not a URL.')

@@ -238,7 +238,10 @@ function read(text: string, describe: (why: string) => string): Payload {
   )
 }
 
-/** Finds a number in a JSON text that JavaScript cannot represent. A number in the form in which JavaScript prints it is accepted. */
+/**
+ * Finds a number in a JSON text that JavaScript cannot represent. A number in the form in which JavaScript prints it is
+ * accepted.
+ */
 function lostNumber(text: string): string | undefined {
   const tokens = text.match(/"(?:\\.|[^"\\])*"|-?\d[\d.eE+-]*/g) ?? []
   return tokens.find((token) => {

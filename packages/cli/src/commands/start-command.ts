@@ -6,7 +6,10 @@ export interface Started {
   readonly replica: string
   readonly manifest: string
   readonly dataFolder: string
-  /** Index of the replica among those of one machine, each of which needs its own port. The first one has the default port. */
+  /**
+   * Index of the replica among those of one machine, each of which needs its own port. The first one has the default
+   * port.
+   */
   readonly nth?: number
 }
 
@@ -19,8 +22,8 @@ export function startCommand({ replica, manifest, dataFolder, nth = 0 }: Started
 
 /**
  * Describes how to add NATS users before a new replica starts.
- * @param alone the only replica of a group that is not running. A running group reports its members instead, because the manifest has only the first
- * ones, and later members would lose their permissions
+ * @param alone the only replica of a group that is not running. A running group reports its members instead, because
+ *   the manifest has only the first ones, and later members would lose their permissions
  */
 export function describeRights(alone?: { readonly manifest: string; readonly replica: string }): string {
   const members = alone && ` --manifest ${shellWord(alone.manifest)} --replicas ${alone.replica}`
@@ -30,8 +33,8 @@ export function describeRights(alone?: { readonly manifest: string; readonly rep
 }
 
 /**
- * Returns how to call this command line: by npm's script in a clone, by its name if it is on PATH, and else by `npx`. With a global installation
- * `npx` may not find it, and would try to download a package.
+ * Returns how to call this command line: by npm's script in a clone, by its name if it is on PATH, and else by `npx`.
+ * With a global installation `npx` may not find it, and would try to download a package.
  */
 export function program(): string {
   const { npm_lifecycle_event: script, npm_command: byNpm, PATH = '' } = process.env

@@ -120,7 +120,8 @@ export interface ShownStore {
 }
 
 /**
- * Requests the remembered store of a participant from the leader, after it has run the operator command, if there is one.
+ * Requests the remembered store of a participant from the leader, after it has run the operator command, if there is
+ * one.
  * @throws CommandError
  */
 async function requestStore(

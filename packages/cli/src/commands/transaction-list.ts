@@ -28,7 +28,10 @@ export interface InDoubtTransaction {
   /** Time of the decision in ISO 8601, by the clock of the leader that proposed it. */
   readonly decidedAt: string
   readonly ageMs: number
-  /** Participants that have not acknowledged the outcome. A new leader lists all participants until they acknowledge again. */
+  /**
+   * Participants that have not acknowledged the outcome. A new leader lists all participants until they acknowledge
+   * again.
+   */
   readonly waitingFor: readonly string[]
   /** Number of open hazards. */
   readonly hazards: number

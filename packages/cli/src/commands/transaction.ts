@@ -109,11 +109,14 @@ export interface RecordedTransaction {
   readonly settled: boolean
   /** Time of the decision in ISO 8601, by the clock of the leader that proposed it. */
   readonly decidedAt: string
-  /** Present if the only participant that wrote has committed it in one phase. `branches` then has only that participant, and `decidedAt` is the time of the lookup. */
+  /**
+   * Present if the only participant that wrote has committed it in one phase. `branches` then has only that
+   * participant, and `decidedAt` is the time of the lookup.
+   */
   readonly onePhase?: true
   /**
-   * What caused the decision: the `owner`; a `holder`, the participant `name` with a prepared branch; or an `operator`, with `name` from `--by` and
-   * `as` from `--owner`.
+   * What caused the decision: the `owner`; a `holder`, the participant `name` with a prepared branch; or an `operator`,
+   * with `name` from `--by` and `as` from `--owner`.
    */
   readonly actor: { readonly kind: Actor['kind']; readonly name: string | null; readonly as: string | null }
   /** Why it was aborted, or null. `participant` is present if a participant refused. */

@@ -17,8 +17,8 @@ export interface UpgradedGroup {
 }
 
 /**
- * Raises the group's format to the newest one that all its replicas read. A replica that does not read it could never start again with its old
- * version, so all of them have to reply first.
+ * Raises the group's format to the newest one that all its replicas read. A replica that does not read it could never
+ * start again with its old version, so all of them have to reply first.
  * @throws CommandError
  */
 export async function upgradeGroup(

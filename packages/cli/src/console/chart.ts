@@ -19,7 +19,10 @@ export interface Chart {
 
 const height = 100
 
-/** Draws a chart of the last 15 minutes. Its labels are HTML, so that they keep their size when the drawing is stretched. */
+/**
+ * Draws a chart of the last 15 minutes. Its labels are HTML, so that they keep their size when the drawing is
+ * stretched.
+ */
 export function drawChart({ kind, series, slots, describePeak }: Chart): Markup {
   const baseOf = (index: number, at: number): number =>
     kind === 'lines' ? 0 : series.slice(0, index).reduce((sum, { values }) => sum + (values[at] ?? 0), 0)

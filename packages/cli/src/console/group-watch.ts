@@ -37,7 +37,10 @@ export interface GroupWatchOptions {
   readonly requestCalls?: () => Promise<readonly ObservedCalls[]>
 }
 
-/** Requests the status of all replicas once a second, for all open windows together. Without a window there are no requests. */
+/**
+ * Requests the status of all replicas once a second, for all open windows together. Without a window there are no
+ * requests.
+ */
 export class GroupWatch {
   readonly #options: GroupWatchOptions
   readonly #listeners = new Set<(observed: Observation) => void>()
@@ -74,7 +77,10 @@ export class GroupWatch {
     this.#disconnected = why
   }
 
-  /** Drops the cached deferred calls, services and locks after a command has changed them, so that the next observation requests them again. */
+  /**
+   * Drops the cached deferred calls, services and locks after a command has changed them, so that the next observation
+   * requests them again.
+   */
   invalidate(): void {
     this.#details = undefined
     this.#callsAtMs = -Infinity
@@ -147,7 +153,10 @@ export class GroupWatch {
     }
   }
 
-  /** Returns recent details and refreshes them in the background, because a silent instance delays the reply for seconds. */
+  /**
+   * Returns recent details and refreshes them in the background, because a silent instance delays the reply for
+   * seconds.
+   */
   async #detailsOf(client: GroupClient, leader: StatusReport, atMs: number): Promise<LeaderDetails> {
     const known = this.#details
     if (known !== undefined && atMs - known.atMs < detailsMs) return known.found
@@ -195,7 +204,10 @@ export class GroupWatch {
     }
   }
 
-  /** The next observation has the replies: a service that is down would delay this one. What was known of its calls stays. */
+  /**
+   * The next observation has the replies: a service that is down would delay this one. What was known of its calls
+   * stays.
+   */
   #requestCalls(atMs: number): void {
     if (atMs - this.#callsAtMs < callsMs) return
     this.#callsAtMs = atMs

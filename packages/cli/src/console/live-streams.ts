@@ -9,7 +9,10 @@ export interface Observer {
   follow(listener: (observed: Observation) => void): () => void
 }
 
-/** A browser allows six connections per host. Beyond this limit the oldest stream is closed, and reconnects after `retryMs`. */
+/**
+ * A browser allows six connections per host. Beyond this limit the oldest stream is closed, and reconnects after
+ * `retryMs`.
+ */
 const maxStreams = 4
 
 const retryMs = 2_000

@@ -12,7 +12,10 @@ const root = join(import.meta.dirname, basename(import.meta.dirname) === 'consol
 /** No part of such a path can lead out of the manual. */
 const pagePath = /^docs(\/[\w-]+)+\.md$/
 
-/** The address of a page, given its path from the root of the package, which may end with an anchor. Undefined for any other target. */
+/**
+ * The address of a page, given its path from the root of the package, which may end with an anchor. Undefined for any
+ * other target.
+ */
 function addressOf(target: string): string | undefined {
   return pagePath.test(target.replace(/#.*/, '')) ? `manual?page=${target}` : undefined
 }

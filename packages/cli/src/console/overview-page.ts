@@ -11,7 +11,10 @@ import { linkToManual } from './manual-page.ts'
 import type { Page } from './page.ts'
 import { writeServiceRow } from './services-page.ts'
 
-/** The home page, which shows the current problems and what to do about them, then the recent transactions, the services and the replicas. */
+/**
+ * The home page, which shows the current problems and what to do about them, then the recent transactions, the services
+ * and the replicas.
+ */
 export function overviewPage(name: string, observed: Observation): Page {
   const [first, ...others] = diagnose(observed)
   const main = markup`<main data-live data-level="${first.level}" data-key="${first.key}" data-title="${first.summary}">

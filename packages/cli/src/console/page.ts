@@ -16,7 +16,10 @@ export interface Page {
   readonly title: string
   /** The menu item that the page belongs to, if any. */
   readonly at?: keyof typeof menuItems
-  /** A `main` element. The browser keeps the element with `data-live` up to date, and sends the value of that attribute as the query of `/live`. */
+  /**
+   * A `main` element. The browser keeps the element with `data-live` up to date, and sends the value of that attribute
+   * as the query of `/live`.
+   */
   readonly main: Markup
 }
 
@@ -25,12 +28,18 @@ export function writeText(text: string): readonly Markup[] {
   return text.split('`').map((part, index) => (index % 2 === 0 ? markup`${part}` : markup`<code>${part}</code>`))
 }
 
-/** The address of the page that shows a subject. Like every address in a page it is relative, so that no page contains the secret path. */
+/**
+ * The address of the page that shows a subject. Like every address in a page it is relative, so that no page contains
+ * the secret path.
+ */
 export function pathOf({ kind, name }: Subject): string {
   return `${kind}?name=${encodeURIComponent(name)}`
 }
 
-/** Writes a whole page. It is complete without its script, which keeps it up to date, and writes into `spoken` what a screen reader reads out. */
+/**
+ * Writes a whole page. It is complete without its script, which keeps it up to date, and writes into `spoken` what a
+ * screen reader reads out.
+ */
 export function writePage({ title, at, main }: Page): string {
   const links = Object.entries(menuItems).map(
     ([path, name]) => markup`<a href=".${path}"${path === at && markup` aria-current="page"`}>${name}</a>`,

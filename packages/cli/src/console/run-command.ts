@@ -12,5 +12,7 @@ export function reasonOf({ err }: CommandResult): string {
   return err.replace(/^verdict: /, '').trim()
 }
 
-/** Runs a command line on the console's connection: a page sends the same requests as a terminal, with the same rights. */
+/**
+ * Runs a command line on the console's connection: a page sends the same requests as a terminal, with the same rights.
+ */
 export type RunCommand = (...args: string[]) => Promise<CommandResult>

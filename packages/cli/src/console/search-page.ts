@@ -4,7 +4,10 @@ import { idInText } from '../requests/typed-ids.ts'
 import { type Page, pathOf, writeText } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
 
-/** Lists the transactions that match a text. If the text contains a transaction id, returns the address of that transaction's page instead. */
+/**
+ * Lists the transactions that match a text. If the text contains a transaction id, returns the address of that
+ * transaction's page instead.
+ */
 export async function searchPage(text: string, run: RunCommand, group: string): Promise<Page | string> {
   const id = idInText(text)
   if (id !== undefined) return pathOf({ kind: 'transaction', name: id })
@@ -32,7 +35,10 @@ function writeMatches(result: SearchResult): Markup {
 ${searchNotes(result).map((note) => markup`<p>${note}</p>`)}`
 }
 
-/** Shows what the client has reported of a transaction that has no record. A reported outcome takes the place of `explanation`, which is then collapsed. */
+/**
+ * Shows what the client has reported of a transaction that has no record. A reported outcome takes the place of
+ * `explanation`, which is then collapsed.
+ */
 export async function withClientReport(id: string, run: RunCommand, explanation: Markup): Promise<Markup> {
   const { out } = await run('txn', 'search', '--json', '--', id)
   const [match] = out === '' ? [] : (JSON.parse(out) as SearchResult).transactions

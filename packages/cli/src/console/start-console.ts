@@ -112,7 +112,10 @@ async function requestCalls(
   )
 }
 
-/** Whether NATS lets operator commands of this login through. Sends one that changes nothing: it reads which store a service uses. */
+/**
+ * Whether NATS lets operator commands of this login through. Sends one that changes nothing: it reads which store a
+ * service uses.
+ */
 async function isPermitted(client: GroupClient, group: GroupId): Promise<boolean> {
   try {
     await client.sendOrder(group, { type: 'move', participant: participantName('console') }, 'moved')

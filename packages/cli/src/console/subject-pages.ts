@@ -86,7 +86,10 @@ const subjects: Readonly<Record<Subject['kind'], SubjectKind>> = {
   },
 }
 
-/** The transactions that have waited for longest, of which a report has 50 of each kind, and those that were decided last. */
+/**
+ * The transactions that have waited for longest, of which a report has 50 of each kind, and those that were decided
+ * last.
+ */
 function writeOldest({ observed, latest }: SubjectOptions): Markup {
   const leader = leaderReport(observed)
   if (leader === undefined)

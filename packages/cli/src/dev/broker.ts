@@ -39,8 +39,8 @@ export interface DevBroker extends AsyncDisposable {
 }
 
 /**
- * Connects to the broker that the options or the environment name, or starts one. If the environment names a free port of this machine, the broker
- * starts there, since services use the same variable.
+ * Connects to the broker that the options or the environment name, or starts one. If the environment names a free port
+ * of this machine, the broker starts there, since services use the same variable.
  * @throws CommandError
  */
 export async function findBroker(options: BrokerOptions): Promise<DevBroker> {

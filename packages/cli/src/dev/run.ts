@@ -82,7 +82,8 @@ export async function runDev(options: DevOptions, context: CommandContext, runPr
     address: withoutLogins(broker.url),
     clock: systemClock,
     latest: group.latest,
-    // With `--port` this process runs beside others, so it leaves the console's usual port to them. For 0 the system picks a port.
+    // With `--port` this process runs beside others, so it leaves the console's usual port to them. For 0 the system
+    // picks a port.
     port: options.consolePort ?? (options.port === undefined ? undefined : 0),
     onLink: (link) => {
       if (!options.json) terminal.out(`For another browser: ${link}\n`)

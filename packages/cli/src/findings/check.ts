@@ -35,7 +35,10 @@ export function toCheckFindings(found: Finding): readonly CheckFinding[] {
   return [{ key, level, finding, cure, ...(isUnknown && { unknown: true }) }]
 }
 
-/** The notices of a diagnosis, as the field that `--json` prints. Scripts treat every finding as a problem, so notices are listed apart. */
+/**
+ * The notices of a diagnosis, as the field that `--json` prints. Scripts treat every finding as a problem, so notices
+ * are listed apart.
+ */
 export function toNotices(diagnosis: readonly Finding[]): { readonly notices?: readonly string[] } {
   const notices = diagnosis
     .filter(({ level, mayBeIntended }) => level === 'notice' || mayBeIntended)

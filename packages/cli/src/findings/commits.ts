@@ -5,8 +5,9 @@ import { count, type Finding } from './finding.ts'
 import type { Observation } from './observation.ts'
 import { findingsOfService, servicesOf } from './services.ts'
 
-// Health needs recent commits. The codes of the aborts choose only the level of these findings, never whether there is one. No code proves that an abort was
-// unintended, so only `--fail-on` lets them change an exit code. Failures have their own findings in services.ts.
+// Health needs recent commits. The codes of the aborts choose only the level of these findings, never whether there is
+// one. No code proves that an abort was unintended, so only `--fail-on` lets them change an exit code. Failures have
+// their own findings in services.ts.
 
 /** So many aborts in a row are no chance: if every second order is sold out, they happen once in a million. */
 const minInRow = 20
@@ -14,7 +15,10 @@ const minInRow = 20
 /** So many aborts are worth a notice if there is no recent commit beside them. */
 const minWithoutCommit = 3
 
-/** A client is silent after this many of its usual pauses, but not before `minSilenceMs`. A busy client reports every 5 s. */
+/**
+ * A client is silent after this many of its usual pauses, but not before `minSilenceMs`. A busy client reports every 5
+ * s.
+ */
 const missedReports = 6
 const minSilenceMs = 30_000
 
@@ -83,7 +87,10 @@ const verdictCodes: ReadonlySet<string> = new Set([
   'in-doubt',
 ])
 
-/** Whether a service has chosen this code for a refusal. A route has only its status to choose, and 409 is the status of a refusal. */
+/**
+ * Whether a service has chosen this code for a refusal. A route has only its status to choose, and 409 is the status of
+ * a refusal.
+ */
 function isOwnRefusal({ code }: { readonly code: string }): boolean {
   return code.startsWith('http-') ? code === 'http-409' : !verdictCodes.has(code)
 }

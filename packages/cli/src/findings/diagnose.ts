@@ -12,8 +12,8 @@ import { stalledDisks } from './tolerance.ts'
 const weights: Readonly<Record<Level, number>> = { act: 0, wait: 1, notice: 2, well: 3 }
 
 /**
- * Returns the findings about a group and its services, the most severe first. There is always at least one. `verdict status`, `verdict doctor` and the
- * console all show this diagnosis.
+ * Returns the findings about a group and its services, the most severe first. There is always at least one.
+ * `verdict status`, `verdict doctor` and the console all show this diagnosis.
  */
 export function diagnose(observed: Observation): readonly [Finding, ...Finding[]] {
   const [worst, ...others] = findingsOf(observed).toSorted((one, other) => weights[one.level] - weights[other.level])
@@ -40,7 +40,10 @@ function leaderlessFindings(observed: Observation): readonly Finding[] {
   return canLead(network) ? [leaderless(observed), ...links] : [...links, ...downReplicas(observed)]
 }
 
-/** Drops a finding that another one replaces. A symptom whose cause is known gets the advice to fix that cause, and those of a database move behind it. */
+/**
+ * Drops a finding that another one replaces. A symptom whose cause is known gets the advice to fix that cause, and
+ * those of a database move behind it.
+ */
 function suppressSymptoms(
   detected: readonly { readonly finding: Finding; readonly rule: Rule }[],
   { instances = [] }: Observation,

@@ -1,6 +1,6 @@
 /**
- * `act`: an operator is needed. `wait`: it may end by itself, and has not blocked work for long. `notice`: transactions do not commit, which may be intended, so
- * it changes no exit code by default. `well`: there is nothing to do.
+ * `act`: an operator is needed. `wait`: it may end by itself, and has not blocked work for long. `notice`: transactions
+ * do not commit, which may be intended, so it changes no exit code by default. `well`: there is nothing to do.
  */
 export type Level = 'act' | 'wait' | 'notice' | 'well'
 
@@ -8,12 +8,17 @@ export type Level = 'act' | 'wait' | 'notice' | 'well'
 export interface Finding {
   /** Identifies the finding for as long as it lasts. */
   readonly key: string
-  /** The key under which a later rule reports the same problem in fewer words. Only `verdict doctor` shows that version. */
+  /**
+   * The key under which a later rule reports the same problem in fewer words. Only `verdict doctor` shows that version.
+   */
   readonly replaces?: string
   readonly level: Level
   /** Something could not be checked, so it may or may not be a problem. The level is `wait`. */
   readonly isUnknown?: true
-  /** It may follow from an error that the service has found in its database. The advice for that error then replaces its own. */
+  /**
+   * It may follow from an error that the service has found in its database. The advice for that error then replaces its
+   * own.
+   */
   readonly isSymptom?: true
   /** A broken link between servers may be its cause, so it does not blame the service. */
   readonly isLinkSymptom?: true
@@ -58,22 +63,26 @@ export interface Subject {
   readonly name: string
 }
 
-/** Shorter outages are not reported as problems, because a restart, a reconnect or an election usually takes less time. */
+/**
+ * Shorter outages are not reported as problems, because a restart, a reconnect or an election usually takes less time.
+ */
 export const gracePeriodMs = 3_000
 
 /** An outcome that is older is late: transactions usually end within milliseconds. */
 export const lateMs = 30_000
 
 /**
- * A prepared branch that has held its locks for longer needs an operator, because a restart or a deployment takes less time. The alerts
- * `VerdictNotSettled` and `VerdictInDoubt` use the same age.
+ * A prepared branch that has held its locks for longer needs an operator, because a restart or a deployment takes less
+ * time. The alerts `VerdictNotSettled` and `VerdictInDoubt` use the same age.
  */
 export const urgentBranchMs: number = 5 * 60_000
 
 /** A deferred call that has been due for longer needs an operator. The alert `VerdictCallsWait` uses the same age. */
 export const urgentCallMs: number = 10 * 60_000
 
-/** A lock that others wait for needs an operator once it has been held for longer, because that outlasts any daily job. */
+/**
+ * A lock that others wait for needs an operator once it has been held for longer, because that outlasts any daily job.
+ */
 export const urgentLockMs: number = 24 * 3_600_000
 
 /** This warning applies as long as the group exists. See docs/operate/runbooks/in-doubt.md. */

@@ -4,7 +4,10 @@ import { type Finding, list, manualFinishWarning } from './finding.ts'
 import { canLead, cutFrom, type Network, networkOf, weakPoints } from './network.ts'
 import type { Observation } from './observation.ts'
 
-/** Services may not have noticed yet that a server is back, if it has run for less. They probe every 8 s, and a client's report counts for 15 s. */
+/**
+ * Services may not have noticed yet that a server is back, if it has run for less. They probe every 8 s, and a client's
+ * report counts for 15 s.
+ */
 const noticedMs = 30_000
 
 /** A server that loses 15% on its links reports about half of that, because its local traffic counts too. */
@@ -14,7 +17,8 @@ const common = { data: 'Safe.', manual: 'docs/operate/runbooks/broken-link.md' }
 
 /**
  * Returns the findings about broken links, the one that stops commits first.
- * @param hasSymptoms whether services do not answer or transactions fail in a way that a broken link between servers can cause
+ * @param hasSymptoms whether services do not answer or transactions fail in a way that a broken link between servers
+ *   can cause
  */
 export function linkFindings(observed: Observation, hasSymptoms: boolean): readonly Finding[] {
   const network = networkOf(observed)
@@ -28,7 +32,10 @@ export function linkFindings(observed: Observation, hasSymptoms: boolean): reado
   )
 }
 
-/** Turns a finding about a service into one that blames the network. The finding about the link carries the urgency instead. */
+/**
+ * Turns a finding about a service into one that blames the network. The finding about the link carries the urgency
+ * instead.
+ */
 export function asLinkSymptom(finding: Finding, summary: string = finding.summary): Finding {
   const { command: _command, ...symptom } = finding
   return {
@@ -45,7 +52,10 @@ export function asLinkSymptom(finding: Finding, summary: string = finding.summar
 
 const moveLeader = 'If it leads, move the leadership with `verdict group transfer ID` until that is fixed.'
 
-/** Both ends of a bad link resend packets. If all servers do, the leader is the suspect, because most traffic is its own. */
+/**
+ * Both ends of a bad link resend packets. If all servers do, the leader is the suspect, because most traffic is its
+ * own.
+ */
 function packetLoss({ servers, leader }: Network): readonly Finding[] {
   const lossy = servers
     .map(({ name, links }) => ({ name, percent: links?.resentPercent ?? 0 }))
@@ -183,7 +193,10 @@ function serviceLink(network: Network, service: string, reach: ReachReport): rea
   ]
 }
 
-/** The servers that a service cannot reach although they run. If its token does not list all servers, only their addresses are known. */
+/**
+ * The servers that a service cannot reach although they run. If its token does not list all servers, only their
+ * addresses are known.
+ */
 function lostServers(
   { servers }: Network,
   reached: readonly string[],

@@ -2,7 +2,10 @@ import type { ServerLinks, ServerReport } from '@verdict/protocol/internal'
 import { hasName, heardMs, nameOf } from '@verdict/server'
 import { leaderReport, type Observation } from './observation.ts'
 
-/** A link is broken after this silence. It is longer than `heardMs`, because the peers of a server that has stopped do not report at the same moment. */
+/**
+ * A link is broken after this silence. It is longer than `heardMs`, because the peers of a server that has stopped do
+ * not report at the same moment.
+ */
 const brokenMs = 5_000
 
 /** One `verdict server`, as it and its peers describe it. */
@@ -75,7 +78,10 @@ export function cutFrom({ cuts }: Pick<Network, 'cuts'>, name: string | undefine
   return cuts.flatMap(({ ends: [one, other] }) => (one === name ? [other] : other === name ? [one] : []))
 }
 
-/** Whether some server can lead. NATS forwards a message over one link at most, so a leader needs its own links to a majority. */
+/**
+ * Whether some server can lead. NATS forwards a message over one link at most, so a leader needs its own links to a
+ * majority.
+ */
 export function canLead(network: Network): boolean {
   const voters = network.servers.filter(({ isVoter }) => isVoter)
   const running = voters.filter(({ isRunning }) => isRunning).map(({ name }) => name)

@@ -43,7 +43,10 @@ export interface Unreachable {
   readonly lostNats?: string
 }
 
-/** Deferred calls of one service, as `verdict call list --json` prints them. Without the permission for that only their number is known. */
+/**
+ * Deferred calls of one service, as `verdict call list --json` prints them. Without the permission for that only their
+ * number is known.
+ */
 export interface ObservedCalls {
   readonly participant: string
   /** Why the last request for them failed. The rest is then what was known before. */

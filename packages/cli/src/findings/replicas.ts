@@ -179,7 +179,10 @@ export function downReplicas(observed: Observation): readonly Finding[] {
     }))
 }
 
-/** Why a replica has stopped by itself, by the code of its farewell, and what an operator does before it is started again. */
+/**
+ * Why a replica has stopped by itself, by the code of its farewell, and what an operator does before it is started
+ * again.
+ */
 const stops: Readonly<Partial<Record<string, { readonly reason: string; readonly action: string }>>> = {
   full: { reason: 'its store is full', action: 'Raise its `--max-store-size` (VERDICT_MAX_STORE_SIZE).' },
   failed: { reason: 'its disk is full or broken', action: 'Free up disk space, or fix the error in its log.' },

@@ -17,7 +17,10 @@ import { failedCalls, hazards, lateOutcomes, lateVotes, stuck, unaccounted, unkn
 export interface Rule {
   /** Returns undefined if the data that it needs is not available. */
   readonly detect: (examination: Examination) => readonly Finding[] | undefined
-  /** The name under which `verdict doctor` lists it as passed or skipped. The doctor runs such a rule even without a leader. */
+  /**
+   * The name under which `verdict doctor` lists it as passed or skipped. The doctor runs such a rule even without a
+   * leader.
+   */
   readonly check?: string
   /** Only `verdict doctor` shows this rule's warnings. Findings that need action are shown everywhere. */
   readonly isPrecaution?: true

@@ -19,7 +19,10 @@ const noticedShare = 0.05
 /** This share of failures needs an operator. */
 const urgentShare = 0.25
 
-/** A temporary cause, such as a lost connection, counts as over after this time without a failure. Clients report every 5 s. */
+/**
+ * A temporary cause, such as a lost connection, counts as over after this time without a failure. Clients report every
+ * 5 s.
+ */
 const overMs = 20_000
 
 /** A deferred call that has failed this often is reported. */
@@ -44,11 +47,17 @@ export interface ObservedService extends KnownService {
   readonly transactions?: RecentFailures
   /** The number of outcomes and votes that the group awaits from it. */
   readonly awaited: number
-  /** Present while a link between servers is broken: the servers that are cut from the leader, which cannot hear their services. */
+  /**
+   * Present while a link between servers is broken: the servers that are cut from the leader, which cannot hear their
+   * services.
+   */
   readonly hiddenServers?: readonly string[]
 }
 
-/** The services that the group knows, and those that clients have failed to reach. Undefined if the leader has not listed them. */
+/**
+ * The services that the group knows, and those that clients have failed to reach. Undefined if the leader has not
+ * listed them.
+ */
 export function servicesOf(observed: Observation): readonly ObservedService[] | undefined {
   const { survey, instances = [], activity } = observed
   if (survey === undefined) return undefined
@@ -92,7 +101,10 @@ export function serviceFindings(observed: Observation): readonly Finding[] {
   return unlisted > 0 ? [...found, unknown('services', summary, { action: 'Monitor them with the metrics.' })] : found
 }
 
-/** The findings about one service. There is none if it is healthy, or if it is retired or has stopped as planned and nothing needs it. */
+/**
+ * The findings about one service. There is none if it is healthy, or if it is retired or has stopped as planned and
+ * nothing needs it.
+ */
 export function findingsOfService(service: ObservedService): readonly Finding[] {
   const working = service.instances.filter(({ isStopping }) => !isStopping)
   const isListed = service.instances.length >= service.reporting
@@ -145,7 +157,9 @@ export function branchesOf({ instances }: ObservedService): RecentFailures | und
   return worst && { ...worst, total: sum('total'), failed: sum('failed') }
 }
 
-/** The failures of a service, preferably as its clients see them after their retries. Undefined if there are too few. */
+/**
+ * The failures of a service, preferably as its clients see them after their retries. Undefined if there are too few.
+ */
 function failuresOf(
   service: ObservedService,
 ): (RecentFailures & { readonly of: 'transactions' | 'branches' }) | undefined {
@@ -336,7 +350,10 @@ const remedies: Readonly<Partial<Record<string, (participant: string) => string>
     `Deploy the release of ${name} that has the operation, or correct its name in the caller.`,
 }
 
-/** The message knows more than the code. A permanent `lock-timeout`, for example, has no holder that an operator could end. */
+/**
+ * The message knows more than the code. A permanent `lock-timeout`, for example, has no holder that an operator could
+ * end.
+ */
 function remedyFor({ code, retryable }: FailureCause, participant: string, affectsSome: boolean): string {
   if (code === reasonCodes.operationFailed)
     return affectsSome

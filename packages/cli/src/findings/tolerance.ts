@@ -41,7 +41,10 @@ function missingVoters(observed: Observation): readonly string[] {
     .map(({ replica }) => replica)
 }
 
-/** Tries every order of failures, of which a group of at most seven servers has few. The result is -1 if no server can lead. */
+/**
+ * Tries every order of failures, of which a group of at most seven servers has few. The result is -1 if no server can
+ * lead.
+ */
 function survivedBy(network: Network): number {
   if (!canLead(network)) return -1
   const running = network.servers.filter(({ isRunning }) => isRunning)

@@ -26,7 +26,10 @@ const contradictions: Readonly<Record<HazardKind, { readonly verb: string; reado
   'never-acknowledged': { verb: 'has never confirmed', repair: 'check its data' },
 }
 
-/** Services whose data contradict an outcome: one finding for each and its kind of hazard, since a restored database causes hundreds at once. */
+/**
+ * Services whose data contradict an outcome: one finding for each and its kind of hazard, since a restored database
+ * causes hundreds at once.
+ */
 export function hazards({ withHazards, hazardous }: StatusReport, atMs: number): readonly Finding[] {
   const open = withHazards.flatMap((record) =>
     record.hazards.filter(isOpen).map(({ participant, kind }) => ({ ...record, participant, kind })),
@@ -148,7 +151,9 @@ const verbs: Readonly<Record<TroubleKind, string>> = {
   poisoned: 'cannot process',
 }
 
-/** Transactions that do not end by themselves: one finding for each service and kind, with what its database reports. */
+/**
+ * Transactions that do not end by themselves: one finding for each service and kind, with what its database reports.
+ */
 export function stuck({ troubles }: StatusReport): readonly Finding[] {
   return groups(troubles, ({ participant, kind }) => `${kind} ${participant ?? ''}`).map(
     ([key, [first, ...others]]) => {
@@ -230,7 +235,9 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
   })
 }
 
-/** The age of the oldest listed outcome that a participant has not acknowledged, and for which it has no open hazard. */
+/**
+ * The age of the oldest listed outcome that a participant has not acknowledged, and for which it has no open hazard.
+ */
 function oldestWithoutHazardMs({ inDoubt }: StatusReport, participant: ParticipantName, atMs: number): number {
   const waiting = inDoubt.filter(
     ({ waitingFor, hazards: found }) =>

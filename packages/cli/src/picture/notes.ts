@@ -18,8 +18,8 @@ interface FittedClock {
 type Reply = TransactionNote & Required<Pick<TransactionNote, 'participant' | 'instance' | 'times'>>
 
 /**
- * Makes a picture of a real transaction from the notes of its leader. What the participants did is drawn at the times that they sent with their votes and
- * acknowledgements.
+ * Makes a picture of a real transaction from the notes of its leader. What the participants did is drawn at the times
+ * that they sent with their votes and acknowledgements.
  */
 export function pictureOfNotes({ id, sinceMs, notes }: TransactionNotes, leader: string): Picture {
   const timeline = new Timeline(notes, ownerOf(id), leader)
@@ -143,8 +143,9 @@ class Timeline {
   }
 
   /**
-   * When the client sent a message, at the latest. The client sends its commit request and then each `seal` at once, so they all left before the first of
-   * them arrived. That is often a `seal`, and the leader notes them only when the commit request arrives.
+   * When the client sent a message, at the latest. The client sends its commit request and then each `seal` at once, so
+   * they all left before the first of them arrived. That is often a `seal`, and the leader notes them only when the
+   * commit request arrives.
    */
   #sentAt(note: TransactionNote): number {
     const firstSeal = this.#notes.findIndex(({ what }) => what === 'seal')
@@ -226,8 +227,8 @@ function nameLanes(notes: readonly TransactionNote[]): ReadonlyMap<InstanceId, s
 }
 
 /**
- * Compares the clock of each instance with the leader's. A message arrives after it was sent: a request bounds the offset from below, a reply from above.
- * The middle is taken.
+ * Compares the clock of each instance with the leader's. A message arrives after it was sent: a request bounds the
+ * offset from below, a reply from above. The middle is taken.
  */
 function fitClocks(notes: readonly TransactionNote[], replies: readonly Reply[]): ReadonlyMap<InstanceId, FittedClock> {
   const sent = new Set(notes.filter(({ what }) => what === 'prepare' || what === 'outcome').map(({ atMs }) => atMs))

@@ -1,4 +1,7 @@
-/** What happened to one transaction: lanes from left to right, time from top to bottom. `drawText` and `drawSvg` draw it. */
+/**
+ * What happened to one transaction: lanes from left to right, time from top to bottom. `drawText` and `drawSvg` draw
+ * it.
+ */
 export interface Picture {
   readonly title: string
   /** `ms`: the times are milliseconds of one clock. `order`: they only give the order, as in a transcript. */
@@ -12,7 +15,10 @@ export interface Picture {
 export interface Lane {
   readonly name: string
   readonly kind: LaneKind
-  /** The times of this lane may be off by so much, since its clock was fitted to another one. Null if nothing bounds that. */
+  /**
+   * The times of this lane may be off by so much, since its clock was fitted to another one. Null if nothing bounds
+   * that.
+   */
   readonly uncertainMs?: number | null
 }
 
@@ -92,7 +98,10 @@ export function lanesOf(event: PictureEvent): readonly string[] {
   return event.to === undefined ? [event.from] : [event.from, event.to]
 }
 
-/** A row of the picture: one event, or the same message to several receivers. Locks are drawn on their lanes, and have no row. */
+/**
+ * A row of the picture: one event, or the same message to several receivers. Locks are drawn on their lanes, and have
+ * no row.
+ */
 export type Row = readonly [PictureEvent, ...PictureEvent[]]
 
 export function rowsOf({ events, scale }: Picture): readonly Row[] {

@@ -1,4 +1,7 @@
-/** The rules of a picture's classes, for the style sheet of a page that has `--ink`, `--soft`, `--paper`, `--line`, `--act`, `--wait` and `--well`. */
+/**
+ * The rules of a picture's classes, for the style sheet of a page that has `--ink`, `--soft`, `--paper`, `--line`,
+ * `--act`, `--wait` and `--well`.
+ */
 export const pictureStyle = `
 .picture { display: block; max-width: none; font: 12.5px system-ui, -apple-system, "Segoe UI", Inter, sans-serif; fill: var(--ink); }
 .picture text { paint-order: stroke; stroke: var(--paper); stroke-width: 4px; stroke-linejoin: round; }

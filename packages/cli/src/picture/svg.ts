@@ -27,7 +27,10 @@ const pauseHeight = 34
 /** Room for the words of the last lane. */
 const right = 150
 
-/** Draws a picture as an `svg` element. Its colours are those of `pictureStyle`: the element has classes, and neither a style nor a script. */
+/**
+ * Draws a picture as an `svg` element. Its colours are those of `pictureStyle`: the element has classes, and neither a
+ * style nor a script.
+ */
 export function drawSvg(drawn: Picture): Markup {
   return draw(escapeControlCharacters(drawn))
 }
@@ -167,7 +170,8 @@ function rounded(pixels: number): number {
 
 function toneOf(event: PictureEvent): string {
   if (event.kind === 'message' && isLost(event)) return 'bad'
-  if (event.text.startsWith('called earlier: ')) return 'plain' // it has the names of services and operations, such as payroll
+  // It has the names of services and operations, such as payroll.
+  if (event.text.startsWith('called earlier: ')) return 'plain'
   if (/refused|abort|hazard|roll/i.test(event.text)) return 'bad'
   return /committed/i.test(event.text) ? 'good' : 'plain'
 }

@@ -22,8 +22,9 @@ const narrowestLane = 5
 const moments = { decided: '●', died: '✕', started: '○', note: '●' } as const
 
 /**
- * Draws a picture for a terminal, a line for each event: lanes at the left, words at the right. Names and words of others stay text: control characters
- * are escaped. If there are more lanes than fit into `columns`, those with the fewest events are left out, and named below.
+ * Draws a picture for a terminal, a line for each event: lanes at the left, words at the right. Names and words of
+ * others stay text: control characters are escaped. If there are more lanes than fit into `columns`, those with the
+ * fewest events are left out, and named below.
  */
 export function drawText(drawn: Picture, columns = 100): string {
   const picture = escapeControlCharacters(drawn)

@@ -10,7 +10,9 @@ const pauseMs = 100
 /** A leader of release 0.3 does not report whether all instances have answered. They do so within this time. */
 const replyMs = 1_200
 
-/** A leader before release 0.6 polls all instances every 5 s at most, so a request may have to wait for the next round. */
+/**
+ * A leader before release 0.6 polls all instances every 5 s at most, so a request may have to wait for the next round.
+ */
 const longestMs = 9_000
 
 /** The maximum number of locks that are checked. */

@@ -23,7 +23,8 @@ export interface ClockDifference {
 }
 
 /**
- * Requests the status of all known replicas at once, and then of members that joined later, as these replicas or the leader name them.
+ * Requests the status of all known replicas at once, and then of members that joined later, as these replicas or the
+ * leader name them.
  * @throws CommandError if no request can be sent
  */
 export async function requestReports(client: GroupClient, { group, replicas }: KnownGroup): Promise<GroupReports> {
@@ -78,8 +79,8 @@ interface Membership {
 }
 
 /**
- * Returns the members of the group, as the replica with the newest log knows them. Empty if only replicas of early versions reply, which do not
- * report members.
+ * Returns the members of the group, as the replica with the newest log knows them. Empty if only replicas of early
+ * versions reply, which do not report members.
  */
 export function membersOf(answered: readonly ReplicaReply[]): Membership {
   const reports = answered.flatMap(({ report }) => (report?.voters?.length ? [report] : []))

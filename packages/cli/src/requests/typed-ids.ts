@@ -27,8 +27,8 @@ export function idInText(text: string): TransactionId | undefined {
 }
 
 /**
- * What follows the id in the key of a call: its number, its hash if an operation has deferred it, or the time of a schedule. Then come the services that have
- * passed it on.
+ * What follows the id in the key of a call: its number, its hash if an operation has deferred it, or the time of a
+ * schedule. Then come the services that have passed it on.
  */
 const callInKey = /^([1-9]\d{0,4}|[\w-]{20}|\d{4}-\d\d-\d\dT[\d:.]+Z)(\.[a-z0-9-]{1,24})*$/
 

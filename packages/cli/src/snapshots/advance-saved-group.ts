@@ -8,11 +8,15 @@ import { identifyLmdbStore, type LogStore, openLmdbStore } from '@verdict/raft'
 import { timers } from '@verdict/runtime'
 import { type SavedReplica, saveGroup, storeFolder, toIsoTime } from '../commands/backup.ts'
 
-// A group that is saved before the snapshot lacks settings that belong to the dumps, and one that is saved after it has commits and settings that the
-// dumps lack. A store cannot be taken back, and copying it takes too long to hold commits meanwhile. So the group is saved before the snapshot, and a
-// second copy supplies the log entries up to the snapshot's position. This works however often settings change.
+// A group that is saved before the snapshot lacks settings that belong to the dumps, and one that is saved after it has
+// commits and settings that the dumps lack. A store cannot be taken back, and copying it takes too long to hold commits
+// meanwhile. So the group is saved before the snapshot, and a second copy supplies the log entries up to the snapshot's
+// position. This works however often settings change.
 
-/** How often the store is copied again while its replica is behind. A replica before release 0.7 may take 2 s to write its applied state. */
+/**
+ * How often the store is copied again while its replica is behind. A replica before release 0.7 may take 2 s to write
+ * its applied state.
+ */
 const maxCopies = 6
 
 /** The pause before the next copy is this long, times the number of copies so far: 7.5 s in total. */

@@ -37,7 +37,10 @@ export interface DumpSource {
   readonly identity: string
   /** Imports the participant's snapshot, so that the participant can end its branch. */
   keepSnapshot(marks: Readonly<Record<string, string>>): Promise<void>
-  /** Dumps the kept snapshot to a new file. Settles only after `pg_dump` has ended, and rejects if a migration may have spoiled the dump. */
+  /**
+   * Dumps the kept snapshot to a new file. Settles only after `pg_dump` has ended, and rejects if a migration may have
+   * spoiled the dump.
+   */
   readonly dump: (file: string, signal: AbortSignal) => Promise<void>
 }
 
@@ -91,7 +94,8 @@ export async function openDumpSource(
       signal.addEventListener('abort', () => child.kill())
       const ended = Promise.all([child.stderr && text(child.stderr), once(child, 'close')])
       try {
-        // `pg_dump` locks all tables before it writes. A check after its end would also report a harmless migration that has waited for these locks.
+        // `pg_dump` locks all tables before it writes. A check after its end would also report a harmless migration
+        // that has waited for these locks.
         await waitForOutput(output, ended)
         await refuseChange(client, participant, changeOfDumpedTables)
       } catch (error) {

@@ -28,8 +28,8 @@ const modes: Readonly<Record<Exclude<Tls, 'none'>, string>> = {
 }
 
 /**
- * The variables with which libpq connects like a connected client, and with the same protection. Every user of the machine could read an address in the
- * arguments of `pg_dump`.
+ * The variables with which libpq connects like a connected client, and with the same protection. Every user of the
+ * machine could read an address in the arguments of `pg_dump`.
  * @param cleanup removes the file with the trusted certificates
  */
 export async function libpqEnvironment(
@@ -67,7 +67,10 @@ async function trustedCertificates(): Promise<readonly string[]> {
   return [...tls.rootCertificates, extra ? await readFile(extra, 'utf8').catch(() => '') : '']
 }
 
-/** @throws CommandError if the URL has a parameter for TLS or authentication that this version of `pg_dump` cannot receive */
+/**
+ * @throws CommandError if the URL has a parameter for TLS or authentication that this version of `pg_dump` cannot
+ *   receive
+ */
 export function checkLibpqParameters(url: string, variable: string, version: number): void {
   const lacking = ['sslidentity', 'sslpassword', ...(version < 16 ? ['require_auth'] : [])]
   const name = lacking.find((one) => parametersOf(url).has(one))

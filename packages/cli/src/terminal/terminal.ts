@@ -24,7 +24,10 @@ export const processTerminal: Terminal = {
 /** The escape sequences that start and end a `Style`. */
 const styleSequences = new RegExp(`(${String.fromCharCode(0x1b)}\\[(?:1|2|22|31|32|33|39)m)`)
 
-/** Returns a terminal that escapes control characters in everything that is written to it, except for line feeds, tabs and the colours of `paint`. */
+/**
+ * Returns a terminal that escapes control characters in everything that is written to it, except for line feeds, tabs
+ * and the colours of `paint`.
+ */
 export function protectTerminal({ out, err, paint }: Terminal): Terminal {
   const escapeAroundStyles = (text: string): string =>
     text

@@ -27,7 +27,10 @@ import {
   withDatabase,
 } from './scratch.ts'
 
-/** If MariaDB ends a prepared transaction while its session is closing, it keeps the locks until a restart. This is twice the delay that the resource uses. */
+/**
+ * If MariaDB ends a prepared transaction while its session is closing, it keeps the locks until a restart. This is
+ * twice the delay that the resource uses.
+ */
 const detachMs = 500
 
 const lockTimeoutS = 5 // the server's default for DROP is a day or more
@@ -84,7 +87,8 @@ export class MysqlScratch implements Scratch<MysqlSession> {
     const remedy = useEmptyDatabase(
       `CREATE DATABASE verdict_scratch; GRANT ALL ON verdict_scratch.* TO ${quotedUser(user)}`,
     )
-    await this.#query(this.#givenUrl, 'select get_lock(?, 0)', [this.#name]) // shows other trials that this one is running
+    // Shows other trials that this one is running.
+    await this.#query(this.#givenUrl, 'select get_lock(?, 0)', [this.#name])
     if (this.#options.inPlace) {
       const claim = `select get_lock(concat('verdict_trial_in_', crc32(database())), 0) as isMine`
       const [lock] = await this.#query<{ isMine: unknown }>(this.#givenUrl, claim)
@@ -107,7 +111,8 @@ export class MysqlScratch implements Scratch<MysqlSession> {
   }
 
   async #lacksLockWaits(): Promise<Lacks> {
-    // MySQL checks the privileges without reading any locks, which would stall some versions. MariaDB checks them only when it reads.
+    // MySQL checks the privileges without reading any locks, which would stall some versions. MariaDB checks them only
+    // when it reads.
     const [text, privilege] = this.#isMariaDb
       ? ['select 1 from information_schema.innodb_lock_waits limit 1', 'PROCESS']
       : [
@@ -207,7 +212,10 @@ export class MysqlScratch implements Scratch<MysqlSession> {
     for (const text of statements) await this.#query(this.#givenUrl, text)
   }
 
-  /** Waits until the sessions of this trial's prepared transactions have ended. Each holds a lock with the name of its transaction. */
+  /**
+   * Waits until the sessions of this trial's prepared transactions have ended. Each holds a lock with the name of its
+   * transaction.
+   */
   async #untilDetached(): Promise<void> {
     const endMs = performance.now() + lockTimeoutS * 1_000
     const own = (await this.#recover()).filter(({ run }) => run === this.run)
@@ -238,7 +246,8 @@ export class MysqlScratch implements Scratch<MysqlSession> {
       const [rows] = await connection.query<(Row & RowDataPacket)[]>({ sql, timeout: statementTimeoutMs }, values)
       return rows
     } catch (error) {
-      if (codeOf(error) === 'PROTOCOL_SEQUENCE_TIMEOUT') connection.destroy() // later statements would queue behind this one
+      // Later statements would queue behind this one.
+      if (codeOf(error) === 'PROTOCOL_SEQUENCE_TIMEOUT') connection.destroy()
       throw error
     } finally {
       connection.release()

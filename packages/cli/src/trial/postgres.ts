@@ -39,7 +39,10 @@ const selectObjects = `
     and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = pg_class.oid and deptype = 'e')
   union all select nspname from pg_namespace where nspname = 'verdict' limit 1`
 
-/** A scratch database in PostgreSQL. A schema is not enough, because Verdict's tables are always in the schema `verdict`. */
+/**
+ * A scratch database in PostgreSQL. A schema is not enough, because Verdict's tables are always in the schema
+ * `verdict`.
+ */
 export class PostgresScratch implements Scratch<PostgresSession> {
   readonly run: string = newRun()
   tls: Tls | undefined

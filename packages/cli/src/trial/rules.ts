@@ -26,7 +26,10 @@ export const neverDone: Lacks = {
   loseCommitAnswer: noLoss,
 }
 
-/** Whether a trial can pass although this rule was not checked: no trial checks it, or it is about notifications, which only PostgreSQL has. */
+/**
+ * Whether a trial can pass although this rule was not checked: no trial checks it, or it is about notifications, which
+ * only PostgreSQL has.
+ */
 export function isExempt(rule: Rule, reason: string): boolean {
   return rule.needs === 'notify' || Object.values(neverDone).includes(reason)
 }

@@ -21,7 +21,10 @@ const remedies = {
   other: 'Check the server and the privileges of the role, and run the trial again.',
 }
 
-/** Checks rules in a scratch database, and removes it. After `signal` aborts, the current rule ends first, so that the cleanup does not race with it. */
+/**
+ * Checks rules in a scratch database, and removes it. After `signal` aborts, the current rule ends first, so that the
+ * cleanup does not race with it.
+ */
 export async function runTrial<Session extends object>(
   scratch: Scratch<Session>,
   rules: readonly Rule[],

@@ -58,7 +58,10 @@ export function scratchName(run: string): string {
   return `verdict_trial_${run}`
 }
 
-/** The participant of a trial. No service may have this name, because MySQL's prepared transactions belong to no database, and are recovered by name. */
+/**
+ * The participant of a trial. No service may have this name, because MySQL's prepared transactions belong to no
+ * database, and are recovered by name.
+ */
 export function participantOf(run: string): ParticipantName {
   return participantName(`trial-${run}`)
 }
@@ -76,7 +79,10 @@ export function ofTrials<Row extends { readonly name: string }>(
   })
 }
 
-/** Replaces the database in a URL. The class `URL` would reject some that the drivers accept, such as those of Unix sockets. */
+/**
+ * Replaces the database in a URL. The class `URL` would reject some that the drivers accept, such as those of Unix
+ * sockets.
+ */
 export function withDatabase(url: string, database: string): string {
   return url.replace(/^([^/]*\/\/[^/?]*)[^?]*/, `$1/${database}`)
 }
@@ -119,8 +125,9 @@ export function checkEmpty(database: string, objects: readonly unknown[], remedy
 }
 
 /**
- * Returns the statements that delete a trial's rows from those of Verdict's tables that exist. With `--in-place` these tables are never dropped: a service may
- * have started to use them, and nothing on the server shows that while the service is idle or stopped.
+ * Returns the statements that delete a trial's rows from those of Verdict's tables that exist. With `--in-place` these
+ * tables are never dropped: a service may have started to use them, and nothing on the server shows that while the
+ * service is idle or stopped.
  */
 export function deletionsOf(
   run: string,

@@ -79,7 +79,10 @@ function faultInOtherUrl(connectionString: string): string | undefined {
   return faultInPostgresAddress({ connectionString }, { connectionString })
 }
 
-/** Aborts `work` on events that would end the process, and so leave prepared transactions. That includes a second Ctrl-C. */
+/**
+ * Aborts `work` on events that would end the process, and so leave prepared transactions. That includes a second
+ * Ctrl-C.
+ */
 async function withoutExit<T>(err: (text: string) => void, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const stop = new AbortController()
   const onSignal = (): void => {

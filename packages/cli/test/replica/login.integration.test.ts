@@ -116,5 +116,6 @@ test('the command line takes files for login and TLS', async () => {
   await using strict = await startConfiguredNats(`${tls}\nauthorization { users: [{ nkey: ${nkey.name} }] }`)
   const args = ['status', '--timeout', '0.1', '--servers', `tls://127.0.0.1:${strict.port}`, '--nkey', secret]
   const { err } = await verdict(...args, '--tls-ca', ca, '--tls-cert', client.cert, '--tls-key', client.key)
-  expect(err).toContain('No leader of the group main replied') // the request is sent only after NATS has accepted the login
+  // The request is sent only after NATS has accepted the login.
+  expect(err).toContain('No leader of the group main replied')
 })

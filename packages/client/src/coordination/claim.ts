@@ -25,20 +25,22 @@ export interface ClaimOptions {
    */
   readonly signal?: AbortSignal
   /**
-   * How long to wait for processes that are ahead in the queue: 0 ms or more. With 0, the call throws `LeaseUnavailable` unless the lock is free now.
+   * How long to wait for processes that are ahead in the queue: 0 ms or more. With 0, the call throws
+   * `LeaseUnavailable` unless the lock is free now.
    * @default 30,000 for a lock, no limit for an election
    */
   readonly waitMs?: number
   /**
-   * When another process may take over the lease if the holder stops responding. `'expired'`: after `leaseTtlMs`. `'disconnected'`: within a second
-   * after the holder loses its connection, even though a busy holder may still be running. Transactions that require the lease are safe with either
-   * value.
+   * When another process may take over the lease if the holder stops responding. `'expired'`: after `leaseTtlMs`.
+   * `'disconnected'`: within a second after the holder loses its connection, even though a busy holder may still be
+   * running. Transactions that require the lease are safe with either value.
    * @default 'expired'
    */
   readonly releaseWhen?: 'expired' | 'disconnected'
   /**
-   * When the new holder may start. `'settled'`: once everything that previous holders committed under the lease is visible in every service.
-   * `'granted'`: as soon as the lease is free, even if a service is down and has not yet applied some of those commits.
+   * When the new holder may start. `'settled'`: once everything that previous holders committed under the lease is
+   * visible in every service. `'granted'`: as soon as the lease is free, even if a service is down and has not yet
+   * applied some of those commits.
    * @default 'settled'
    */
   readonly startWhen?: 'settled' | 'granted'

@@ -3,7 +3,10 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { decodePayload, encodePayload, maxSettingBytes, type Payload, ProtocolError } from '@verdict/protocol'
 import { ClientError } from '../core/errors.ts'
 
-/** Encodes and decodes the values of a setting, an election or an instance list. If there is a schema, it checks them in both directions. */
+/**
+ * Encodes and decodes the values of a setting, an election or an instance list. If there is a schema, it checks them in
+ * both directions.
+ */
 export class Codec<V> {
   readonly #schema: StandardSchemaV1<unknown, V> | undefined
   readonly #what: string

@@ -30,8 +30,9 @@ export interface Election<V, R extends Registry<R> = object> {
   /** The name of the election. */
   readonly name: string
   /**
-   * Waits until this process is the leader, then runs the callback. If leadership is lost while the callback runs, its result is discarded, and the
-   * process rejoins the election after the callback has ended. The callback therefore never runs twice at the same time in one process.
+   * Waits until this process is the leader, then runs the callback. If leadership is lost while the callback runs, its
+   * result is discarded, and the process rejoins the election after the callback has ended. The callback therefore
+   * never runs twice at the same time in one process.
    */
   lead<T>(work: (leadership: Lease<R>) => Promise<T> | T, options?: LeadOptions<V>): Promise<T>
   /** Returns the current leader's `value` and `token`. */

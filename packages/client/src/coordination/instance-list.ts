@@ -21,8 +21,9 @@ export interface Service<V> {
   /** The name of the list. */
   readonly name: string
   /**
-   * Adds this instance to the list until you dispose of the returned registration. Call the registration's `update(value)` to change the published
-   * value. If the entry is lost while the coordinator group is unreachable, it is added again automatically.
+   * Adds this instance to the list until you dispose of the returned registration. Call the registration's
+   * `update(value)` to change the published value. If the entry is lost while the coordinator group is unreachable, it
+   * is added again automatically.
    */
   register(value: V): Promise<Registration<V>>
   /** Returns the values of the running instances, keyed by token, oldest first. */

@@ -5,8 +5,8 @@ import { readKey, requestKey } from './read-key.ts'
 import type { SessionManager } from './session-manager.ts'
 
 /**
- * A value that is kept up to date until you dispose of the watch. `for await` yields the current value first and then later values. A slow reader skips
- * intermediate values.
+ * A value that is kept up to date until you dispose of the watch. `for await` yields the current value first and then
+ * later values. A slow reader skips intermediate values.
  */
 export interface Watch<T> extends AsyncIterable<T>, Disposable {
   /** The current value. */

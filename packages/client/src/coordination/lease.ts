@@ -9,20 +9,26 @@ import type { HeldClaim } from './session.ts'
 import type { SessionManager } from './session-manager.ts'
 
 /**
- * A lock or leadership that this process holds. It is renewed automatically. Disposing of a lease releases it, and does not throw if the lease was
- * already lost.
+ * A lock or leadership that this process holds. It is renewed automatically. Disposing of a lease releases it, and does
+ * not throw if the lease was already lost.
  */
 export interface Lease<R extends Registry<R> = object> extends LeaseRef, TransactionRunner<R>, AsyncDisposable {
   /** Whether the lease is for a lock (`'lock'`) or a leadership (`'election'`). */
   readonly kind: 'lock' | 'election'
-  /** The fencing token. It increases with each new holder, so a system outside Verdict can reject requests that carry an older token. */
+  /**
+   * The fencing token. It increases with each new holder, so a system outside Verdict can reject requests that carry an
+   * older token.
+   */
   readonly token: number
   /**
-   * Aborts with a `LeaseLost` error when the lease is lost. A signal that has not aborted is no proof that the lease is still held: only `transaction`
-   * and `submit` guarantee that.
+   * Aborts with a `LeaseLost` error when the lease is lost. A signal that has not aborted is no proof that the lease is
+   * still held: only `transaction` and `submit` guarantee that.
    */
   readonly signal: AbortSignal
-  /** Throws `LeaseLost` if the lease is lost. It checks the clocks, so it is also correct right after the process was suspended. */
+  /**
+   * Throws `LeaseLost` if the lease is lost. It checks the clocks, so it is also correct right after the process was
+   * suspended.
+   */
   throwIfLost(): void
   /** Releases the lease. `await using` calls it for you. */
   release(): Promise<void>
@@ -107,7 +113,8 @@ export async function acquireLease<R extends Registry<R>>(
   const lost = new AbortController()
   const [kind, name] = namesOf(request.key)
   let endSpan: ReturnType<typeof sessions.context.instrumentation.leaseAcquired> | undefined
-  // The session ends all leases of a client from one context. Binding runs the listeners of each signal in the context of its holder.
+  // The session ends all leases of a client from one context. Binding runs the listeners of each signal in the context
+  // of its holder.
   const onLost = AsyncResource.bind((why: string): void => {
     const error = new LeaseLost({ kind, name }, why)
     endSpan?.(error)

@@ -73,7 +73,10 @@ export class Session {
   #pending: PendingRequest[] = []
   #lastAnsweredRequest = 0
   #isSending = false
-  /** Released claims that the log may not have recorded yet, with their keys. The key is undefined once another request carries the release as well. */
+  /**
+   * Released claims that the log may not have recorded yet, with their keys. The key is undefined once another request
+   * carries the release as well.
+   */
   readonly #releasing = new Map<Revision, Key | undefined>()
   /** Whether the group has confirmed that the session is over. */
   #isEndConfirmed = false

@@ -35,7 +35,10 @@ export interface SetOptions {
   readonly expect?: number | 'absent'
 }
 
-/** A small value shared by all processes that use a coordinator group. A transaction can change it atomically with other data. */
+/**
+ * A small value shared by all processes that use a coordinator group. A transaction can change it atomically with other
+ * data.
+ */
 export interface Setting<V> {
   /** The name of the setting. */
   readonly name: string
@@ -44,8 +47,8 @@ export interface Setting<V> {
   /** Sets the value and returns the new revision. */
   set(value: V, options?: SetOptions): Promise<number>
   /**
-   * Calls `change` with the current value and stores the result. If another process changed the setting in the meantime, it reads the value and calls
-   * `change` again. Returns the stored value.
+   * Calls `change` with the current value and stores the result. If another process changed the setting in the
+   * meantime, it reads the value and calls `change` again. Returns the stored value.
    */
   update(change: (now: V | undefined) => V | Promise<V>): Promise<V>
   /**

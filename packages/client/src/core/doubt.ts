@@ -13,13 +13,14 @@ import {
 export interface Doubt {
   readonly id: TransactionId
   /**
-   * Branch list of a one-phase commit, whose outcome only its participant knows. Each branch carries the digest of id and list, so that a list of
-   * another transaction is refused.
+   * Branch list of a one-phase commit, whose outcome only its participant knows. Each branch carries the digest of id
+   * and list, so that a list of another transaction is refused.
    */
   readonly lone?: BranchList
   /**
-   * The branch list of a transaction that the group decides and that has no idempotency key. `outcome` needs it to abort the transaction if it has not
-   * committed. Its branches also carry the digest. Doubts from release 0.1.0 have no such list, and may stay in doubt.
+   * The branch list of a transaction that the group decides and that has no idempotency key. `outcome` needs it to
+   * abort the transaction if it has not committed. Its branches also carry the digest. Doubts from release 0.1.0 have
+   * no such list, and may stay in doubt.
    */
   readonly logged?: BranchList
 }

@@ -1,4 +1,7 @@
-/** A reference to a lease that a transaction requires. Pass the lease itself, or its name and token if another process of the same owner holds it. */
+/**
+ * A reference to a lease that a transaction requires. Pass the lease itself, or its name and token if another process
+ * of the same owner holds it.
+ */
 export interface LeaseRef {
   /** Name of the lock or election. */
   readonly name: string

@@ -57,7 +57,10 @@ export class LogOperations {
     this.#checkLimits()
   }
 
-  /** Sets a value, or deletes it if `value` is undefined. `expected` is the revision that the setting must have before, if the caller gave one. */
+  /**
+   * Sets a value, or deletes it if `value` is undefined. `expected` is the revision that the setting must have before,
+   * if the caller gave one.
+   */
   change(key: Key, value: Payload | undefined, expected?: Revision): void {
     this.#changed.set(key, value === undefined ? { kind: 'drop', place: key } : { kind: 'put', place: key, value })
     this.#values.set(key, value)

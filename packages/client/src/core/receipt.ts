@@ -7,8 +7,9 @@ export interface Receipt {
   /** The id of the transaction. You can pass it to `verdict txn show`. */
   readonly id: TransactionId
   /**
-   * How the transaction was decided. `'lone'`: a one-phase commit, in which a single participant decided and stored the outcome with its data.
-   * `'logged'`: the decision is in the coordinator group's log. `'read-only'`: nothing was written, so there was nothing to decide.
+   * How the transaction was decided. `'lone'`: a one-phase commit, in which a single participant decided and stored the
+   * outcome with its data. `'logged'`: the decision is in the coordinator group's log. `'read-only'`: nothing was
+   * written, so there was nothing to decide.
    */
   readonly path: 'lone' | 'logged' | 'read-only'
   /** The names of the participants. In a one-phase commit (`lone`), the first one decided the transaction. */
@@ -16,22 +17,28 @@ export interface Receipt {
   /** The participants that only read and ended before the commit. Absent if there were none. */
   readonly readOnly?: readonly ParticipantName[]
   /**
-   * A sentence that explains why this path was taken, used by `explain(receipt)`. Absent if no other path was possible, or if an earlier attempt had
-   * already committed the transaction.
+   * A sentence that explains why this path was taken, used by `explain(receipt)`. Absent if no other path was possible,
+   * or if an earlier attempt had already committed the transaction.
    */
   readonly why?: string
   /** A hash that ties the id to the calls that were made. It is `undefined` if there were no calls. */
   readonly digest: Digest | undefined
-  /** Whether every participant had applied the commit when the reply arrived. A branch that an operator has resolved counts as applied. */
+  /**
+   * Whether every participant had applied the commit when the reply arrived. A branch that an operator has resolved
+   * counts as applied.
+   */
   readonly applied: boolean
   /**
-   * Counts of messages, disk flushes and log entries, and timings, used by `explain(receipt)`. It is `undefined` if an earlier attempt had already
-   * committed the transaction.
+   * Counts of messages, disk flushes and log entries, and timings, used by `explain(receipt)`. It is `undefined` if an
+   * earlier attempt had already committed the transaction.
    */
   readonly cost: Cost | undefined
   /** The branches that could not apply the commit, and how operators resolved them. Absent if there were none. */
   readonly hazards?: readonly RecordedHazard[]
-  /** The new revision of the settings that the transaction changed. Absent if it changed none, or if an earlier attempt changed them. */
+  /**
+   * The new revision of the settings that the transaction changed. Absent if it changed none, or if an earlier attempt
+   * changed them.
+   */
   readonly revision?: number
 }
 

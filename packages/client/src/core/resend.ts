@@ -79,7 +79,10 @@ export type ResendEvent =
   /** An instance is processing the request, and will reply. */
   | { readonly kind: 'underway' }
   | { readonly kind: 'timer' }
-  /** The timer fired far too late: the process was suspended. Its connection may have been closed meanwhile, and a reply lost. */
+  /**
+   * The timer fired far too late: the process was suspended. Its connection may have been closed meanwhile, and a reply
+   * lost.
+   */
   | { readonly kind: 'resumed' }
   /** The connection has been restored. Messages that were in flight are lost. */
   | { readonly kind: 'reconnected' }

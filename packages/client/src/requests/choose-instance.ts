@@ -22,7 +22,10 @@ import { type RequestResult, request } from './request.ts'
  */
 const offerRequestTiming: ResendTiming = { ...firstCallTiming, resendMs: 200, maxResendMs: 400 }
 
-/** How long the later requests of a burst wait for further offers. Otherwise the quickest instance would get all of them. */
+/**
+ * How long the later requests of a burst wait for further offers. Otherwise the quickest instance would get all of
+ * them.
+ */
 const gatherMs = 5
 
 /** The call that needs an instance. */
@@ -35,7 +38,10 @@ interface Choice {
   readonly onResponderStatus: (hasNoResponders: boolean) => void
 }
 
-/** Chooses the instance for an HTTP request (rule H11). It waits for a round trip only if no instance has made an offer lately. */
+/**
+ * Chooses the instance for an HTTP request (rule H11). It waits for a round trip only if no instance has made an offer
+ * lately.
+ */
 export async function chooseInstance(context: ClientContext, choice: Choice): Promise<RequestResult<InstanceId>> {
   const { world, inbox, subjects, owner } = context
   const { clock, random } = world
@@ -73,7 +79,10 @@ export async function chooseInstance(context: ClientContext, choice: Choice): Pr
   return instance === undefined ? await chooseInstance(context, choice) : { kind: 'answered', value: instance }
 }
 
-/** Reports to all instances how many branches a transaction has now, because its first call may be waiting for a slot at one of them (rule R7). */
+/**
+ * Reports to all instances how many branches a transaction has now, because its first call may be waiting for a slot at
+ * one of them (rule R7).
+ */
 export function announceRank(
   context: ClientContext,
   id: TransactionId,

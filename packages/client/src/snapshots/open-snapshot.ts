@@ -21,7 +21,8 @@ import { requestFromLeader } from '../requests/leader-request.ts'
 import { request } from '../requests/request.ts'
 import type { Snapshot, SnapshotPlan } from './snapshot-api.ts'
 
-// One attempt to open a snapshot. docs/internals/snapshots.md explains why each step is needed, and why their order matters.
+// One attempt to open a snapshot. docs/internals/snapshots.md explains why each step is needed, and why their order
+// matters.
 
 /** The leader drops a queued request that is not repeated. */
 const holdTiming = persistentTiming(300, 300)

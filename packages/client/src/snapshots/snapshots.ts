@@ -21,7 +21,10 @@ interface Run<T> extends SnapshotPlan {
 }
 
 interface Progress {
-  /** `joining`: the branches are being opened. `pinning`: the barrier and the gates are in use. `reading`: the callback has begun. */
+  /**
+   * `joining`: the branches are being opened. `pinning`: the barrier and the gates are in use. `reading`: the callback
+   * has begun.
+   */
   stage: 'joining' | 'pinning' | 'reading'
   /** What the current attempt is waiting for. */
   waiting?: string
@@ -100,7 +103,8 @@ export class Snapshots {
         progress.waiting = why
       },
     }
-    // A client opens one snapshot at a time, because one that waits for its turn would occupy a branch in each participant.
+    // A client opens one snapshot at a time, because one that waits for its turn would occupy a branch in each
+    // participant.
     const previousOpening = this.#lastOpening
     const opened = Promise.withResolvers<void>()
     this.#lastOpening = previousOpening.then(() => opened.promise)

@@ -5,7 +5,10 @@ import { currentContext, currentUnit } from '../current.ts'
 import { inContextOf, isJoined } from './joined-requests.ts'
 import { mayWrite } from './network-requests.ts'
 
-/** The calls of the callback, operation or route that has started some code. The code of `tx.local` also has those of its callback, which come last. */
+/**
+ * The calls of the callback, operation or route that has started some code. The code of `tx.local` also has those of
+ * its callback, which come last.
+ */
 export type Code = readonly OutgoingCalls[]
 
 /** The requests that are using the network, and that the code of a transaction has made. */
@@ -25,7 +28,10 @@ export function currentCode(): Code {
   return scopes.flatMap((scope) => scope?.calls ?? [])
 }
 
-/** Returns what the code is doing. The code of `tx.local` has not ended before its callback, which may still wait for a promise that it has returned. */
+/**
+ * Returns what the code is doing. The code of `tx.local` has not ended before its callback, which may still wait for a
+ * promise that it has returned.
+ */
 export function activityOf(code: Code): Activity {
   const running = code.find(({ activity }) => activity === 'busy' || activity === 'idle')
   if (running === undefined) return code.at(-1)?.activity ?? 'idle'
@@ -37,7 +43,10 @@ export function isAnyWriting(): boolean {
   return underWay.writing.size > 0
 }
 
-/** From now on, notes the requests that use the network. A slow `GET`, for example, counts as activity of the code that has made it. */
+/**
+ * From now on, notes the requests that use the network. A slow `GET`, for example, counts as activity of the code that
+ * has made it.
+ */
 export function watchNetworkRequests(): void {
   const isWatched = (request: object): boolean => currentUnit() !== undefined && !isJoined(request)
   subscribe('http.client.request.created', (message) => {

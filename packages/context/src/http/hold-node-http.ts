@@ -10,7 +10,10 @@ interface AddsRequests {
   addRequest: (this: Agent, request: ClientRequest, options: RequestOptions, ...others: readonly unknown[]) => void
 }
 
-/** Holds the requests of all agents that use the method of Node's base class. The guard refuses those of other agents at once. */
+/**
+ * Holds the requests of all agents that use the method of Node's base class. The guard refuses those of other agents at
+ * once.
+ */
 export function holdNodeRequests(): void {
   const prototype = Agent.prototype as Agent & AddsRequests
   const { addRequest } = prototype
@@ -20,8 +23,8 @@ export function holdNodeRequests(): void {
 }
 
 /**
- * Calls `add` now, or when the request is no longer held. To its client, a held request is one that waits for a socket of its agent. So it occupies no
- * connection, and the timeout of its socket has not begun.
+ * Calls `add` now, or when the request is no longer held. To its client, a held request is one that waits for a socket
+ * of its agent. So it occupies no connection, and the timeout of its socket has not begun.
  */
 export function addOrHold(request: ClientRequest, options: RequestOptions, add: () => void): void {
   if (!mayBeInTransaction() || isJoined(request) || !hold(request, options, add)) add()

@@ -1,4 +1,5 @@
-// Decides what becomes of a held request (rule H12). Time decides only how soon a request is refused. It never releases a request of running code.
+// Decides what becomes of a held request (rule H12). Time decides only how soon a request is refused. It never releases
+// a request of running code.
 import type { Activity } from '@verdict/protocol/internal'
 
 /** How often held requests are examined. Waits are counted in these checks, so a blocked event loop counts as one. */
@@ -15,7 +16,10 @@ export interface HoldFacts {
   /** Of the code that has made the request. */
   readonly activity: Activity
   readonly hasOutcome: boolean
-  /** Whether other code has returned without a request to the same endpoint. Code that is idle then probably waits for something else. */
+  /**
+   * Whether other code has returned without a request to the same endpoint. Code that is idle then probably waits for
+   * something else.
+   */
   readonly isBackground: boolean
   /** Whether the process cannot keep the request any longer, because it holds too much or is stopping. */
   readonly mustLeave: boolean

@@ -1,9 +1,15 @@
 import { Duplex } from 'node:stream'
 import { clearTimeout, setTimeout } from './timers.ts'
 
-/** A stream with the members that HTTP clients and servers expect of a socket. It has no connection: its owner implements `write` and pushes the replies. */
+/**
+ * A stream with the members that HTTP clients and servers expect of a socket. It has no connection: its owner
+ * implements `write` and pushes the replies.
+ */
 export class MemorySocket extends Duplex {
-  /** An address that is reserved for documentation, so that no check for loopback or for a private network passes (rule H6). */
+  /**
+   * An address that is reserved for documentation, so that no check for loopback or for a private network passes (rule
+   * H6).
+   */
   readonly remoteAddress = '192.0.2.1'
   readonly remoteFamily = 'IPv4'
   readonly connecting = false

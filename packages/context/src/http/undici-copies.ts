@@ -7,7 +7,9 @@ import { runInThisContext } from 'node:vm'
 /** The keys under which the versions of undici keep the global dispatcher. */
 export const dispatcherKeys: readonly symbol[] = [1, 2].map((n) => Symbol.for(`undici.globalDispatcher.${n}`))
 
-/** Returns the object on which Node's `fetch` finds its dispatcher. In a sandbox such as Jest's, it is not `globalThis`. */
+/**
+ * Returns the object on which Node's `fetch` finds its dispatcher. In a sandbox such as Jest's, it is not `globalThis`.
+ */
 export function globalOfFetch(): object {
   const real: typeof globalThis = runInThisContext('globalThis')
   void real.Response // Node loads its own copy at the first use

@@ -23,9 +23,9 @@ type HolderAnswer = InquiryAnswer['answers'][number]
 type KnownRecord = DecisionRecord & Pick<StoredRecord, 'restored' | 'retold'>
 
 /**
- * The answer to a participant that holds a prepared branch (rule R8). `unknown` means that the commit must be resumed (rule R6); every other answer
- * is final. `expired` needs a leadership check before it is sent. `isRollbackForced` returns whether an operator has forced the rollback of a branch
- * without an outcome (rule R13).
+ * The answer to a participant that holds a prepared branch (rule R8). `unknown` means that the commit must be resumed
+ * (rule R6); every other answer is final. `expired` needs a leadership check before it is sent. `isRollbackForced`
+ * returns whether an operator has forced the rollback of a branch without an outcome (rule R13).
  */
 export function answerHolder(
   record: KnownRecord | undefined,
@@ -46,25 +46,29 @@ export function answerHolder(
     ...(record.trace === undefined ? {} : { trace: record.trace }),
   }
   if (record.outcome === 'aborted') return { id, digest, answer: 'aborted', ...named }
-  // The record may lack a part of the list. The digest binds the whole list, and a participant that holds a branch under it has voted for it.
+  // The record may lack a part of the list. The digest binds the whole list, and a participant that holds a branch
+  // under it has voted for it.
   if (record.restored && branch === undefined)
     return { id, digest, answer: 'committed', ...named, ...(held.token && { token: held.token }) }
-  // An operator has done by hand what the branch was to do, so a late copy of it must not do it again. The answer covers only this copy: the counted
-  // branch may return with its database.
+  // An operator has done by hand what the branch was to do, so a late copy of it must not do it again. The answer
+  // covers only this copy: the counted branch may return with its database.
   const copy = held.token === branch?.token ? undefined : held.token
   if (copy !== undefined && isResolved(record, requester)) return { ...withoutOutcome('discard'), token: copy }
   return branch?.vote === 'prepared' ? { id, digest, answer: 'committed', ...named } : withoutOutcome('discard')
 }
 
-/** Whether an answer is based on a record. Only such an answer may be sent without a leadership check (rules R1, R3). */
+/**
+ * Whether an answer is based on a record. Only such an answer may be sent without a leadership check (rules R1, R3).
+ */
 export function restsOnRecord({ answer }: HolderAnswer): boolean {
   return answer === 'committed' || answer === 'aborted' || answer === 'discard'
 }
 
 /**
- * The answer about a committed row that a participant wants to delete (rule R12). `forgotten` needs a leadership check before it is sent. It is also
- * the answer for rows that the group never had a record of. `predatesRestore` is true if the transaction is older than the last restore of the group.
- * Participants then sweep all such rows at once, and may delete most of them though there is a record.
+ * The answer about a committed row that a participant wants to delete (rule R12). `forgotten` needs a leadership check
+ * before it is sent. It is also the answer for rows that the group never had a record of. `predatesRestore` is true if
+ * the transaction is older than the last restore of the group. Participants then sweep all such rows at once, and may
+ * delete most of them though there is a record.
  */
 export function answerSweep(
   record: KnownRecord | undefined,
@@ -77,8 +81,9 @@ export function answerSweep(
 }
 
 /**
- * Whether participants may delete their rows of this commit. A participant that receives the outcome again must have its row. After a restore only
- * young outcomes are sent again, and others only to participants that still hold a branch.
+ * Whether participants may delete their rows of this commit. A participant that receives the outcome again must have
+ * its row. After a restore only young outcomes are sent again, and others only to participants that still hold a
+ * branch.
  */
 function needsNoRow({ outcome, settled, restored, retold }: KnownRecord): boolean {
   return outcome === 'committed' && (restored === true || (settled && !retold))

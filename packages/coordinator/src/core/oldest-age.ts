@@ -8,8 +8,9 @@ interface Generation {
 }
 
 /**
- * Since when the oldest member of a set is in it, without a list of the members: two generations are counted, and the younger one replaces
- * the older one when that is empty. So the time is never too late. It may be too early by the time that the generation before took to leave.
+ * Since when the oldest member of a set is in it, without a list of the members: two generations are counted, and the
+ * younger one replaces the older one when that is empty. So the time is never too late. It may be too early by the time
+ * that the generation before took to leave.
  */
 export class OldestAge {
   #older: Generation = empty()

@@ -6,8 +6,8 @@ import { bytesOf, type Results } from './waiter.ts'
 const entryBytes = 512
 
 /**
- * Results of decided transactions. Clients may request them again, because a reply was lost or the leader has changed. Limited in bytes; the oldest
- * are deleted first. `Key` names a transaction, or one with its list.
+ * Results of decided transactions. Clients may request them again, because a reply was lost or the leader has changed.
+ * Limited in bytes; the oldest are deleted first. `Key` names a transaction, or one with its list.
  */
 export class RecentResults<Key extends TransactionId | Digest = TransactionId> {
   readonly #results: BoundedMap<Key, Results>

@@ -4,14 +4,19 @@ import type { Timer } from '@verdict/runtime'
 import type { LeaderContext } from '../leader/leader-context.ts'
 import { type DetectorEffect, WaitGraph } from './core/wait-graph.ts'
 
-/** A search of the graph is delayed by a millisecond for this many waits, which bounds its share of the leader's time. */
+/**
+ * A search of the graph is delayed by a millisecond for this many waits, which bounds its share of the leader's time.
+ */
 const waitsPerMs = 50
 
 const minuteMs = 60_000
 
 type Context = Pick<LeaderContext, 'group' | 'term' | 'clock' | 'publisher' | 'announce' | 'announcement'>
 
-/** Breaks deadlocks across participants: passes their reports to the wait-for graph, and sends its queries and victims. Nothing is logged. */
+/**
+ * Breaks deadlocks across participants: passes their reports to the wait-for graph, and sends its queries and victims.
+ * Nothing is logged.
+ */
 export class DeadlockDetector {
   readonly #context: Context
   readonly #graph: WaitGraph

@@ -8,7 +8,10 @@ const shownMs = 15_000
 /** Clients that are remembered. They must fit into every status of a replica. */
 const maxClients = 32
 
-/** Remembers the clients that cannot reach all servers. A follower also hears those of its own server, which may be cut from the leader. */
+/**
+ * Remembers the clients that cannot reach all servers. A follower also hears those of its own server, which may be cut
+ * from the leader.
+ */
 export class ClientReaches {
   readonly #latest = new BoundedMap<string, { readonly reach: ClientReach; readonly atMs: number }>(maxClients)
 

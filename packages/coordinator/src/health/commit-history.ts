@@ -57,7 +57,10 @@ class Progress {
   }
 }
 
-/** Knows whether each client and each participant still commits. It treats all abort codes alike, so it also notices faults that look like refusals. */
+/**
+ * Knows whether each client and each participant still commits. It treats all abort codes alike, so it also notices
+ * faults that look like refusals.
+ */
 export class CommitHistory {
   readonly #clients = new BoundedMap<OwnerName, Progress>(maxIdsPerMessage)
   readonly #participants = new BoundedMap<ParticipantName, Progress>(maxIdsPerMessage)

@@ -12,16 +12,27 @@ import { settingAt } from '../core/machine/coordination/settings.ts'
 import { isMarkedStopped, participantsWithStores, storeOf } from '../core/machine/participant-stores.ts'
 import { type LeaderContext, unanswered } from '../leader/leader-context.ts'
 
-/** The usual pause between two requests to all instances, however many tools look. Each instance examines its store for a report. */
+/**
+ * The usual pause between two requests to all instances, however many tools look. Each instance examines its store for
+ * a report.
+ */
 const pauseMs = 5_000
 
-/** The pause if a command waits for new reports, or if an instance has started since the last request. Its service would otherwise seem not to answer. */
+/**
+ * The pause if a command waits for new reports, or if an instance has started since the last request. Its service would
+ * otherwise seem not to answer.
+ */
 const shortPauseMs = 1_000
 
-/** An answered request stands at least this long, so that every tool that waits for it sees the result. Tools ask every 100 ms. */
+/**
+ * An answered request stands at least this long, so that every tool that waits for it sees the result. Tools ask every
+ * 100 ms.
+ */
 const answeredMs = 300
 
-/** An instance counts as silent if it has not reported within this time. It waits for its store for at most a second. */
+/**
+ * An instance counts as silent if it has not reported within this time. It waits for its store for at most a second.
+ */
 const replyMs = 2_500
 
 /** How long a report is shown. Two requests or reports may be lost. */
@@ -60,8 +71,9 @@ type Context = Pick<LeaderContext, 'clock' | 'announce' | 'announcement' | 'spac
 }
 
 /**
- * Knows the services of a group, and what their instances report of themselves. Reports are requested only while an operator looks at them. NATS is asked
- * whether each instance is still connected, which distinguishes a process that has ended from one that hangs.
+ * Knows the services of a group, and what their instances report of themselves. Reports are requested only while an
+ * operator looks at them. NATS is asked whether each instance is still connected, which distinguishes a process that
+ * has ended from one that hangs.
  */
 export class InstanceReports {
   readonly #context: Context
@@ -96,8 +108,9 @@ export class InstanceReports {
   }
 
   /**
-   * An instance has stopped as planned, and so has its service if no other instance is left. An earlier instance that has vanished does not count, because
-   * this one has replaced it. A later one does: it is the new release of a deployment, and has crashed.
+   * An instance has stopped as planned, and so has its service if no other instance is left. An earlier instance that
+   * has vanished does not count, because this one has replaced it. A later one does: it is the new release of a
+   * deployment, and has crashed.
    */
   #stopped(participant: ParticipantName, service: Service, stopped: InstanceId, sinceMs: number): void {
     const { clock, publisher, announcement } = this.#context
@@ -123,7 +136,8 @@ export class InstanceReports {
 
   /**
    * Returns what is known now, and requests new reports if the last request is old.
-   * @param isAwaited whether a command waits for new reports. An unanswered request is not cut short for it, because other commands wait for its result.
+   * @param isAwaited whether a command waits for new reports. An unanswered request is not cut short for it, because
+   *   other commands wait for its result.
    */
   look(isAwaited = false): { readonly instances: readonly RunningInstance[]; readonly survey: ServiceSurvey } {
     const nowMs = this.#context.clock.nowMs()
@@ -208,7 +222,10 @@ export class InstanceReports {
   }
 }
 
-/** Lists a schedule only once if the instances of its service agree on it. A status that is too large would lose the health of most instances. */
+/**
+ * Lists a schedule only once if the instances of its service agree on it. A status that is too large would lose the
+ * health of most instances.
+ */
 function limitSchedules(instances: readonly RunningInstance[]): readonly RunningInstance[] {
   const listed = new Set<string>()
   return instances.map(({ schedules: all = [], ...instance }) => {

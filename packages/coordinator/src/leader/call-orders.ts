@@ -40,7 +40,8 @@ export class CallOrders {
 
   constructor(context: LeaderContext) {
     this.#context = context
-    this.#last = context.term * numbersPerTerm // no other leader has these numbers, so a late reply to an earlier leader is recognized
+    // No other leader has these numbers, so a late reply to an earlier leader is recognized.
+    this.#last = context.term * numbersPerTerm
   }
 
   /** @param as the owner name under which the request was sent */

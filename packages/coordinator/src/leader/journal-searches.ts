@@ -23,7 +23,9 @@ export class JournalSearches {
     this.#context = context
   }
 
-  /** Starts a search, which calls `onEnd` once. Returns false, and does nothing, if the owner runs too many searches. */
+  /**
+   * Starts a search, which calls `onEnd` once. Returns false, and does nothing, if the owner runs too many searches.
+   */
   start(id: TransactionId, owner: string, searchMs: number, onEnd: OnSearchEnd): boolean {
     if (this.#quota.isSpent(owner)) return false
     this.#quota.take(owner)

@@ -164,7 +164,9 @@ export class Unaccounted {
     return applied
   }
 
-  /** Sends the outcome once, so that the holders need not wait for their next inquiry. A holder that misses it inquires. */
+  /**
+   * Sends the outcome once, so that the holders need not wait for their next inquiry. A holder that misses it inquires.
+   */
   #sendOutcome(
     { id, digest, outcome }: StoredRecord,
     holders: ReadonlyMap<ParticipantName, Token>,

@@ -19,8 +19,9 @@ import type { LeaderContext } from '../leader/leader-context.ts'
 import { type BarrierEffect, BarrierQueue, maxQueuedPerOwner } from './core/barrier-queue.ts'
 
 /**
- * The leader's part of snapshots. It holds commits back while a client pins its read views. A commit that has not been proposed has no record, so no
- * delivery, inquiry or look can reveal it. A barrier exists only in memory and may end at any time, so the reply to `lift` states whether it has held.
+ * The leader's part of snapshots. It holds commits back while a client pins its read views. A commit that has not been
+ * proposed has no record, so no delivery, inquiry or look can reveal it. A barrier exists only in memory and may end at
+ * any time, so the reply to `lift` states whether it has held.
  */
 export class Barriers {
   readonly #context: LeaderContext
@@ -44,7 +45,10 @@ export class Barriers {
     })
   }
 
-  /** Calls `propose` now, or when the barrier ends. Its promise settles once the delivery has begun or the proposal has failed. */
+  /**
+   * Calls `propose` now, or when the barrier ends. Its promise settles once the delivery has begun or the proposal has
+   * failed.
+   */
   pass(decision: Decision, propose: () => Promise<unknown>): void {
     const { held } = this.#queue
     if (held !== undefined && commitsAt(decision, held).length > 0) {

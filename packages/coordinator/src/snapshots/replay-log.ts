@@ -4,14 +4,15 @@ import { OverlaySpace } from '@verdict/raft/internal'
 import { decisions } from '../core/machine/decisions.ts'
 
 /**
- * `behind`: the later copy has not applied the position. `diverged`: the earlier copy has entries after the position, so they are not from the running
- * group's log. `compacted`: the later copy has deleted entries in between. `reconfigured`: the group's replicas have changed in between.
+ * `behind`: the later copy has not applied the position. `diverged`: the earlier copy has entries after the position,
+ * so they are not from the running group's log. `compacted`: the later copy has deleted entries in between.
+ * `reconfigured`: the group's replicas have changed in between.
  */
 export type ReplayResult = 'replayed' | 'behind' | 'diverged' | 'compacted' | 'reconfigured'
 
 /**
- * Brings a copy of a replica's store to exactly one position of the log, with the entries of a later copy. No entry may follow that position, because a
- * restore would apply it.
+ * Brings a copy of a replica's store to exactly one position of the log, with the entries of a later copy. No entry may
+ * follow that position, because a restore would apply it.
  */
 export async function replayLog(
   earlier: LogStore,

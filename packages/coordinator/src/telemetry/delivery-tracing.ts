@@ -20,8 +20,8 @@ interface SentOutcome {
 }
 
 /**
- * The spans of one outcome: one for each message to a participant, until that has acknowledged or gets the next one. The first ones belong to the
- * commit. All others, and those of records from the store, are separate traces.
+ * The spans of one outcome: one for each message to a participant, until that has acknowledged or gets the next one.
+ * The first ones belong to the commit. All others, and those of records from the store, are separate traces.
  */
 export class DeliveryTracing {
   readonly #within: Context | undefined
@@ -72,13 +72,19 @@ export class DeliveryTracing {
     this.#sent.delete(participant)
   }
 
-  /** A participant could not apply the outcome. This ends the span of its message, since an acknowledgement may never arrive. */
+  /**
+   * A participant could not apply the outcome. This ends the span of its message, since an acknowledgement may never
+   * arrive.
+   */
   hazardous(participant: ParticipantName, hazard: HazardKind): void {
     this.#open(participant)?.setAttribute(labels.hazard, hazard)
     this.#fail(participant, hazard, 'the participant could not honour the outcome')
   }
 
-  /** Every participant has acknowledged, or an operator has resolved its branch. After separate traces or a hazard, the original trace gets a span. */
+  /**
+   * Every participant has acknowledged, or an operator has resolved its branch. After separate traces or a hazard, the
+   * original trace gets a span.
+   */
   settled(record: DecisionRecord): void {
     if (this.#separate === undefined && record.hazards.length === 0) return
     traceOutcome(this.#tracer, spanNames.settled, record, [...(this.#separate?.values() ?? [])])

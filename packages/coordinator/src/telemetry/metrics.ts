@@ -49,7 +49,10 @@ const msPerSecond = 1_000
 
 const troubleKinds: readonly TroubleKind[] = ['quarantined', 'failing', 'overdue', 'poisoned']
 
-/** The metrics of one replica of a group. Made when the replica starts, because an instrument that is older than the SDK records nothing. */
+/**
+ * The metrics of one replica of a group. Made when the replica starts, because an instrument that is older than the SDK
+ * records nothing.
+ */
 export class CoordinatorMetrics {
   readonly #replicaLabels: Attributes
   readonly #meter: Meter

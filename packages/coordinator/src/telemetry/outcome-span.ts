@@ -9,8 +9,9 @@ export type FinalOutcome = Pick<DecisionRecord, 'id' | 'outcome'> & {
 }
 
 /**
- * Adds a span without duration to the original trace of a transaction, if that trace is sampled. It shows the outcome, and links to `work`, which ran in
- * separate traces. The links of that work point the other way, and most backends cannot follow a link backwards.
+ * Adds a span without duration to the original trace of a transaction, if that trace is sampled. It shows the outcome,
+ * and links to `work`, which ran in separate traces. The links of that work point the other way, and most backends
+ * cannot follow a link backwards.
  */
 export function traceOutcome(
   tracer: SpanStarter,

@@ -27,7 +27,10 @@ export function toParticipant(
   }
 }
 
-/** The trace field for a span. Without an SDK a root span is invalid: then the message carries the transaction's own trace. */
+/**
+ * The trace field for a span. Without an SDK a root span is invalid: then the message carries the transaction's own
+ * trace.
+ */
 export function traceOf(span: Span, transaction: TraceContext | undefined): TraceField {
   const field = traceField(span.spanContext())
   return field.trace === undefined && transaction !== undefined ? { trace: transaction } : field

@@ -63,8 +63,9 @@ type Queue = Pick<CallQueue, 'operation' | 'group'>
 const queueName = ({ group, operation }: Queue): string => `${group} ${operation}`
 
 /**
- * The status of every call of a store, with the indexes that a SQL store has. A query reads only the start of the sorted sets that it needs and skips the locked
- * calls there, so its cost does not depend on calls that cannot run. The results are those of the functions in `job-rows.ts`, which scan all calls.
+ * The status of every call of a store, with the indexes that a SQL store has. A query reads only the start of the
+ * sorted sets that it needs and skips the locked calls there, so its cost does not depend on calls that cannot run. The
+ * results are those of the functions in `job-rows.ts`, which scan all calls.
  */
 export class CallIndex implements Iterable<readonly [CallKey, CallStatus]> {
   readonly #calls = new Map<CallKey, { readonly status: CallStatus; readonly sequence: number }>()
@@ -151,7 +152,10 @@ export class CallIndex implements Iterable<readonly [CallKey, CallStatus]> {
     return first.slice(of.skip).map(({ key }) => key)
   }
 
-  /** The oldest failed runs of a schedule, as far as there are more than `maxFailed`. Locked runs are left for the next time. */
+  /**
+   * The oldest failed runs of a schedule, as far as there are more than `maxFailed`. Locked runs are left for the next
+   * time.
+   */
   oldFailures({ call, maxFailed }: DueTime): readonly CallKey[] {
     const runs = this.#failedRuns.get(call.operation)
     const excess = Math.max(0, (runs?.size() ?? 0) - maxFailed)

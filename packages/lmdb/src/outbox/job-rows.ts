@@ -94,7 +94,10 @@ function isDue({ state, dueMs, group, operation, called }: CallStatus, of: DueOp
   )
 }
 
-/** The result of a poll. A store that can see row locks passes `isLocked`, and locked calls are then not reported as due. */
+/**
+ * The result of a poll. A store that can see row locks passes `isLocked`, and locked calls are then not reported as
+ * due.
+ */
 export function countDue(
   calls: Calls<CallStatus>,
   of: DueOptions,
@@ -126,8 +129,9 @@ export function countDue(
 }
 
 /**
- * Derives the totals of a poll from all queues, and selects the queues that the poll returns. Among the queues that were not requested, the queues of the
- * polling instance's groups come first, and then the queues that have been due for the longest time.
+ * Derives the totals of a poll from all queues, and selects the queues that the poll returns. Among the queues that
+ * were not requested, the queues of the polling instance's groups come first, and then the queues that have been due
+ * for the longest time.
  */
 export function summarizeQueues(
   queues: readonly CallQueue[],

@@ -40,7 +40,10 @@ import {
   tryAgain,
 } from './operator.ts'
 
-/** The deferred calls of a store. One process owns the store, so locks and the order of calls are in memory. Inputs are on disk only. */
+/**
+ * The deferred calls of a store. One process owns the store, so locks and the order of calls are in memory. Inputs are
+ * on disk only.
+ */
 export class DeferredCalls {
   readonly #environment: Environment
   readonly #wallMs: () => number
@@ -57,8 +60,8 @@ export class DeferredCalls {
   }
 
   /**
-   * The changes that write these calls, for the batch that commits the branch or the call by which they were deferred. A row that exists under the key of a
-   * call stays.
+   * The changes that write these calls, for the batch that commits the branch or the call by which they were deferred.
+   * A row that exists under the key of a call stays.
    */
   added(calls: readonly NewCall[] | undefined, origin: CallOrigin): readonly Change[] {
     const nowMs = this.#wallMs()

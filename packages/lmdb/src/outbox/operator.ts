@@ -106,7 +106,10 @@ export function* matchingCalls(
   }
 }
 
-/** The first calls after a key, in the order of their keys. It sorts only a few pages at a time, because a command reads a large backlog once per page. */
+/**
+ * The first calls after a key, in the order of their keys. It sorts only a few pages at a time, because a command reads
+ * a large backlog once per page.
+ */
 export function pageOfCalls(
   calls: Calls<CallStatus>,
   limit: number,
@@ -133,7 +136,10 @@ export function stopRow({ state, dueMs }: CallRow, reason: Reason, nowMs: number
   return { state: 'failed', begun: false, reason, dueMs: Math.min(dueMs, nowMs) }
 }
 
-/** How a row changes when an operator discards its job. Undefined if the job may still run, or if nothing is left to delete. */
+/**
+ * How a row changes when an operator discards its job. Undefined if the job may still run, or if nothing is left to
+ * delete.
+ */
 export function discardRow({ state, input }: CallRow, reason: Reason): Partial<CallRow> | undefined {
   if (state === 'discarded') return input.length > 0 ? withoutArguments : undefined
   return state === 'failed' ? { ...withoutArguments, state: 'discarded', reason } : undefined

@@ -4,7 +4,9 @@ import { decode, encode } from '../codec.ts'
 import type { Change, Environment } from '../environment.ts'
 import type { DeferredCalls } from './jobs.ts'
 
-/** The schedules of a store. One process owns the store, so a schedule whose rows are being written is marked in memory. */
+/**
+ * The schedules of a store. One process owns the store, so a schedule whose rows are being written is marked in memory.
+ */
 export class LmdbScheduleStore implements ScheduleStore {
   readonly acceptsAnyName = true
   readonly #environment: Environment
@@ -50,7 +52,10 @@ export class LmdbScheduleStore implements ScheduleStore {
   }
 }
 
-/** The rows that a change of a schedule writes, by their keys. Undefined if its row is not as it was read, or another group has handled that time. */
+/**
+ * The rows that a change of a schedule writes, by their keys. Undefined if its row is not as it was read, or another
+ * group has handled that time.
+ */
 export function movedRows(
   { group, name, from, to, due }: ScheduleChange,
   find: (key: string) => ScheduleRow | undefined,

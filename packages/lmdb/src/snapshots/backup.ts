@@ -6,8 +6,9 @@ import { type Change, Environment, type Reader, type Space, spaces } from '../en
 import { backupBatch } from '../limits.ts'
 
 /**
- * Writes what the reader of a snapshot shows to a new folder, with two exceptions. Prepared branches are left out, because the snapshot has verified that
- * none of them was committed. The lineage is left out, so that the group takes the copy for another store until an operator confirms the restore.
+ * Writes what the reader of a snapshot shows to a new folder, with two exceptions. Prepared branches are left out,
+ * because the snapshot has verified that none of them was committed. The lineage is left out, so that the group takes
+ * the copy for another store until an operator confirms the restore.
  */
 export async function writeBackup(reader: Reader, path: string): Promise<void> {
   const folder = resolve(path)

@@ -1,6 +1,6 @@
 /**
- * Holds back one-phase commits while snapshots are opened. Each commit and each snapshot waits only for those of the other kind that came before it, so
- * overlapping snapshots cannot starve a commit.
+ * Holds back one-phase commits while snapshots are opened. Each commit and each snapshot waits only for those of the
+ * other kind that came before it, so overlapping snapshots cannot starve a commit.
  */
 export class Gate {
   /** The commits that are waiting or being written. */

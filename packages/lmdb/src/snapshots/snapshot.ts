@@ -25,8 +25,9 @@ export interface SnapshotContext {
 }
 
 /**
- * A branch as a snapshot: a read transaction of LMDB, which takes none of the store's locks. The writes of open and prepared branches are not among the
- * data, so it cannot see them. A timer is enough to open the gate, because all commits of a store run in this process.
+ * A branch as a snapshot: a read transaction of LMDB, which takes none of the store's locks. The writes of open and
+ * prepared branches are not among the data, so it cannot see them. A timer is enough to open the gate, because all
+ * commits of a store run in this process.
  */
 export class LmdbSnapshot implements BranchSnapshot, LmdbStore {
   readonly #context: SnapshotContext
@@ -134,7 +135,10 @@ export class LmdbSnapshot implements BranchSnapshot, LmdbStore {
   }
 }
 
-/** Finds the groups of all ended branches, with one read for each. The ids of a group begin with its own id and `_`, and a backtick is the next character. */
+/**
+ * Finds the groups of all ended branches, with one read for each. The ids of a group begin with its own id and `_`, and
+ * a backtick is the next character.
+ */
 function groupsIn(reader: Reader): readonly GroupId[] {
   const groups: GroupId[] = []
   for (let after = ''; ; after = `${groups.at(-1)}\``) {

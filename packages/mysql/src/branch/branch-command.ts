@@ -5,13 +5,18 @@ import type { Answer, Callback } from './client-call.ts'
 
 /** The client that has sent a command. */
 interface Sender {
-  /** Gets a failure that no callback, listener or stream takes. With the driver's own command, it would end the process. */
+  /**
+   * Gets a failure that no callback, listener or stream takes. With the driver's own command, it would end the process.
+   */
   onUnhandled(error: unknown): void
   /** Resolves when the client is resumed. Undefined if it is not paused. */
   resumed(): Promise<void> | undefined
 }
 
-/** What `query` and `execute` return besides calling back: events for each row, and a stream. The rows are in memory at once. */
+/**
+ * What `query` and `execute` return besides calling back: events for each row, and a stream. The rows are in memory at
+ * once.
+ */
 export class BranchCommand extends EventEmitter {
   readonly #answer: Promise<Answer>
   readonly #sender: Sender | undefined
@@ -24,7 +29,8 @@ export class BranchCommand extends EventEmitter {
     void answer.then(
       (result) => this.#deliver(this.#succeed(result, callback)),
       async (error: unknown) => {
-        if (callback === undefined) await new Promise(timers.setImmediate) // a refusal comes before the caller can listen
+        // A refusal comes before the caller can listen.
+        if (callback === undefined) await new Promise(timers.setImmediate)
         await this.#deliver([() => this.#fail(error, callback)])
       },
     )

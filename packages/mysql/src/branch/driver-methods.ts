@@ -5,7 +5,10 @@ export type Method = (...args: readonly unknown[]) => unknown
 /** Methods of Verdict that have only the driver's own method below them. */
 const substitutes = new WeakSet<object>()
 
-/** The object in a prototype chain on which a method was first defined. For a pool or a connection, that is the class of the driver. */
+/**
+ * The object in a prototype chain on which a method was first defined. For a pool or a connection, that is the class of
+ * the driver.
+ */
 export function firstOwnerOf(object: object, name: string): object {
   const below: object | null = Object.getPrototypeOf(object)
   return below !== null && name in below ? firstOwnerOf(below, name) : object

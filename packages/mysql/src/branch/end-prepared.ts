@@ -29,7 +29,8 @@ export async function finish(
     if (errorNumber(error) === errorNumbers.unknownBranch) return 'busy'
     throw error
   }
-  if (ending === 'discarded' && connection.kind === 'MariaDB') await flush(connection) // a crash would undo the rollback
+  // A crash would undo the rollback.
+  if (ending === 'discarded' && connection.kind === 'MariaDB') await flush(connection)
   if (ending !== 'aborted') return 'done'
   return afterTombstone(await tombstone(connection, branches, id, digest))
 }
@@ -71,7 +72,8 @@ export async function tombstone(
   digest: Digest,
 ): Promise<TombstoneResult> {
   const { participant } = branches
-  const found = await findRow(connection, branches, id) // the insertion would wait for a prepared row until its time-out
+  // The insertion would wait for a prepared row until its time-out.
+  const found = await findRow(connection, branches, id)
   if (found.kind !== 'nothing') return found.kind === 'underway' ? 'busy' : 'exists'
   await connection.query('begin')
   try {

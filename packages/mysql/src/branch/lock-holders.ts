@@ -4,11 +4,12 @@ import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import type { ServerWaits } from '../deadlocks/server-waits.ts'
 
-// The server shows locks only to users with more rights than a service needs: PROCESS, and in MySQL SELECT on `data_locks` and `data_lock_waits` of
-// performance_schema. Without them, and while that is off, an error names no holder.
+// The server shows locks only to users with more rights than a service needs: PROCESS, and in MySQL SELECT on
+// `data_locks` and `data_lock_waits` of performance_schema. Without them, and while that is off, an error names no
+// holder.
 
-// This query is for MySQL. The session is taken from the transaction, where it is 0 for a prepared one. The list of locks has the session that took the
-// lock, which may work for another branch by now.
+// This query is for MySQL. The session is taken from the transaction, where it is 0 for a prepared one. The list of
+// locks has the session that took the lock, which may work for another branch by now.
 const selectHolders = `
   select concat(held.object_schema, '.', held.object_name) as \`table\`, held.lock_mode as mode, holder.trx_mysql_thread_id as session, process.user, process.host
   from information_schema.innodb_trx waiter
@@ -66,7 +67,10 @@ function describe(what: string, mode: string, holder: FoundSession, owners: Sess
   }
 }
 
-/** The session that blocked the victim of the last deadlock. InnoDB describes two transactions of it, with their sessions and the locks that they wait for. */
+/**
+ * The session that blocked the victim of the last deadlock. InnoDB describes two transactions of it, with their
+ * sessions and the locks that they wait for.
+ */
 async function holdersInDeadlock(
   lookupSession: Connection,
   victim: number,

@@ -6,12 +6,14 @@ import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { operations } from '../tracing.ts'
 
-// MariaDB ties a prepared transaction to the session that prepared it. Another session gets XAER_NOTA while that one lives. If the session is reset, or the
-// transaction is ended in the moment in which the session closes, the server reports success, and keeps the rows locked until it restarts. So the session
-// is neither reset nor reused before the outcome, and it holds a lock under the name of the transaction: if that lock has no owner, the session has ended.
+// MariaDB ties a prepared transaction to the session that prepared it. Another session gets XAER_NOTA while that one
+// lives. If the session is reset, or the transaction is ended in the moment in which the session closes, the server
+// reports success, and keeps the rows locked until it restarts. So the session is neither reset nor reused before the
+// outcome, and it holds a lock under the name of the transaction: if that lock has no owner, the session has ended.
 
 const killPauseMs = 50
-const detachDelayMs = 250 // how long after its session a transaction can be ended by others; one in a thousand needs a moment
+// How long after its session a transaction can be ended by others; one in a thousand needs a moment.
+const detachDelayMs = 250
 
 const maxNames = 10_000 // the names of older branches are read from the server
 
@@ -38,7 +40,10 @@ export class PreparedBranches {
     this.#names.set(textOf(key), xa)
   }
 
-  /** The name of a branch that this instance has prepared. It is returned only once, so a retry looks the branch up at the server. */
+  /**
+   * The name of a branch that this instance has prepared. It is returned only once, so a retry looks the branch up at
+   * the server.
+   */
   takeName(key: BranchKey): string | undefined {
     const name = this.#names.get(textOf(key))
     this.#names.delete(textOf(key))
@@ -52,7 +57,8 @@ export class PreparedBranches {
   }
 
   /**
-   * Ends a prepared transaction. Returns `false` if that is being done already, and `unproven` if MariaDB may have reported success falsely.
+   * Ends a prepared transaction. Returns `false` if that is being done already, and `unproven` if MariaDB may have
+   * reported success falsely.
    * @throws what the database throws, XAER_NOTA among it
    */
   async end(connection: Connection, xa: string, end: 'commit' | 'rollback'): Promise<boolean | 'unproven'> {
@@ -82,7 +88,8 @@ export class PreparedBranches {
       await within(endTimeoutMs, connection, () => connection.query(command, [], operation))
     } catch (error) {
       tied.isEnding = false
-      // An operator has ended it manually, or the server is read-only and the retry may reach another. After any other error it is still tied to its session.
+      // An operator has ended it manually, or the server is read-only and the retry may reach another. After any other
+      // error it is still tied to its session.
       if (errorNumber(error) === errorNumbers.unknownBranch || connection.foundReadOnly) connection.destroy()
       throw error
     }
@@ -101,7 +108,10 @@ function textOf({ id, digest, token }: BranchKey): string {
   return `${id} ${digest} ${token}`
 }
 
-/** Ends the session to which a transaction is tied, which may be that of another instance, and waits until the transaction can be ended by others. */
+/**
+ * Ends the session to which a transaction is tied, which may be that of another instance, and waits until the
+ * transaction can be ended by others.
+ */
 async function untie(connection: Connection, xa: string): Promise<void> {
   for (;;) {
     const owner = await ownerOf(connection, xa)
@@ -111,7 +121,10 @@ async function untie(connection: Connection, xa: string): Promise<void> {
   }
 }
 
-/** The id of the session that runs an XA transaction, or to which MariaDB ties it. That session holds a lock with the name of the transaction. */
+/**
+ * The id of the session that runs an XA transaction, or to which MariaDB ties it. That session holds a lock with the
+ * name of the transaction.
+ */
 export async function ownerOf(connection: Connection, xa: string): Promise<number | null> {
   const [found] = await connection.query<{ owner: number | null }>('select is_used_lock(?) as owner', [xa])
   return found?.owner ?? null

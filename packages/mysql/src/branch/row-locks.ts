@@ -12,8 +12,9 @@ interface InnerTransaction {
 }
 
 /**
- * Finds the reads from an old view that the option `strict` refuses even without `startService`: a transaction locks a row by UPDATE, DELETE or a locking
- * read, and then queries a table that it has not updated. Released programs rely on both sides of this rule, so it must become neither wider nor narrower.
+ * Finds the reads from an old view that the option `strict` refuses even without `startService`: a transaction locks a
+ * row by UPDATE, DELETE or a locking read, and then queries a table that it has not updated. Released programs rely on
+ * both sides of this rule, so it must become neither wider nor narrower.
  */
 export class RowLocks {
   #hasQueried = false

@@ -1,5 +1,6 @@
-// A wrapper that a listener of the pool has put on a connection may call a method of the driver's class that it saved before the start. That method hands its
-// command straight to `addCommand`, where it would pass the checks of the branch. So the command is led back to the client that called the wrapper.
+// A wrapper that a listener of the pool has put on a connection may call a method of the driver's class that it saved
+// before the start. That method hands its command straight to `addCommand`, where it would pass the checks of the
+// branch. So the command is led back to the client that called the wrapper.
 import { hasWrappers, methodForWrapper } from '@verdict/sql'
 import { methodOfCommand } from './client-call.ts'
 import type { Method } from './driver-methods.ts'
@@ -12,7 +13,8 @@ import type { Method } from './driver-methods.ts'
 export function divertCommand(target: object, command: object): boolean {
   if (methodForWrapper(target, 'query') === undefined) return false
   const method = methodOfCommand(command)
-  if (method === undefined) return 'query' in command // `execute` prepares its statement first, which the client does again
+  // `execute` prepares its statement first, which the client does again.
+  if (method === undefined) return 'query' in command
   methodForWrapper(target, method)?.(command)
   return true
 }

@@ -4,7 +4,10 @@ import { connectionMessage, isBrokenUrl, isUrl, trimPart, urlEncoding } from '@v
 import type { ConnectionOptions } from 'mysql2'
 import { errorNumber, errorNumbers } from './server-error.ts'
 
-/** The address of a database and the login, with the same option names as in `createPool` of `mysql2`. Separate options override `uri`. */
+/**
+ * The address of a database and the login, with the same option names as in `createPool` of `mysql2`. Separate options
+ * override `uri`.
+ */
 export interface Address {
   /**
    * The direct address of the server, such as `mysql://user:password@host:port/database`. A proxy that shares
@@ -38,13 +41,17 @@ export interface Address {
    */
   readonly database?: string | undefined
   /**
-   * Enables TLS, with the same options as in `mysql2`. Parameters of `uri` such as `ssl-mode` enable it too: docs/operate/security.md#tls-to-the-database.
+   * Enables TLS, with the same options as in `mysql2`. Parameters of `uri` such as `ssl-mode` enable it too:
+   * docs/operate/security.md#tls-to-the-database.
    * @default what `uri` asks for, otherwise the TLS of the pool, otherwise no encryption
    */
   readonly ssl?: ConnectionOptions['ssl'] | undefined
 }
 
-/** The address without its surrounding options, and without the white space of a file or variable. The password is unchanged. */
+/**
+ * The address without its surrounding options, and without the white space of a file or variable. The password is
+ * unchanged.
+ */
 export function addressOf({ uri, host, port, user, password, database, ssl }: Address): Address {
   return {
     uri: trimPart(uri),

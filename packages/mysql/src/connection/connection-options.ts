@@ -1,4 +1,5 @@
-// Turns an address and the options of a pool into the options of one connection, and decides what becomes of each parameter. It does not load the driver.
+// Turns an address and the options of a pool into the options of one connection, and decides what becomes of each
+// parameter. It does not load the driver.
 import { isDeepStrictEqual } from 'node:util'
 import { type AddressParameter, checkParameters, fateOfUnknown } from '@verdict/sql'
 import type { ConnectionOptions } from 'mysql2'
@@ -53,7 +54,8 @@ function unknownParameter(name: string, value: string): AddressParameter {
 }
 
 /**
- * The options for a connection to an address, or else to the server of the pool. Warns once of the parameters that are ignored.
+ * The options for a connection to an address, or else to the server of the pool. Warns once of the parameters that are
+ * ignored.
  * @throws ResourceUnfitError if a parameter for TLS or authentication cannot be honoured
  */
 export function connectionOptions(address: Address, pool?: PoolSettings): ConnectionOptions {

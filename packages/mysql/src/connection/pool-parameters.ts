@@ -1,4 +1,5 @@
-// Finds the parameters that a pool has ignored. A pool of `mysql2` keeps neither its URL nor the parameters that it does not know.
+// Finds the parameters that a pool has ignored. A pool of `mysql2` keeps neither its URL nor the parameters that it
+// does not know.
 
 import { unescape as unescaped } from 'node:querystring'
 import { expectMembers } from '@verdict/protocol/internal'
@@ -8,12 +9,17 @@ import { isDriverOption, type PoolSettings } from './connection-options.ts'
 import { isTlsParameter, tlsLevels, type UrlParameters } from './tls-parameters.ts'
 import { resolveTls } from './tls-settings.ts'
 
-/** `mysql2` copies a symbol in `connectAttributes` from the parsed URL to the pool, and never sends it. Each copy of Verdict finds the same symbol. */
+/**
+ * `mysql2` copies a symbol in `connectAttributes` from the parsed URL to the pool, and never sends it. Each copy of
+ * Verdict finds the same symbol.
+ */
 const mark = Symbol.for('verdict: ignored parameters of a MySQL URL')
 
 const noted = new WeakMap<Pool, UrlParameters>()
 
-/** Makes `mysql2` keep the unknown parameters of each URL that it reads from now on. Its connections behave as before. */
+/**
+ * Makes `mysql2` keep the unknown parameters of each URL that it reads from now on. Its connections behave as before.
+ */
 export function keepIgnoredParameters(): void {
   const config: { parseUrl?: (url: string) => ConnectionOptions } = Object(Reflect.get(mysql2, 'ConnectionConfig'))
   const { parseUrl } = config
@@ -55,7 +61,10 @@ export function settingsOfPool(pool: Pool, options: ConnectionOptions): PoolSett
   return { options, ignored, ...findInEnvironment(options) }
 }
 
-/** A pool may be older than this module, or belong to another copy of `mysql2`. Its URL is then usually in a variable, and is recognised by its address. */
+/**
+ * A pool may be older than this module, or belong to another copy of `mysql2`. Its URL is then usually in a variable,
+ * and is recognised by its address.
+ */
 function findInEnvironment(options: ConnectionOptions): Omit<PoolSettings, 'options'> | undefined {
   const found = Object.entries(envOf(process.env)).flatMap(([variable, text]) => {
     if (!/^(mysql2?|mariadb):\/\//i.test(text) || !URL.canParse(text) || !isAddressOf(new URL(text), options)) return []

@@ -27,7 +27,10 @@ export function resetConnection(client: Client, done: (error: Error | null) => v
   else resetOlderClient(client, done)
 }
 
-/** `mysql2` has no `reset` before 3.22. A ping differs from that command only in its code, so this sends a ping with the other code. */
+/**
+ * `mysql2` has no `reset` before 3.22. A ping differs from that command only in its code, so this sends a ping with the
+ * other code.
+ */
 function resetOlderClient(client: Client, done: (error: Error | null) => void): void {
   const older = client as unknown as OlderClient
   const unsent = { addCommand: (command: Ping) => command }

@@ -13,7 +13,10 @@ export const errorNumbers = {
   rolledBackByDeadlock: 1614,
   /** What follows a lock time-out in the same branch, on a server with `innodb_rollback_on_timeout`. */
   rolledBackByTimeout: 1613,
-  /** MariaDB: a row is newer than the read view (`innodb_snapshot_isolation`). The transaction is gone, as after a deadlock. */
+  /**
+   * MariaDB: a row is newer than the read view (`innodb_snapshot_isolation`). The transaction is gone, as after a
+   * deadlock.
+   */
   changedSince: 1020,
   interrupted: 1317,
   queryTimeout: 3024,
@@ -63,8 +66,10 @@ export function errorNumber(error: unknown): number | undefined {
 const ofReadOnlyDatabase = new WeakSet<Error>()
 
 /**
- * Finds out whether a statement has failed because the database is read-only, and remembers that for `isOfReadOnlyDatabase`.
- * @param isDeclaredReadOnly whether the transaction was meant to be read-only, so that a write in it is the caller's mistake
+ * Finds out whether a statement has failed because the database is read-only, and remembers that for
+ * `isOfReadOnlyDatabase`.
+ * @param isDeclaredReadOnly whether the transaction was meant to be read-only, so that a write in it is the caller's
+ *   mistake
  */
 export function noteIfReadOnly(error: unknown, isDeclaredReadOnly: boolean): boolean {
   if (!isServerError(error)) return false
@@ -92,7 +97,10 @@ export function missingTableOf(error: unknown): string | undefined {
   return /\.(verdict_(?:branch|floor|store|call|schedule))\b/.exec(error.message)?.[1]
 }
 
-/** Names in these messages are of tables, columns and constraints. Any other message may quote values or a part of the statement. */
+/**
+ * Names in these messages are of tables, columns and constraints. Any other message may quote values or a part of the
+ * statement.
+ */
 const withoutValues: ReadonlySet<number> = new Set([
   1020, 1044, 1045, 1048, 1054, 1142, 1146, 1205, 1213, 1216, 1217, 1264, 1364, 1397, 1399, 1406, 1451, 1452, 1613,
   1614, 1792, 3572, 3819,

@@ -4,7 +4,8 @@ import type { Answer } from '../branch/client-call.ts'
 import type { ServerKind } from '../server/server-kind.ts'
 import { errorNumber, errorNumbers, isServerError } from './server-error.ts'
 
-// Resetting a session does not make it a new connection. The reset discards what the handshake and `init_connect` have set, and it keeps the current role.
+// Resetting a session does not make it a new connection. The reset discards what the handshake and `init_connect` have
+// set, and it keeps the current role.
 
 /** A session in which no application code has run yet. */
 export interface NewSession {
@@ -96,7 +97,10 @@ const userVariableTables: Readonly<Record<ServerKind, string>> = {
   MySQL: 'performance_schema.user_variables_by_thread where thread_id = ps_current_thread_id()',
 }
 
-/** Returns assignments for the user variables of the session. MySQL lists them only for privileged users, so names are also taken from `init_connect`. */
+/**
+ * Returns assignments for the user variables of the session. MySQL lists them only for privileged users, so names are
+ * also taken from `init_connect`.
+ */
 async function readUserVariables(session: NewSession, initConnect: string): Promise<readonly string[]> {
   if (initConnect === '') return []
   const listed = await rowsOf(session, `select variable_name as name from ${userVariableTables[session.kind]}`).catch(

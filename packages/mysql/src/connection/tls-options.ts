@@ -5,7 +5,10 @@ import { mayDropInheritedTls, warnOfDroppedTls } from '@verdict/sql'
 import type { Connection as Client, ConnectionOptions, SslOptions } from 'mysql2'
 import { exceedsOption, levelOfOption, type TlsSettings } from './tls-settings.ts'
 
-/** What `mysql2` passes to the function in its option `stream`: the settings of the new connection, which it reads again in the handshake. */
+/**
+ * What `mysql2` passes to the function in its option `stream`: the settings of the new connection, which it reads again
+ * in the handshake.
+ */
 interface Opening {
   readonly config: {
     readonly host: string
@@ -17,7 +20,8 @@ interface Opening {
 }
 
 /**
- * The options by which `mysql2` follows the settings. What its option `ssl` cannot express is done when the socket is opened.
+ * The options by which `mysql2` follows the settings. What its option `ssl` cannot express is done when the socket is
+ * opened.
  * @param host the server's name or IP address
  * @param stream the user's own socket, or the function that opens it
  * @param isInherited whether the settings are those of a pool, and the direct address has none
@@ -27,7 +31,8 @@ export function tlsOptions(tls: TlsSettings, host: string, stream: unknown, isIn
   if (level === 'none') return {}
   const checks = { rejectUnauthorized: level.startsWith('verified'), verifyIdentity: level === 'verified' }
   const changes = exceedsOption(tls) ? { ...added, ...checks } : undefined
-  // With verifyIdentity, mysql2 compares the certificate of any IP address with `localhost`. That is kept only where a program may rely on it and it is true.
+  // With verifyIdentity, mysql2 compares the certificate of any IP address with `localhost`. That is kept only where a
+  // program may rely on it and it is true.
   const checksAddress =
     level === 'verified' && isIP(host) !== 0 && !(changes === undefined && /^(127\.|::1$)/.test(host))
   const changesProfile = typeof ssl === 'string' && changes !== undefined

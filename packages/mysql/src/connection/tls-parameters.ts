@@ -1,4 +1,5 @@
-// What the TLS parameters of other MySQL clients mean. Providers print URLs for those clients, and `mysql2` knows only `ssl`, as JSON or as a profile's name.
+// What the TLS parameters of other MySQL clients mean. Providers print URLs for those clients, and `mysql2` knows only
+// `ssl`, as JSON or as a profile's name.
 import type { SslOptions } from 'mysql2'
 
 /** The levels of protection, from the weakest to the strongest. `preferred` is TLS if the server offers it. */
@@ -9,7 +10,10 @@ export type TlsLevel = (typeof tlsLevels)[number]
 /** What one parameter asks for. */
 export interface TlsRequest {
   readonly level?: TlsLevel
-  /** The least level at which the parameter has an effect. A parameter that turns TLS or the check of the certificate off takes precedence. */
+  /**
+   * The least level at which the parameter has an effect. A parameter that turns TLS or the check of the certificate
+   * off takes precedence.
+   */
   readonly implies?: TlsLevel
   /** Whether it turns the check of the certificate off. */
   readonly acceptsAny?: boolean
@@ -57,7 +61,9 @@ function flag(ifTrue: TlsRequest, ifFalse: TlsRequest): Reader {
   }
 }
 
-/** `true` checks the certificate and the host name, as in the drivers of Go and MariaDB, unless the URL has a mode too. */
+/**
+ * `true` checks the certificate and the host name, as in the drivers of Go and MariaDB, unless the URL has a mode too.
+ */
 const readSwitch: Reader = (value, others) => {
   const enabled: TlsRequest = { level: 'encrypted', ...(!others.has('sslmode') && { implies: 'verified' }) }
   return flag(enabled, { level: 'none' })(value, others) ?? readMode(value, others)

@@ -33,7 +33,8 @@ function strongest(levels: readonly (TlsLevel | undefined)[]): TlsLevel {
 const knownValues = 'For the values that Verdict knows, see docs/operate/security.md#tls-to-the-database.'
 
 /**
- * Combines an address's option `ssl` with its parameters, and reads the files that they name. Of two levels, the stronger one applies.
+ * Combines an address's option `ssl` with its parameters, and reads the files that they name. Of two levels, the
+ * stronger one applies.
  * @param inherited the settings of the pool, which apply as far as the address says nothing else
  * @returns the settings, and the parameters that cannot be honoured
  */

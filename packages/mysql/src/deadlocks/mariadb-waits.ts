@@ -1,5 +1,6 @@
-// MariaDB shows its lock waits only through a cache, which it refreshes when no session has read it for 100 ms. Instances that read it whenever they like would
-// keep it stale forever. So all instances read at the same ticks of the server's clock, and each checks that the cache is newer than its request.
+// MariaDB shows its lock waits only through a cache, which it refreshes when no session has read it for 100 ms.
+// Instances that read it whenever they like would keep it stale forever. So all instances read at the same ticks of the
+// server's clock, and each checks that the cache is newer than its request.
 import { randomUUID } from 'node:crypto'
 import type { ReadBudget, SessionWait } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
@@ -8,14 +9,18 @@ const tickUs = 125_000 // divides a second, and leaves 25 ms for the reads of al
 
 const maxTicks = 3 // one late reader spoils one tick, but a monitoring tool may spoil all
 
-/** Sleeps until the next tick. The cache is fresh if it contains this very statement, which it lists because the statement reads an InnoDB table. */
+/**
+ * Sleeps until the next tick. The cache is fresh if it contains this very statement, which it lists because the
+ * statement reads an InnoDB table.
+ */
 const selectIsFresh = `
   select if(sleep((${tickUs} - microsecond(now(6)) % ${tickUs}) / 1e6) = 0, (
     select count(*) from information_schema.innodb_trx where trx_mysql_thread_id = connection_id() and locate(?, trx_query)
   ), 0) as isFresh from verdict_store`
 
-// A lock that is only requested ranks after those that are held. All transactions that have not written have the id 0, so such a holder is certain only if
-// no other one has locks. The session of a prepared transaction is 0 once it has ended.
+// A lock that is only requested ranks after those that are held. All transactions that have not written have the id 0,
+// so such a holder is certain only if no other one has locks. The session of a prepared transaction is 0 once it has
+// ended.
 const selectWaits = `
   select distinct waiter.trx_mysql_thread_id as waiter, replace(held.lock_table, '\`', '') as \`table\`, held.lock_mode as mode,
     holder.trx_mysql_thread_id as session, process.user, process.host
@@ -41,7 +46,10 @@ export interface BlockedSession {
   readonly host: string | null
 }
 
-/** Reads all lock waits of a MariaDB server at the next tick. The result is empty if the cache stays older than the call. Sleeping costs no budget. */
+/**
+ * Reads all lock waits of a MariaDB server at the next tick. The result is empty if the cache stays older than the
+ * call. Sleeping costs no budget.
+ */
 export async function readAtNextTick(connection: Connection, budget: ReadBudget): Promise<readonly BlockedSession[]> {
   for (let tick = 0; tick < maxTicks; tick += 1) {
     const [cache] = await connection.query<{ isFresh: number }>(selectIsFresh, [randomUUID()])

@@ -1,5 +1,6 @@
-// MySQL shows its lock waits in performance_schema, which has no cache. A blocking lock does not identify its branch, though. The lock on an inserted row is
-// listed under the first session that waited for it, and the session of a prepared branch may work for another branch by now.
+// MySQL shows its lock waits in performance_schema, which has no cache. A blocking lock does not identify its branch,
+// though. The lock on an inserted row is listed under the first session that waited for it, and the session of a
+// prepared branch may work for another branch by now.
 import type { TransactionId } from '@verdict/protocol'
 import { BoundedMap } from '@verdict/runtime/internal'
 import { isId, type SessionWait } from '@verdict/sql'
@@ -68,7 +69,10 @@ export class MysqlWaits {
   }
 }
 
-/** The InnoDB transactions that have written to the journal, as every prepared branch has. Each has the id in its row, or null if that lock is not listed. */
+/**
+ * The InnoDB transactions that have written to the journal, as every prepared branch has. Each has the id in its row,
+ * or null if that lock is not listed.
+ */
 async function readVoters(connection: Connection): Promise<ReadonlyMap<number, TransactionId | null>> {
   const voters = new Map<number, TransactionId | null>()
   for (const { holder, entry } of await connection.query<{ holder: number; entry: string | null }>(
@@ -81,7 +85,10 @@ async function readVoters(connection: Connection): Promise<ReadonlyMap<number, T
   return voters
 }
 
-/** InnoDB lists the lock on an inserted row only after another session has asked for that row. This asks for the rows of all prepared branches, without waiting. */
+/**
+ * InnoDB lists the lock on an inserted row only after another session has asked for that row. This asks for the rows of
+ * all prepared branches, without waiting.
+ */
 async function revealJournalLocks(connection: Connection): Promise<void> {
   const prepared = await connection.query<{ data: string | Buffer }>('xa recover')
   const names = prepared.map(({ data }) => String(data)).filter((xa) => /^verdict_[\w-]+$/.test(xa))

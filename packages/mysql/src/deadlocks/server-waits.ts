@@ -14,7 +14,10 @@ export async function showsLockWaits(connection: Connection): Promise<boolean> {
   return server?.isOn === 1 && !stallsToListLocks(server.version)
 }
 
-/** Reads the lock waits of a server. Once the server has refused that for lack of a privilege, it is not asked again, and lock timeouts end deadlocks. */
+/**
+ * Reads the lock waits of a server. Once the server has refused that for lack of a privilege, it is not asked again,
+ * and lock timeouts end deadlocks.
+ */
 export class ServerWaits {
   readonly budget: ReadBudget = new ReadBudget()
   readonly #kind: ServerKind

@@ -12,8 +12,8 @@ import {
 import type { Connection } from '../connection/connection.ts'
 import { rowsByKey } from './rows-by-key.ts'
 
-// Floors, and the deletion of rows below them (rule R12). Phase two works at READ COMMITTED: so each statement sees the present floor, and a deletion locks no
-// gaps, in which branches write their rows.
+// Floors, and the deletion of rows below them (rule R12). Phase two works at READ COMMITTED: so each statement sees the
+// present floor, and a deletion locks no gaps, in which branches write their rows.
 
 /** Raises the floor of a group. Returns whether it was lower before. */
 export const raiseFloor: StoreRequest<Connection, 'raiseFloor'> = async (connection, participant, group, floor) => {
@@ -36,7 +36,8 @@ export const readFloors: StoreRequest<Connection, 'floors'> = async (connection,
 }
 
 /**
- * Whether an id is at or below the present floor. It is called after each row that is written, so it also checks that the row went to the right journal.
+ * Whether an id is at or below the present floor. It is called after each row that is written, so it also checks that
+ * the row went to the right journal.
  * @throws ResourceUnfitError if the journal was replaced since the instance started (rule R9)
  */
 export async function isExpired(

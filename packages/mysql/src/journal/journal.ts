@@ -1,4 +1,5 @@
-// The journal row, which a branch writes in its own transaction just before it is prepared or committed (see branch/branch.ts).
+// The journal row, which a branch writes in its own transaction just before it is prepared or committed (see
+// branch/branch.ts).
 import { randomBytes } from 'node:crypto'
 import type { BranchNote, Mode } from '@verdict/participant'
 import type { Digest, ParticipantName, Payload, Token, TransactionId } from '@verdict/protocol'
@@ -16,8 +17,8 @@ export function branchPrefix(participant: ParticipantName): string {
 }
 
 /**
- * A new name for a branch's XA transaction (rule R14). XA START takes it before digest and token are known. The row of a prepared branch has them, and can be
- * read here. The name is safe inside SQL quotes.
+ * A new name for a branch's XA transaction (rule R14). XA START takes it before digest and token are known. The row of
+ * a prepared branch has them, and can be read here. The name is safe inside SQL quotes.
  */
 export function newBranchName(prefix: string): string {
   return `${prefix}${randomBytes(branchNameBytes).toString('hex')}`
@@ -44,8 +45,9 @@ export interface JournalRow {
 }
 
 /**
- * Writes the row of a branch in its own transaction. For a one-phase commit the same statement passes the gate of snapshots. Returns how many rows were
- * written: none on a server that is read-only or no longer flushes its commits, or if the gate stayed closed.
+ * Writes the row of a branch in its own transaction. For a one-phase commit the same statement passes the gate of
+ * snapshots. Returns how many rows were written: none on a server that is read-only or no longer flushes its commits,
+ * or if the gate stayed closed.
  */
 export function insertRow(
   connection: Connection,

@@ -11,7 +11,10 @@ interface Store {
   readonly version: number
 }
 
-/** The version in `verdict_store` while tables are being created. A table that is missing under any other version was dropped. */
+/**
+ * The version in `verdict_store` while tables are being created. A table that is missing under any other version was
+ * dropped.
+ */
 const incomplete = 0
 
 const storeTable = 'verdict_store'
@@ -24,10 +27,11 @@ const definitions: ReadonlyMap<string, string> = new Map(
 )
 
 /**
- * Creates the tables unless they are there, and returns the identity of this database. Any number of instances may do so at once. CREATE TABLE IF NOT EXISTS
- * would wait for prepared branches, so it is only sent when a table is missing.
+ * Creates the tables unless they are there, and returns the identity of this database. Any number of instances may do
+ * so at once. CREATE TABLE IF NOT EXISTS would wait for prepared branches, so it is only sent when a table is missing.
  *
- * Warns of tables that were dropped. If the journal is among them, the database gets a new identity before the empty journal exists (rule R9).
+ * Warns of tables that were dropped. If the journal is among them, the database gets a new identity before the empty
+ * journal exists (rule R9).
  * @throws ResourceUnfitError if the user may not create them, or a later version has made them
  */
 export async function migrate(connection: Connection): Promise<string> {
@@ -112,7 +116,10 @@ export interface OutboxTables {
   readonly hasSchedules: boolean
 }
 
-/** Finds out whether the user may use the tables of deferred calls and schedules. If not, the participant runs without them. */
+/**
+ * Finds out whether the user may use the tables of deferred calls and schedules. If not, the participant runs without
+ * them.
+ */
 export async function findOutboxTables(connection: Connection): Promise<OutboxTables> {
   // EXPLAIN needs the rights of its statement, and does not run it.
   const uses = (table: string): readonly string[] => [
@@ -129,7 +136,10 @@ async function maySend(connection: Connection, texts: readonly string[]): Promis
   return true
 }
 
-/** The server's error for a statement that is expected to fail at times. Unlike `query`, this does not report a missing table as a loss. */
+/**
+ * The server's error for a statement that is expected to fail at times. Unlike `query`, this does not report a missing
+ * table as a loss.
+ */
 async function failureOf(connection: Connection, sql: string): Promise<ServerError | undefined> {
   try {
     await connection.send({ method: 'query', isFormatted: true, options: { sql } })
@@ -154,7 +164,8 @@ async function attemptToCreate(connection: Connection, table: string): Promise<v
 
 /** Warns of tables whose engine knows no transactions: what operations write there is final at once. */
 export async function warnOfEngines(connection: Connection): Promise<{ readonly isAllInnoDb: boolean }> {
-  // MariaDB would wait for a table that is being altered. That ALTER may be waiting for a prepared branch, which only this instance can resolve.
+  // MariaDB would wait for a table that is being altered. That ALTER may be waiting for a prepared branch, which only
+  // this instance can resolve.
   const noWait = connection.kind === 'MariaDB' ? 'set statement lock_wait_timeout = 0 for ' : ''
   const text = `${noWait}select table_name as name, engine as engine from information_schema.tables
     where table_schema = database() and table_type = 'BASE TABLE' and engine <> 'InnoDB' order by table_name limit 5`

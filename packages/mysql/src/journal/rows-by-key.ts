@@ -10,8 +10,9 @@ export interface SqlPart {
 const keyColumns = { verdict_branch: 'id', verdict_call: 'call_key' } as const
 
 /**
- * SQL for the rows of a participant with these keys, as a table of DELETE, UPDATE or SELECT. The server looks up each by its whole key. With `in (…)` it may search
- * the whole table instead: it would wait for rows that others have locked, and lock all of them itself, and the gaps between them.
+ * SQL for the rows of a participant with these keys, as a table of DELETE, UPDATE or SELECT. The server looks up each
+ * by its whole key. With `in (…)` it may search the whole table instead: it would wait for rows that others have
+ * locked, and lock all of them itself, and the gaps between them.
  * @param keys at least one
  */
 export function rowsByKey(

@@ -1,5 +1,6 @@
-// The journal has one row for each branch that was prepared or has ended, unique by id. The row is written in the branch's own transaction. So it is
-// committed exactly if the effects are. It stays until its epoch is at or below the floor.
+// The journal has one row for each branch that was prepared or has ended, unique by id. The row is written in the
+// branch's own transaction. So it is committed exactly if the effects are. It stays until its epoch is at or below the
+// floor.
 
 /** Ids are compared by their bytes, in the order in which `idsUpTo` takes them. */
 const name = (length: number): string => `varchar(${length}) character set ascii collate ascii_bin`
@@ -37,20 +38,27 @@ export const tables: readonly string[] = [
   ) engine = innodb comment 'Identifies this database, also after a failover. Leave its row out of a copy that is used beside it.'`,
 ]
 
-/** The index that keeps the waiting calls of each operation in the order in which they are due. Tables that 0.3.0 has created lack it. */
+/**
+ * The index that keeps the waiting calls of each operation in the order in which they are due. Tables that 0.3.0 has
+ * created lack it.
+ */
 export const queueIndex = 'verdict_call_queue'
 
 const queueColumns = '(participant, state, begun, called, group_id, operation, due)'
 
-/** Creates `queueIndex`, which needs the INDEX privilege. The table stays readable and writable while the server builds the index. */
+/**
+ * Creates `queueIndex`, which needs the INDEX privilege. The table stays readable and writable while the server builds
+ * the index.
+ */
 export const createQueueIndex: string = `create index ${queueIndex} on verdict_call ${queueColumns} algorithm = inplace lock = none`
 
 /** The same for a user who has the ALTER privilege instead. */
 export const addQueueIndex: string = `alter table verdict_call add index ${queueIndex} ${queueColumns}, algorithm = inplace, lock = none`
 
 /**
- * The tables that have come since version 1, which an earlier release still uses: they have no version. All times are in UTC. The index `verdict_call_due` keeps
- * the calls of each group in the order in which they are due. Instances of 0.3.0 name it in their statements.
+ * The tables that have come since version 1, which an earlier release still uses: they have no version. All times are
+ * in UTC. The index `verdict_call_due` keeps the calls of each group in the order in which they are due. Instances of
+ * 0.3.0 name it in their statements.
  */
 export const laterTables: readonly string[] = [
   `create table if not exists verdict_call (
@@ -83,7 +91,10 @@ export const laterTables: readonly string[] = [
   ) engine = innodb comment 'The last time of each schedule. Kept by Verdict; a schedule whose row is deleted counts from then on.'`,
 ]
 
-/** The upgrade is only a comment in `schemaSql`, because MySQL has no CREATE INDEX IF NOT EXISTS and the script must work on new and existing tables. */
+/**
+ * The upgrade is only a comment in `schemaSql`, because MySQL has no CREATE INDEX IF NOT EXISTS and the script must
+ * work on new and existing tables.
+ */
 const upgradeNote = `/* If Verdict 0.3.0 has created verdict_call, add its new index with these two statements. Repeat them after a lock timeout.
   set lock_wait_timeout = 1, innodb_lock_wait_timeout = 1
   ${createQueueIndex}

@@ -4,7 +4,10 @@ import { isPlainRead } from '../branch/statement.ts'
 
 const marked = new WeakSet<object>()
 
-/** Marks the calls of the methods that the service has put above a pool, so that a queue in them cannot move a statement into another transaction. */
+/**
+ * Marks the calls of the methods that the service has put above a pool, so that a queue in them cannot move a statement
+ * into another transaction.
+ */
 export function markCustomMethods(pool: object, hasPromises: boolean, calls: CustomCalls): void {
   if (marked.has(pool)) return
   marked.add(pool)

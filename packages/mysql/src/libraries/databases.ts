@@ -42,7 +42,9 @@ export const databases: ServiceDatabases<PoolSource, CallerBranch, ServicePool> 
   isAddressed,
 })
 
-/** The object through which a service accesses MySQL: a `mysql2` pool, or the database object of a supported library. */
+/**
+ * The object through which a service accesses MySQL: a `mysql2` pool, or the database object of a supported library.
+ */
 export type ServiceDatabase =
   | ServicePool
   | { readonly $client: ServicePool } // Drizzle

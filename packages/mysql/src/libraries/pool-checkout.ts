@@ -1,5 +1,6 @@
-// A subclass, a wrapper or a bound copy of `getConnection` ends in the driver's own method, which has no hook. That method passes its callback on in only one
-// place: it puts the callback into a queue if the pool is full. So the pool appears full to a request that may belong to a branch, and the queue diverts it.
+// A subclass, a wrapper or a bound copy of `getConnection` ends in the driver's own method, which has no hook. That
+// method passes its callback on in only one place: it puts the callback into a queue if the pool is full. So the pool
+// appears full to a request that may belong to a branch, and the queue diverts it.
 import { AsyncResource } from 'node:async_hooks'
 import { outside } from '@verdict/context'
 import { expectInClass, expectMembers } from '@verdict/protocol/internal'
@@ -60,7 +61,10 @@ export function joinCheckout(pool: object, branch: CallerBranch): void {
   })
 }
 
-/** Whether the driver works as `joinCheckout` expects. Its `getConnection` is tried on a stand-in for the pool, which has no room for a new connection. */
+/**
+ * Whether the driver works as `joinCheckout` expects. Its `getConnection` is tried on a stand-in for the pool, which
+ * has no room for a new connection.
+ */
 export function canJoinCheckout(pool: object): boolean {
   const hasInternals = ['config', '_closed', '_freeConnections', '_connectionQueue'].every((name) =>
     Object.hasOwn(pool, name),
@@ -91,7 +95,10 @@ function requestFromDriver(pool: object, callback: Callback): void {
   Reflect.apply(Reflect.get(firstOwnerOf(pool, 'getConnection'), 'getConnection'), pool, [callback])
 }
 
-/** The pool appears full from the moment at which the driver asks whether it is closed, which is its first step, until it has queued the request. */
+/**
+ * The pool appears full from the moment at which the driver asks whether it is closed, which is its first step, until
+ * it has queued the request.
+ */
 function divertRequests(pool: Pool, diversion: Diversion): void {
   let appearsFull = false
   let isPassing = false
@@ -130,7 +137,8 @@ function divertRequests(pool: Pool, diversion: Diversion): void {
   }
   // The other methods that read the state of the pool must see it as it is.
   surround(pool, 'end', pass)
-  // After a lost connection these repeat the waiting request of other code, which must not get the branch of the running code.
+  // After a lost connection these repeat the waiting request of other code, which must not get the branch of the
+  // running code.
   for (const name of ['releaseConnection', '_removeConnection'])
     surround(pool, name, (call) => pass(() => outside(call)))
 }

@@ -2,10 +2,12 @@ import type { BranchClient } from '../branch/branch-client.ts'
 import type { BranchSession } from '../branch/session.ts'
 
 /**
- * Makes a client return through the service's own `releaseConnection`, as a connection of the pool does. That code may undo what the service's
- * `getConnection` has done, such as taking a permit. The driver's method below it first reads `_pool`, and keeps no connection that has none.
+ * Makes a client return through the service's own `releaseConnection`, as a connection of the pool does. That code may
+ * undo what the service's `getConnection` has done, such as taking a permit. The driver's method below it first reads
+ * `_pool`, and keeps no connection that has none.
  *
- * @param releaseConnection must run outside of the transaction, because the driver may repeat a waiting request of other code
+ * @param releaseConnection must run outside of the transaction, because the driver may repeat a waiting request of
+ *   other code
  */
 export function releaseThrough(
   releaseConnection: (client: BranchClient) => unknown,

@@ -2,11 +2,13 @@ import type { CallKey } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import { now } from './time.ts'
 
-// An attempt locks only the row of its call. But at REPEATABLE READ and SERIALIZABLE, InnoDB extends that lock to the gap before the row if a page is split there.
-// No transaction could then store a call whose key falls into the gap until the attempt ends, so a hanging call would make transactions abort and other calls run again.
+// An attempt locks only the row of its call. But at REPEATABLE READ and SERIALIZABLE, InnoDB extends that lock to the
+// gap before the row if a page is split there. No transaction could then store a call whose key falls into the gap
+// until the attempt ends, so a hanging call would make transactions abort and other calls run again.
 //
-// The attempt therefore first inserts a guard: a row with the same key and a participant that sorts before every real one. No new call falls between the two rows.
-// The guard itself has only the implicit lock of an insert, which a split does not extend. The attempt deletes it before the commit, so it is never committed.
+// The attempt therefore first inserts a guard: a row with the same key and a participant that sorts before every real
+// one. No new call falls between the two rows. The guard itself has only the implicit lock of an insert, which a split
+// does not extend. The attempt deletes it before the commit, so it is never committed.
 
 /** Identifies the guard row of an attempt. */
 export interface GapGuard {

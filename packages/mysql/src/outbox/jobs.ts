@@ -16,9 +16,10 @@ import { type GapGuard, insertGapGuard } from './gap-guard.ts'
 import { findDueCalls, withoutRunningCalls } from './polling.ts'
 import { now, timestamp } from './time.ts'
 
-// The table `verdict_call` has one row for each deferred call that is not done. A branch writes it beside its row in the journal, and the local transaction that
-// makes the call deletes it. Rows are only locked by their whole key. A search that locks may also lock other rows and the gaps between them, for a moment or until
-// the outcome: no session could insert calls there, and an attempt would skip its own call.
+// The table `verdict_call` has one row for each deferred call that is not done. A branch writes it beside its row in
+// the journal, and the local transaction that makes the call deletes it. Rows are only locked by their whole key. A
+// search that locks may also lock other rows and the gaps between them, for a moment or until the outcome: no session
+// could insert calls there, and an attempt would skip its own call.
 
 /** A text as bytes: the operation may have changed the character set of the session, or the meaning of `\`. */
 function bytes(text: string): Buffer {
@@ -113,8 +114,8 @@ function ignoreLockTimeout(error: unknown): undefined {
 }
 
 /**
- * Locks the rows of these calls that no other session has locked, until the end of the transaction, and returns their keys. It works at READ COMMITTED, where a row
- * that is gone leaves no locked gap.
+ * Locks the rows of these calls that no other session has locked, until the end of the transaction, and returns their
+ * keys. It works at READ COMMITTED, where a row that is gone leaves no locked gap.
  * @param condition by which they were found: another session may have changed them since
  */
 export async function lockFreeCalls(
@@ -142,13 +143,17 @@ function rowOfAttempt(participant: ParticipantName, of: CallTry, columns: string
   }
 }
 
-/** How often an attempt tries again to lock its row. Each further round needs another session to lock the row within a millisecond or so. */
+/**
+ * How often an attempt tries again to lock its row. Each further round needs another session to lock the row within a
+ * millisecond or so.
+ */
 export const maxLockRetries = 3
 
 /**
- * Waits for the row of an attempt that `skip locked` has skipped, and returns whether the attempt should try to lock it again. Another instance that has found the
- * same call locks the row for a moment, before it sees that the call is claimed. If the attempt gave up then, the call would count as interrupted. This does not
- * wait for another attempt, which has deleted the row.
+ * Waits for the row of an attempt that `skip locked` has skipped, and returns whether the attempt should try to lock it
+ * again. Another instance that has found the same call locks the row for a moment, before it sees that the call is
+ * claimed. If the attempt gave up then, the call would count as interrupted. This does not wait for another attempt,
+ * which has deleted the row.
  */
 export async function waitForRow(connection: Connection, participant: ParticipantName, of: CallTry): Promise<boolean> {
   const { text, values } = rowOfAttempt(participant, of, '1')
@@ -157,7 +162,8 @@ export async function waitForRow(connection: Connection, participant: Participan
 }
 
 /**
- * Deletes the row of a call, unless that cannot be locked. Then the transaction has to end at once: it may have locked the gap in which the row was.
+ * Deletes the row of a call, unless that cannot be locked. Then the transaction has to end at once: it may have locked
+ * the gap in which the row was.
  * @throws what the database throws
  */
 export async function deleteCall(
@@ -171,8 +177,9 @@ export async function deleteCall(
     of,
     'cast(operation as binary) as operation, input, trace, group_id as `group`, otherwise as `undo`',
   )
-  // With `innodb_snapshot_isolation`, MariaDB would take the transaction's read view here. The operation's first write would then fail if its row had changed since,
-  // although the operation has read nothing yet. The setting stays in force for the statements of the operation.
+  // With `innodb_snapshot_isolation`, MariaDB would take the transaction's read view here. The operation's first write
+  // would then fail if its row had changed since, although the operation has read nothing yet. The setting stays in
+  // force for the statements of the operation.
   const prefix = connection.knowsSnapshotIsolation ? 'set statement innodb_snapshot_isolation = off for ' : ''
   if (guard !== undefined) await connection.query(`${prefix}${insertGapGuard}`, [guard.key, guard.participant])
   const lock = `${prefix}${text} for update skip locked`
@@ -241,7 +248,8 @@ async function recordUnlessLocked(
 const changedAtOnce = 256
 
 /**
- * Changes all calls that a condition is true of, and returns how many. It leaves out those that are locked, as a call that is being made.
+ * Changes all calls that a condition is true of, and returns how many. It leaves out those that are locked, as a call
+ * that is being made.
  * @param change makes the statement for rows
  */
 export async function changeCalls(

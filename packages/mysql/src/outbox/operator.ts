@@ -151,7 +151,9 @@ export const countCalls: StoreRequest<Connection, 'count'> = async (connection, 
   return found?.count ?? 0
 }
 
-/** Changes those of the jobs that match a condition and are not locked, in the open transaction, and returns their keys. */
+/**
+ * Changes those of the jobs that match a condition and are not locked, in the open transaction, and returns their keys.
+ */
 async function changeFree(
   connection: Connection,
   participant: ParticipantName,

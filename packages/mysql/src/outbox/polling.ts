@@ -5,14 +5,17 @@ import type { SqlPart } from '../journal/rows-by-key.ts'
 import { queueIndex } from '../journal/schema.ts'
 import { now } from './time.ts'
 
-// The searches of `verdict_call`. They take no locks. Each reads a limited number of entries from an index that it names, in the order of that index, so its cost
-// depends neither on the size of the table nor on its statistics.
+// The searches of `verdict_call`. They take no locks. Each reads a limited number of entries from an index that it
+// names, in the order of that index, so its cost depends neither on the size of the table nor on its statistics.
 
 const dueIndex = 'verdict_call_due'
 
 const dueForMs = `timestampdiff(microsecond, due, ${now}) div 1000 as dueForMs`
 
-/** A range of an index, and the two columns that follow it there. Rows with the same values in these columns form a run, which is ordered by `due`. */
+/**
+ * A range of an index, and the two columns that follow it there. Rows with the same values in these columns form a run,
+ * which is ordered by `due`.
+ */
 interface Runs {
   readonly index: string
   readonly range: SqlPart
@@ -27,11 +30,15 @@ interface Run<Major extends string, Minor extends string> {
   readonly minor: Minor
 }
 
-/** Entries that `listFirstRows` reads with one statement. Short runs then share a round trip, and a long run costs no more than this. */
+/**
+ * Entries that `listFirstRows` reads with one statement. Short runs then share a round trip, and a long run costs no
+ * more than this.
+ */
 const pageSize = 16
 
 /**
- * Returns the first row of each run, by skipping from one run to the next. GROUP BY can do the same, but reads every entry if the statistics suggest short runs.
+ * Returns the first row of each run, by skipping from one run to the next. GROUP BY can do the same, but reads every
+ * entry if the statistics suggest short runs.
  * @param maxRuns the search stops when it has found at least this many
  */
 async function listFirstRows<Row extends Run<string, string>>(
@@ -58,7 +65,10 @@ function isSameRun(one: Run<string, string>, other: Run<string, string> | undefi
   return one.major === other?.major && isSameName(one.minor, other.minor)
 }
 
-/** Compares names as their columns do, which ignore trailing spaces. Otherwise the calls of a mistyped name could hide those of the right one. */
+/**
+ * Compares names as their columns do, which ignore trailing spaces. Otherwise the calls of a mistyped name could hide
+ * those of the right one.
+ */
 function isSameName(one: string, other: string): boolean {
   return one.replace(/ +$/, '') === other.replace(/ +$/, '')
 }
@@ -87,8 +97,9 @@ export async function listFirstCalls(
 }
 
 /**
- * Runs searches that do not find running calls. An attempt has deleted the row of its call without committing, which READ UNCOMMITTED shows. These searches also
- * find new calls that are not committed, so a caller must lock a row before it relies on it.
+ * Runs searches that do not find running calls. An attempt has deleted the row of its call without committing, which
+ * READ UNCOMMITTED shows. These searches also find new calls that are not committed, so a caller must lock a row before
+ * it relies on it.
  */
 export async function withoutRunningCalls<T>(connection: Connection, search: () => Promise<T>): Promise<T> {
   await connection.query('set transaction isolation level read uncommitted')
@@ -101,7 +112,10 @@ interface DueSearch extends DueOptions {
   readonly limit: number
 }
 
-/** SQL for the first due calls of some operations in one group. Without the queue index, it also reads the due calls of other operations. */
+/**
+ * SQL for the first due calls of some operations in one group. Without the queue index, it also reads the due calls of
+ * other operations.
+ */
 function selectDue(
   participant: ParticipantName,
   group: GroupId,
@@ -157,7 +171,10 @@ function isRequested({ groups, operations }: DueOptions, { major, minor }: Run<G
   return groups.includes(major) && operations.includes(minor)
 }
 
-/** Returns the earliest call of every queue that the poll has requested, and those of at least `limit` other queues if there are so many. */
+/**
+ * Returns the earliest call of every queue that the poll has requested, and those of at least `limit` other queues if
+ * there are so many.
+ */
 async function listHeads(
   connection: Connection,
   participant: ParticipantName,

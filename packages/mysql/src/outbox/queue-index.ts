@@ -6,21 +6,33 @@ import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers, isServerError, withoutInput } from '../connection/server-error.ts'
 import { addQueueIndex, createQueueIndex, queueIndex } from '../journal/schema.ts'
 
-// An online index build needs an exclusive lock on the table for a moment, at its start and at its end. It does not get that lock while any transaction has changed
-// the table, even a prepared one whose session has ended, so it cannot miss the rows of a branch. However, other statements queue behind a build that is waiting
-// for the lock. The build therefore gives up after a second, and only one instance at a time tries it.
+// An online index build needs an exclusive lock on the table for a moment, at its start and at its end. It does not get
+// that lock while any transaction has changed the table, even a prepared one whose session has ended, so it cannot miss
+// the rows of a branch. However, other statements queue behind a build that is waiting for the lock. The build
+// therefore gives up after a second, and only one instance at a time tries it.
 
-/** How long `start` waits for the build. Until then the instance runs no calls, so its own attempts cannot be in the way. */
+/**
+ * How long `start` waits for the build. Until then the instance runs no calls, so its own attempts cannot be in the
+ * way.
+ */
 const startWaitMs = 2_000
 
-/** The pause after a failed build doubles between these limits, because each failure may have delayed writers by a second. */
+/**
+ * The pause after a failed build doubles between these limits, because each failure may have delayed writers by a
+ * second.
+ */
 const firstPauseMs = 5_000
 const longestPauseMs = 600_000
 
-/** Lock timeouts before the log reports the missing index. The first ones are usual while branches are being recovered. */
+/**
+ * Lock timeouts before the log reports the missing index. The first ones are usual while branches are being recovered.
+ */
 const quietFailures = 3
 
-/** How long searches do without the index before they try it again. Another instance or an administrator may have added it. */
+/**
+ * How long searches do without the index before they try it again. Another instance or an administrator may have added
+ * it.
+ */
 const recheckMs = 10_000
 
 const missingIndex: Fault = {
@@ -31,7 +43,10 @@ const missingIndex: Fault = {
 /** Adds the queue index to a table of an earlier release, and lets searches do without the index until it exists. */
 export class QueueIndex {
   readonly #connector: Connector<Connection>
-  /** The session of the build. It holds the named lock that keeps other instances from building, also between its attempts. */
+  /**
+   * The session of the build. It holds the named lock that keeps other instances from building, also between its
+   * attempts.
+   */
   #connection: Connection | undefined
   #timer: ReturnType<typeof timers.setTimeout> | undefined
   #isStopped = false
@@ -42,7 +57,10 @@ export class QueueIndex {
     this.#connector = connector
   }
 
-  /** Starts to build the index if it is missing. The build continues in the background until it succeeds, is denied, or `stop` is called. */
+  /**
+   * Starts to build the index if it is missing. The build continues in the background until it succeeds, is denied, or
+   * `stop` is called.
+   */
   async start(connection: Connection): Promise<void> {
     if (await hasQueueIndex(connection)) return
     await new Promise<void>((resolve) => {
@@ -105,7 +123,8 @@ export class QueueIndex {
       `select get_lock(concat('verdict-index_', crc32(database())), 0) as isMine`,
     )
     if (lock?.isMine !== 1) return false
-    // MariaDB waits for a prepared transaction without a session inside InnoDB, while it already blocks all others. That wait need not start at all.
+    // MariaDB waits for a prepared transaction without a session inside InnoDB, while it already blocks all others.
+    // That wait need not start at all.
     const rowWaitS = connection.kind === 'MariaDB' ? 0 : 1
     await connection.query(`set lock_wait_timeout = 1, innodb_lock_wait_timeout = ${rowWaitS}`)
     try {
@@ -135,7 +154,10 @@ async function hasQueueIndex(connection: Connection): Promise<boolean> {
   }
 }
 
-/** Reports a missing queue index to `verdict doctor`. A user who may not read `verdict_call` has no outbox, and needs no index. */
+/**
+ * Reports a missing queue index to `verdict doctor`. A user who may not read `verdict_call` has no outbox, and needs no
+ * index.
+ */
 export async function findMissingIndex(connection: Connection): Promise<readonly StoreFinding[]> {
   try {
     return (await hasQueueIndex(connection)) ? [] : [{ severity: 'warning', ...missingIndex }]

@@ -7,7 +7,8 @@ import { deleteCalls, lockFreeCalls, readCall, type StoredCall } from './jobs.ts
 import { listFirstCalls } from './polling.ts'
 import { msOf, now } from './time.ts'
 
-// Rows of `verdict_call` that this participant stores for others. A branch deletes them, and the called participant writes them in the same transaction.
+// Rows of `verdict_call` that this participant stores for others. A branch deletes them, and the called participant
+// writes them in the same transaction.
 
 /** The participants that due calls wait for. */
 export const findDestinations: StoreRequest<Connection, 'destinations'> = async (
@@ -23,8 +24,8 @@ export const findDestinations: StoreRequest<Connection, 'destinations'> = async 
 const isWaiting: SqlPart = { text: `state = 'waiting' and begun = false`, values: [] }
 
 /**
- * Finds the first due calls for another participant that no session has locked, as a prepared branch has that deleted them. It locks them for a moment only: so a
- * branch that takes them along locks no others until its outcome.
+ * Finds the first due calls for another participant that no session has locked, as a prepared branch has that deleted
+ * them. It locks them for a moment only: so a branch that takes them along locks no others until its outcome.
  */
 export async function findFreeCalls(
   connection: Connection,

@@ -6,7 +6,8 @@ import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { deleteCalls, insertCalls, lockFreeCalls } from './jobs.ts'
 import { msOf, now, timestamp } from './time.ts'
 
-// The table `verdict_schedule` has the last time of each schedule. One transaction moves it and writes the call that is due.
+// The table `verdict_schedule` has the last time of each schedule. One transaction moves it and writes the call that is
+// due.
 
 export const readSchedules: StoreRequest<Connection, 'read'> = async (connection, participant, group) => {
   const rows = await connection.query<SelectedSchedule>(
@@ -75,7 +76,10 @@ async function insertRow(connection: Connection, values: readonly InternalValue[
 /** Failed calls that one move deletes. The next one deletes more. */
 const forgottenAtOnce = 256
 
-/** Deletes the failed calls of a schedule but for those of its newest times. Only the keys of scheduled calls have a colon, in their time. */
+/**
+ * Deletes the failed calls of a schedule but for those of its newest times. Only the keys of scheduled calls have a
+ * colon, in their time.
+ */
 async function forgetFailed(
   connection: Connection,
   participant: ParticipantName,

@@ -1,4 +1,5 @@
-// Times of calls and schedules are stored in UTC, whatever the time zone of the session is: an hour of the autumn exists twice elsewhere.
+// Times of calls and schedules are stored in UTC, whatever the time zone of the session is: an hour of the autumn
+// exists twice elsewhere.
 
 /** SQL: the time of the server. */
 export const now = 'utc_timestamp(6)'

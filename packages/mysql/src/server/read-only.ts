@@ -1,4 +1,5 @@
-// Privileged users can bypass `read_only`. Their writes would be missing on the new primary after a switchover, so Verdict reads the settings itself.
+// Privileged users can bypass `read_only`. Their writes would be missing on the new primary after a switchover, so
+// Verdict reads the settings itself.
 import type { Reason } from '@verdict/protocol'
 import { readOnlyReason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
@@ -13,7 +14,10 @@ export function readOnlyDefault(kind: ServerKind): string {
   return kind === 'MySQL' ? 'transaction_read_only' : 'tx_read_only'
 }
 
-/** SQL: whether the server accepts writes now. `super_read_only` implies `read_only`, which is a number or a word, depending on the version. */
+/**
+ * SQL: whether the server accepts writes now. `super_read_only` implies `read_only`, which is a number or a word,
+ * depending on the version.
+ */
 export function isWritable(kind: ServerKind): string {
   return `concat(@@read_only) in ('0', 'OFF') and @@innodb_read_only = 0 and @@global.${readOnlyDefault(kind)} = 0`
 }

@@ -6,8 +6,9 @@ export function kindOfServer(version: string): ServerKind {
 }
 
 /**
- * Why a server of this version cannot be used. Before 8.0.30 a crash of MySQL leaves binary log and data apart. Before 10.5 MariaDB rolls a prepared transaction
- * back when its session ends; versions between that and 10.11 were never tried.
+ * Why a server of this version cannot be used. Before 8.0.30 a crash of MySQL leaves binary log and data apart. Before
+ * 10.5 MariaDB rolls a prepared transaction back when its session ends; versions between that and 10.11 were never
+ * tried.
  */
 export function faultInVersion(version: string): string | undefined {
   const oldest = kindOfServer(version) === 'MySQL' ? [8, 0, 30] : [10, 11, 0]
@@ -15,7 +16,10 @@ export function faultInVersion(version: string): string | undefined {
   return isOld ? `The server's version is ${version}, expected ${oldest.join('.')} or later. Upgrade it.` : undefined
 }
 
-/** Whether this version of MySQL stops all transactions while it lists their locks, which takes seconds if one has locked millions of rows. */
+/**
+ * Whether this version of MySQL stops all transactions while it lists their locks, which takes seconds if one has
+ * locked millions of rows.
+ */
 export function stallsToListLocks(version: string): boolean {
   const series = version.startsWith('8.0.') ? [8, 0, 40] : version.startsWith('8.4.') ? [8, 4, 3] : [9, 1, 0]
   return isBefore(version, series)

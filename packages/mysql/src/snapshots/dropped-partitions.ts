@@ -1,4 +1,5 @@
-// InnoDB refuses to read a table or partition that is newer than the snapshot. A partition that was dropped is simply missing, so Verdict has to look for it.
+// InnoDB refuses to read a table or partition that is newer than the snapshot. A partition that was dropped is simply
+// missing, so Verdict has to look for it.
 import { escapeId } from 'mysql2'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
@@ -32,7 +33,10 @@ export class KnownPartitions {
     for (const table of this.#byTable.keys()) if (containsName(lower, table.toLowerCase())) this.#named.add(table)
   }
 
-  /** Returns a table that a statement has named, and that has lost a partition. In a snapshot, `information_schema` may itself show an earlier moment. */
+  /**
+   * Returns a table that a statement has named, and that has lost a partition. In a snapshot, `information_schema` may
+   * itself show an earlier moment.
+   */
   async findReducedTable(use: () => Connection): Promise<string | undefined> {
     for (const table of this.#named) {
       const connection = use()

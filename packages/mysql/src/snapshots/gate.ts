@@ -1,21 +1,32 @@
-// The gate at which one-phase commits wait while a snapshot is opened. It consists of named locks (GET_LOCK), which need no table and no privilege. A shared
-// row lock would not do: MariaDB releases it at XA PREPARE, before the commit is visible and even before XA RECOVER lists it.
+// The gate at which one-phase commits wait while a snapshot is opened. It consists of named locks (GET_LOCK), which
+// need no table and no privilege. A shared row lock would not do: MariaDB releases it at XA PREPARE, before the commit
+// is visible and even before XA RECOVER lists it.
 //
-// Named locks are exclusive, so the gate has an entrance and many slots. A commit holds the entrance only while it takes a free slot, and keeps that slot
-// until its session is reset. A snapshot keeps the entrance, and waits until all slots are free. Instances of all releases must agree on these names.
+// Named locks are exclusive, so the gate has an entrance and many slots. A commit holds the entrance only while it
+// takes a free slot, and keeps that slot until its session is reset. A snapshot keeps the entrance, and waits until all
+// slots are free. Instances of all releases must agree on these names.
 import { createHash, randomInt } from 'node:crypto'
 import type { ParticipantName } from '@verdict/protocol'
 
-/** The number of slots is the square of this. It is far more than the one-phase commits that a participant has in progress. */
+/**
+ * The number of slots is the square of this. It is far more than the one-phase commits that a participant has in
+ * progress.
+ */
 const slotBase = 32
 
-/** How many slots a commit tries. It waits for the last one, which is needed once in 17 million commits if 64 are in progress. */
+/**
+ * How many slots a commit tries. It waits for the last one, which is needed once in 17 million commits if 64 are in
+ * progress.
+ */
 const slotTries = 6
 
 /** Far longer than a gate can stay closed. The lock timeout of the branch does not apply to named locks. */
 export const gateTimeoutS = 10
 
-/** The name of a gate's entrance. Named locks belong to the whole server, so it depends on the identity of the database. It is safe inside SQL quotes. */
+/**
+ * The name of a gate's entrance. Named locks belong to the whole server, so it depends on the identity of the database.
+ * It is safe inside SQL quotes.
+ */
 export function gateOf(identity: string, participant: ParticipantName): string {
   return `verdict-gate_${createHash('sha256').update(`${identity} ${participant}`).digest('hex').slice(0, 16)}`
 }

@@ -1,6 +1,7 @@
-// InnoDB reads the latest rows, and not those of the snapshot, whenever it locks what it reads. A read-only transaction refuses FOR UPDATE, but allows shared
-// locks. These are taken by FOR SHARE, and by every read outside a SELECT: in SET, DO, INSERT … SELECT into a temporary table, and the expressions of a
-// procedure. The server cannot be asked whether that has happened: `innodb_trx` is a cache, and MySQL's InnoDB status omits read-only transactions.
+// InnoDB reads the latest rows, and not those of the snapshot, whenever it locks what it reads. A read-only transaction
+// refuses FOR UPDATE, but allows shared locks. These are taken by FOR SHARE, and by every read outside a SELECT: in
+// SET, DO, INSERT … SELECT into a temporary table, and the expressions of a procedure. The server cannot be asked
+// whether that has happened: `innodb_trx` is a cache, and MySQL's InnoDB status omits read-only transactions.
 import type { Connection } from '../connection/connection.ts'
 
 const lineComment = String.raw`(?:--(?=\s)|#)[^\n]*\n`
@@ -50,7 +51,10 @@ const selectDefinitions = `
   select routine_name as name, routine_definition as definition from information_schema.routines where routine_schema not in ('sys', 'mysql')
   union all select table_name, view_definition from information_schema.views where table_schema not in ('sys', 'mysql') limit 4294967295`
 
-/** Finds the views and routines that lock rows, those whose definition the user may not read, and those that use any of these. */
+/**
+ * Finds the views and routines that lock rows, those whose definition the user may not read, and those that use any of
+ * these.
+ */
 export async function findLockingObjects(connection: Connection): Promise<LockingObjects> {
   const rows = await connection.query<{ name: string | Buffer; definition: string | Buffer | null }>(selectDefinitions)
   const objects = new Map<string, string>()

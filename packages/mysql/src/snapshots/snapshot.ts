@@ -1,5 +1,6 @@
-// A snapshot in the session of a branch. The gate is a lock of the session, so it outlasts the restart of the XA transaction that takes the read view. Each step
-// checks that the branch has not ended before it sends statements, so none can follow the branch's rollback. The reset after that rollback opens the gate, too.
+// A snapshot in the session of a branch. The gate is a lock of the session, so it outlasts the restart of the XA
+// transaction that takes the read view. Each step checks that the branch has not ended before it sends statements, so
+// none can follow the branch's rollback. The reset after that rollback opens the gate, too.
 
 import { type BranchSnapshot, ResourceRefusal, type SnapshotFacts } from '@verdict/participant'
 import {
@@ -65,13 +66,15 @@ export class MysqlSnapshot implements BranchSnapshot {
   async join(): Promise<void> {
     guardForSnapshots()
     const connection = this.#use()
-    // MariaDB's query cache could answer the read that takes the read view, and its timeouts for idle transactions would replace `wait_timeout`.
+    // MariaDB's query cache could answer the read that takes the read view, and its timeouts for idle transactions
+    // would replace `wait_timeout`.
     const ofMariaDb = ['query_cache_type', 'idle_transaction_timeout', 'idle_readonly_transaction_timeout']
     const settings = [
       '@verdict_silence = @@wait_timeout',
       ...(connection.kind === 'MariaDB' ? ofMariaDb.map((name) => `${name} = 0`) : []),
     ]
-    if (connection.knowsSnapshotIsolation) settings.push('innodb_snapshot_isolation = 1') // a locking read of a newer row fails
+    // A locking read of a newer row fails.
+    if (connection.knowsSnapshotIsolation) settings.push('innodb_snapshot_isolation = 1')
     await connection.begin([`set ${settings.join(', ')}`])
     this.#lockingObjects = await findLockingObjects(this.#use())
     await this.#partitions.load(this.#use())
@@ -83,7 +86,8 @@ export class MysqlSnapshot implements BranchSnapshot {
     this.#withinMs = withinMs
     await this.#whileClosed(async (connection) => {
       const [, [entrance]] = await Promise.all([
-        connection.begin([`set wait_timeout = ${withinS}`]), // if this process hangs, the server ends the session, and with it the lock
+        // If this process hangs, the server ends the session, and with it the lock.
+        connection.begin([`set wait_timeout = ${withinS}`]),
         connection.query<{ isHeld: number | null }>(`select get_lock('${gate}', ${withinS}) as isHeld limit 1`),
       ])
       if (entrance?.isHeld !== 1) throw this.#timedOut()
@@ -138,7 +142,10 @@ export class MysqlSnapshot implements BranchSnapshot {
     return table === undefined ? undefined : changedTable(`${table} lost a partition`)
   }
 
-  /** Finds each group by one look into the primary key. The ids of a group begin with its own id and `_`, and a backtick is the next character. */
+  /**
+   * Finds each group by one look into the primary key. The ids of a group begin with its own id and `_`, and a backtick
+   * is the next character.
+   */
   async #findGroups(): Promise<readonly GroupId[]> {
     const text = `select id from ${this.#connection.database}.verdict_branch where id > ? and participant = ? and state = 'committed' order by id limit 1`
     const groups: GroupId[] = []

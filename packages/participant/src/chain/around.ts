@@ -17,8 +17,8 @@ export interface AroundCall<Context> {
 export type Around = (call: AroundCall<object>, operation: () => unknown) => Promise<unknown>
 
 /**
- * Checks the `around` option. The hook can refuse a call by throwing, but cannot change its result. So a hook that forgets to return or await `run`, or
- * catches its error, never makes a failed operation commit.
+ * Checks the `around` option. The hook can refuse a call by throwing, but cannot change its result. So a hook that
+ * forgets to return or await `run`, or catches its error, never makes a failed operation commit.
  * @throws ParticipantError `bad-definition`
  */
 export function readAround(participant: string, option: unknown, refusals: unknown): Around | undefined {
@@ -29,7 +29,8 @@ export function readAround(participant: string, option: unknown, refusals: unkno
       `around of ${participant} is ${kindOf(option)}: expected a function, such as (call, run) => run().`,
     )
   }
-  const hook = localOperation(participant, refusals, option as AnyOperation['run']) // its errors refuse like those of operations
+  // Its errors refuse like those of operations.
+  const hook = localOperation(participant, refusals, option as AnyOperation['run'])
   return async (call, operation) => {
     let result: Promise<unknown> | undefined
     let hasHookEnded = false

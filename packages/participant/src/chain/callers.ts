@@ -15,7 +15,10 @@ import { Refusal } from '../contract/refusal.ts'
 import type { Run } from '../contract/run.ts'
 import { ParticipantError } from '../core/errors.ts'
 
-/** The services that may call a participant. Undefined if it has no list: then any client may call it directly, and no delegated call is accepted. */
+/**
+ * The services that may call a participant. Undefined if it has no list: then any client may call it directly, and no
+ * delegated call is accepted.
+ */
 export type Callers = readonly ParticipantName[] | undefined
 
 /** The callers of a mocked service in a test, which accepts every call. It is recognized by its identity. */
@@ -41,28 +44,31 @@ export function describeOrigin({ id, origin, job }: Run): Omit<CallContext, 'on'
 }
 
 /**
- * `tx.local` needs a key that only this process knows, and the requests of operators do not come from a service. The steps that open a snapshot, which a
- * backup needs, run none of the service's code and return none of its rows. Each call in the open snapshot is checked like any other.
+ * `tx.local` needs a key that only this process knows, and the requests of operators do not come from a service. The
+ * steps that open a snapshot, which a backup needs, run none of the service's code and return none of its rows. Each
+ * call in the open snapshot is checked like any other.
  */
 const needsNoListing: readonly string[] = [localName, callsOperation, snapshotOperation]
 
 /**
- * Checks that the participant accepts a call. NATS proves the owner of a transaction, and the caller of a delegated call is the owner's word. So both must
- * be listed (rule C7).
+ * Checks that the participant accepts a call. NATS proves the owner of a transaction, and the caller of a delegated
+ * call is the owner's word. So both must be listed (rule C7).
  * @throws Refusal `call-not-allowed`
  */
 export function checkCaller(participant: ParticipantName, callers: Callers, { id, operation, origin, job }: Run): void {
   if (callers === everyCaller) return
   const { name } = operation
   const listed: readonly string[] = [participant, ...(callers ?? [])]
-  // An owner name is shorter than a participant name may be, so a service with a long name acts as an owner under a prefix.
+  // An owner name is shorter than a participant name may be, so a service with a long name acts as an owner under a
+  // prefix.
   const isUnlistedOwner = (owner: string): boolean =>
     !listed.some((one) => one === owner || relayOwnerOf(one) === owner)
   /** What each service that is not listed has done. */
   const unlisted = new Map<string, string>()
   const caller = origin?.caller
   if (job !== undefined) {
-    // Its sender was checked when the job was stored. A compensation is sent by the service that refused, on the word of the one that deferred it.
+    // Its sender was checked when the job was stored. A compensation is sent by the service that refused, on the word
+    // of the one that deferred it.
     const planner = callers && job.refusal?.deferredBy
     if (planner !== undefined && isUnlistedOwner(planner)) unlisted.set(planner, 'has planned this compensation')
   } else if (caller !== undefined) {

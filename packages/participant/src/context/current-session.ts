@@ -39,8 +39,9 @@ export function currentSession<Session extends object>(resource: Resource<Sessio
 }
 
 /**
- * The operation whose code is running now. Undefined outside of operations, and in work that an operation left behind when it returned. The work of an
- * operation that threw still counts, although its phase is `closed`, because it is part of what is rolled back.
+ * The operation whose code is running now. Undefined outside of operations, and in work that an operation left behind
+ * when it returned. The work of an operation that threw still counts, although its phase is `closed`, because it is
+ * part of what is rolled back.
  */
 export function runningOperation(): OperationRun | undefined {
   const { kind, operation } = currentContext()

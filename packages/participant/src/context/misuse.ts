@@ -1,7 +1,8 @@
 import { errorsWithin, type Reason, reasonCodes } from '@verdict/protocol'
 
-// Recognizes attempts of a job that Verdict has refused because of a mistake in the job's code. A retry would repeat the job's effects in other systems, and
-// would then be refused again. An error or a reason that depends on timing says so with `retryable`, and is retried.
+// Recognizes attempts of a job that Verdict has refused because of a mistake in the job's code. A retry would repeat
+// the job's effects in other systems, and would then be refused again. An error or a reason that depends on timing says
+// so with `retryable`, and is retried.
 
 /** The codes of `BranchMisuseError`, `NoSessionError`, `UnawaitedWorkError`, `NestedCallError` and `ChainError`. */
 const misuseCodes: ReadonlySet<unknown> = new Set([
@@ -28,8 +29,8 @@ export function isRefusedForMisuse({ code, retryable }: Reason, caught: readonly
 }
 
 /**
- * Whether the database itself has failed a statement, as after a lost race for a unique key. The next attempt may then find other data, and take a path
- * without the mistake.
+ * Whether the database itself has failed a statement, as after a lost race for a unique key. The next attempt may then
+ * find other data, and take a path without the mistake.
  */
 export function dependsOnData(statementErrors: readonly Reason[]): boolean {
   return statementErrors.some(({ code }) => code !== reasonCodes.operationFailed && !misuseCodes.has(code))

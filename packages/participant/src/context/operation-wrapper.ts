@@ -15,7 +15,10 @@ export type OperationWrapper = (call: OperationCall, run: () => unknown) => unkn
 
 const wrappers = sharedValue('operation wrappers', () => new WeakMap<object, OperationWrapper>())
 
-/** Wraps every operation and HTTP request that runs on the resource, except the code of `tx.local`. A framework uses this to give each call a scope. */
+/**
+ * Wraps every operation and HTTP request that runs on the resource, except the code of `tx.local`. A framework uses
+ * this to give each call a scope.
+ */
 export function wrapOperations(resource: Resource<object>, wrapper: OperationWrapper): void {
   wrappers.set(identityOf(resource), wrapper)
 }

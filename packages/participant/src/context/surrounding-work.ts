@@ -19,7 +19,10 @@ interface Work {
   readonly resource: object | undefined
   /** Whether the work is still running, and belongs to a snapshot. */
   readonly isInSnapshot: boolean
-  /** Makes the work fail, even if its code catches the error. An unhandled rejection of that error does not end the process. */
+  /**
+   * Makes the work fail, even if its code catches the error. An unhandled rejection of that error does not end the
+   * process.
+   */
   refuse(message: string): void
 }
 
@@ -37,8 +40,8 @@ export interface CallbackWork extends Work {
 export type SurroundingWork = OperationWork | CallbackWork
 
 /**
- * Returns the operation or transaction callback that is running, or that has started the running code. Returns undefined outside a transaction, and after the
- * end of a branch that has only read.
+ * Returns the operation or transaction callback that is running, or that has started the running code. Returns
+ * undefined outside a transaction, and after the end of a branch that has only read.
  */
 export function surroundingWork(): SurroundingWork | undefined {
   const { kind, phase, operation, transaction } = currentContext()
@@ -76,8 +79,9 @@ export function surroundingWork(): SurroundingWork | undefined {
 }
 
 /**
- * Returns the surrounding work if it belongs to a transaction other than `id`. Returns undefined where a shared queue may be running other work in this
- * context: after an operation has returned, and in transaction callbacks of a process without an ambient database.
+ * Returns the surrounding work if it belongs to a transaction other than `id`. Returns undefined where a shared queue
+ * may be running other work in this context: after an operation has returned, and in transaction callbacks of a process
+ * without an ambient database.
  */
 export function workOfAnother(id: TransactionId): SurroundingWork | undefined {
   const work = surroundingWork()
@@ -87,8 +91,9 @@ export function workOfAnother(id: TransactionId): SurroundingWork | undefined {
 }
 
 /**
- * Returns the operation on whose behalf the running code sends statements: the running operation, or the one that keeps the branch of the transaction callback
- * open. It is also returned after the transaction has ended, so that a session that the code still holds rejects the statement.
+ * Returns the operation on whose behalf the running code sends statements: the running operation, or the one that keeps
+ * the branch of the transaction callback open. It is also returned after the transaction has ended, so that a session
+ * that the code still holds rejects the statement.
  */
 export function requestingOperation(): OperationRun | undefined {
   const { operation, transaction } = currentContext()

@@ -31,7 +31,9 @@ export class Refusal extends Error {
   }
 }
 
-/** Whether an error is a refusal. It may come from another copy of this package, as one that several services share has. */
+/**
+ * Whether an error is a refusal. It may come from another copy of this package, as one that several services share has.
+ */
 export function isRefusal(error: unknown): error is Refusal {
   if (error instanceof Refusal) return true
   const { code, retryable }: Partial<Refusal> = Object(error)

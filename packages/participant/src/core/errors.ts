@@ -5,11 +5,15 @@ export type ParticipantErrorCode =
   /** The name, schema or function of an operation is invalid, or the resource, an option or a setting is invalid. */
   | 'bad-definition'
   /**
-   * `serve` was called for a participant that is already being served, or whose resource belongs to another participant. Define another participant with a
-   * separate resource, or start another process. If you use hot reloading, set `takeOver`: docs/guides/bundling-and-serverless.md#hot-reloading.
+   * `serve` was called for a participant that is already being served, or whose resource belongs to another
+   * participant. Define another participant with a separate resource, or start another process. If you use hot
+   * reloading, set `takeOver`: docs/guides/bundling-and-serverless.md#hot-reloading.
    */
   | 'already-serving'
-  /** `tx.local` was called with a participant that this process does not serve. Await the participant's `serve` before the first transaction. */
+  /**
+   * `tx.local` was called with a participant that this process does not serve. Await the participant's `serve` before
+   * the first transaction.
+   */
   | 'not-served'
   /**
    * Another instance with this name uses a different database, or the coordinator group remembers a different database
@@ -19,10 +23,14 @@ export type ParticipantErrorCode =
   | 'other-store'
   /**
    * Another instance with this name uses a different PostgreSQL role, so neither instance could finish the transactions
-   * that the other has prepared. Make both act as the same role: docs/reference/resources.md#rotating-database-credentials.
+   * that the other has prepared. Make both act as the same role:
+   * docs/reference/resources.md#rotating-database-credentials.
    */
   | 'other-role'
-  /** The JavaScript runtime is Bun or Deno, or loses the context of `AsyncLocalStorage`. Use a supported version of Node.js. */
+  /**
+   * The JavaScript runtime is Bun or Deno, or loses the context of `AsyncLocalStorage`. Use a supported version of
+   * Node.js.
+   */
   | 'unsupported-runtime'
 
 /** A participant is defined or used incorrectly. The message explains what to change. */

@@ -23,8 +23,9 @@ export class GroupEpochs {
   }
 
   /**
-   * Whether the group of this id exists, and can decide it. A leader checks that before it sends `prepare`. Without this check, a faulty client could leave a
-   * prepared branch that no group ends, or stop a group with one voter (rule R15).
+   * Whether the group of this id exists, and can decide it. A leader checks that before it sends `prepare`. Without
+   * this check, a faulty client could leave a prepared branch that no group ends, or stop a group with one voter (rule
+   * R15).
    */
   isDecidable(id: TransactionId): boolean {
     const range = this.#ranges.get(groupOf(id))
@@ -33,8 +34,9 @@ export class GroupEpochs {
   }
 
   /**
-   * Whether to offer the owner that it may send `seal`. An idempotency key in the older half of the retention could expire while its `seal` is on the way.
-   * The group could then record no outcome, and the prepared branch would wait for an operator.
+   * Whether to offer the owner that it may send `seal`. An idempotency key in the older half of the retention could
+   * expire while its `seal` is on the way. The group could then record no outcome, and the prepared branch would wait
+   * for an operator.
    */
   offersSeal(id: TransactionId): boolean {
     const range = this.#ranges.get(groupOf(id))

@@ -2,15 +2,15 @@ import { hash } from 'node:crypto'
 import { type InstanceId, makeToken, type Token } from '@verdict/protocol'
 import type { StoreIdentity } from './row.ts'
 
-// An instance id has 20 characters: a hash of the store, random ones, and a hash of both. The last part marks ids that name a store. Those
-// of 0.1.0 do not.
+// An instance id has 20 characters: a hash of the store, random ones, and a hash of both. The last part marks ids that
+// name a store. Those of 0.1.0 do not.
 const storeLength = 7
 const chanceLength = 9
 const checkLength = 4
 
 /**
- * Makes the id of one run of a process from 12 random bytes. It includes a hash of the store, so that other instances can check later which
- * store this one used.
+ * Makes the id of one run of a process from 12 random bytes. It includes a hash of the store, so that other instances
+ * can check later which store this one used.
  */
 export function makeInstanceId(random: Uint8Array, store: StoreIdentity | undefined): InstanceId {
   const id = makeToken<InstanceId>(random)

@@ -2,7 +2,10 @@ import { type Epoch, type GroupId, groupOf, parseId, type SweepAnswer, type Tran
 import { backoffMs } from '@verdict/runtime/internal'
 import type { BranchKey, Collected } from './row.ts'
 
-/** Limit on the groups whose floors are tracked. A namespace has few. Rows of further groups are never deleted, since their age is unknown. */
+/**
+ * Limit on the groups whose floors are tracked. A namespace has few. Rows of further groups are never deleted, since
+ * their age is unknown.
+ */
 const maxGroups = 1_024
 
 /** The floor of one group, and the progress of deleting the rows below it. */
@@ -12,11 +15,14 @@ interface GroupCleanup {
   /** The highest durable floor that this instance knows of. */
   floor: Epoch
   /**
-   * The step of the present round. A round raises the floor, then reads the rows below it page by page. For each page it asks the group
-   * which committed rows it has deleted, and deletes those here, too. `idle`: between two rounds.
+   * The step of the present round. A round raises the floor, then reads the rows below it page by page. For each page
+   * it asks the group which committed rows it has deleted, and deletes those here, too. `idle`: between two rounds.
    */
   step: 'idle' | 'raise' | 'collect' | 'sweep' | 'forget'
-  /** When the next round begins, or the step is retried. Undefined while there is nothing to do, or the resource is working. */
+  /**
+   * When the next round begins, or the step is retried. Undefined while there is nothing to do, or the resource is
+   * working.
+   */
   atMs: number | undefined
   /** How often the step was tried in a row. */
   tries: number
@@ -83,7 +89,10 @@ export function cleanupWakeAtMs(state: CleanupState): number | undefined {
   return times.length === 0 ? undefined : Math.min(...times)
 }
 
-/** Advances the state in place, and returns the effects to perform. The same state, event and time always give the same result. */
+/**
+ * Advances the state in place, and returns the effects to perform. The same state, event and time always give the same
+ * result.
+ */
 export function advanceCleanup(
   state: CleanupState,
   event: CleanupEvent,
@@ -121,7 +130,10 @@ const blank = {
   forgotten: [],
 } as const
 
-/** A random delay before a round. Of all instances that receive a horizon, the first one deletes the rows, and the others find the floor raised. */
+/**
+ * A random delay before a round. Of all instances that receive a horizon, the first one deletes the rows, and the
+ * others find the floor raised.
+ */
 function soon({ nowMs, fraction }: EventTime, { collectSpreadMs }: CleanupLimits): { readonly atMs: number } {
   return { atMs: nowMs + fraction * collectSpreadMs }
 }
@@ -191,8 +203,8 @@ function stepped(
 }
 
 /**
- * Ends a round. The next one starts with a higher horizon. If rows were left behind, it starts after a pause: their group may need
- * thousands of them for as long as one participant is down.
+ * Ends a round. The next one starts with a higher horizon. If rows were left behind, it starts after a pause: their
+ * group may need thousands of them for as long as one participant is down.
  */
 function endRound(cleanup: GroupCleanup, moment: EventTime, limits: CleanupLimits): void {
   const { retainingRounds, horizon, floor } = cleanup
@@ -228,7 +240,10 @@ function perform(
   }
 }
 
-/** The pause before a retry: between half and all of the doubled pause, so that the instances of a participant do not retry at the same moment. */
+/**
+ * The pause before a retry: between half and all of the doubled pause, so that the instances of a participant do not
+ * retry at the same moment.
+ */
 function pauseMs(times: number, maxMs: number, { fraction }: EventTime, { inquiryPauseMs }: CleanupLimits): number {
   return backoffMs(inquiryPauseMs, times - 1, maxMs) * (0.5 + fraction / 2)
 }

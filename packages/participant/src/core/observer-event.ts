@@ -67,7 +67,10 @@ export type ParticipantEvent =
     } & CallEnd)
   /** Rows at or below the group's floor were deleted. */
   | { readonly kind: 'forgot'; readonly group: GroupId; readonly rows: number }
-  /** A message that cannot be decoded, or that its sender may not send. `sender` is the name in its subject, if there is one. */
+  /**
+   * A message that cannot be decoded, or that its sender may not send. `sender` is the name in its subject, if there is
+   * one.
+   */
   | { readonly kind: 'rejected'; readonly subject: string; readonly why: string; readonly sender?: string }
 
 /** The type of an `onEvent` callback. */

@@ -13,8 +13,8 @@ import { TimerQueue } from '@verdict/runtime'
 import { backoffMs } from '@verdict/runtime/internal'
 
 /**
- * Limit on the list entries in one inquiry. An entry takes at most 130 bytes, so that the message stays below the usual 1 MiB of NATS with
- * its ids and trace contexts.
+ * Limit on the list entries in one inquiry. An entry takes at most 130 bytes, so that the message stays below the usual
+ * 1 MiB of NATS with its ids and trace contexts.
  */
 const maxListedPerInquiry = 4_000
 
@@ -119,7 +119,9 @@ export function recoveryWakeAtMs({ timers, nextWaveMs }: Recovery): number | und
   return nextMs === undefined ? undefined : Math.max(nextMs, nextWaveMs)
 }
 
-/** Advances the state in place, and returns the inquiries to send. The same state and event always give the same result. */
+/**
+ * Advances the state in place, and returns the inquiries to send. The same state and event always give the same result.
+ */
 export function advanceRecovery(
   recovery: Recovery,
   event: RecoveryEvent,
@@ -205,7 +207,10 @@ function announced(
   }
 }
 
-/** Inquires about all branches soon, the young ones too: other transactions wait for their locks, and time out within seconds. */
+/**
+ * Inquires about all branches soon, the young ones too: other transactions wait for their locks, and time out within
+ * seconds.
+ */
 function reconnected(recovery: Recovery, fraction: number, nowMs: number, { inquiryWaveMs }: RecoveryLimits): void {
   for (const entry of recovery.watched.values()) {
     entry.inquiryCount = 0
@@ -214,7 +219,10 @@ function reconnected(recovery: Recovery, fraction: number, nowMs: number, { inqu
   }
 }
 
-/** Makes one wave of inquiries: as many as one message carries. The rest follows in later waves, so that a group is not flooded after an outage. */
+/**
+ * Makes one wave of inquiries: as many as one message carries. The rest follows in later waves, so that a group is not
+ * flooded after an outage.
+ */
 function nextInquiries(
   recovery: Recovery,
   fraction: number,

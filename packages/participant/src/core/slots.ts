@@ -2,11 +2,13 @@ import type { OwnerName } from '@verdict/protocol'
 
 // Decides which branch may take a slot of an instance's capacity.
 //
-// The *rank* of a branch is the number of branches that its transaction already has at other participants. The branches up to a rank must leave one slot to each
-// higher rank. Transactions therefore cannot deadlock on slots: a waiting branch of the highest rank anywhere is kept out only while a branch of at least that
-// rank holds a slot, and the transaction of that holder cannot be waiting, because it would wait with a still higher rank.
+// The *rank* of a branch is the number of branches that its transaction already has at other participants. The branches
+// up to a rank must leave one slot to each higher rank. Transactions therefore cannot deadlock on slots: a waiting
+// branch of the highest rank anywhere is kept out only while a branch of at least that rank holds a slot, and the
+// transaction of that holder cannot be waiting, because it would wait with a still higher rank.
 //
-// The slots for higher ranks come on top of the capacity, as far as the resource has room for them (`extraCapacity`). The others are part of the capacity.
+// The slots for higher ranks come on top of the capacity, as far as the resource has room for them (`extraCapacity`).
+// The others are part of the capacity.
 
 /** The most slots that are kept for higher ranks. They are enough for transactions with eight participants. */
 const maxReserved = 7
@@ -14,7 +16,10 @@ const maxReserved = 7
 /** A small capacity keeps fewer slots, so that most of it remains for new transactions. */
 const maxReservedShare = 1 / 4
 
-/** How many times the free slots one owner may hold while others need some. With 7 that is at most seven eighths of all slots. */
+/**
+ * How many times the free slots one owner may hold while others need some. With 7 that is at most seven eighths of all
+ * slots.
+ */
 const maxShareOfFree = 7
 
 /** The branches of one owner with one rank, and how many slots they hold. */
@@ -24,12 +29,18 @@ export interface Share {
   readonly held: number
 }
 
-/** @param otherBranches undefined for work that needs no further slot, and for the requests of earlier releases. Both may use every slot. */
+/**
+ * @param otherBranches undefined for work that needs no further slot, and for the requests of earlier releases. Both
+ *   may use every slot.
+ */
 export function rankOf(capacity: number, otherBranches: number = maxReserved): number {
   return Math.min(otherBranches, maxReserved, Math.floor(capacity * maxReservedShare))
 }
 
-/** How many slots an instance with this capacity keeps for higher ranks. A resource should offer as many as its `extraCapacity`. */
+/**
+ * How many slots an instance with this capacity keeps for higher ranks. A resource should offer as many as its
+ * `extraCapacity`.
+ */
 export function reservedSlots(capacity: number): number {
   return rankOf(capacity)
 }
@@ -62,7 +73,10 @@ export function fitsRank(room: Room, shares: readonly Share[], rank: number): bo
   return true
 }
 
-/** Whether a further branch leaves enough of the free slots to other owners. The owner's lower ranks must not keep a rank from its first slot. */
+/**
+ * Whether a further branch leaves enough of the free slots to other owners. The owner's lower ranks must not keep a
+ * rank from its first slot.
+ */
 export function fitsOwner(free: number, shares: readonly Share[], { owner, rank, held }: Share): boolean {
   return heldBy(shares, owner) < maxShareOfFree * free || (rank > 0 && held === 0)
 }

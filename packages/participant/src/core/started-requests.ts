@@ -1,11 +1,17 @@
 import type { Call } from '@verdict/protocol'
 
-/** How many requests an instance remembers. Beyond about this many in one budget, a lost request aborts its transaction instead of being sent again. */
+/**
+ * How many requests an instance remembers. Beyond about this many in one budget, a lost request aborts its transaction
+ * instead of being sent again.
+ */
 export const maxStartedRequests = 10_000
 
 type RequestName = Pick<Call, 'id' | 'nonce'>
 
-/** The HTTP requests for which an instance has opened a branch. It still knows them when it has forgotten or replaced the branch (rule H11). */
+/**
+ * The HTTP requests for which an instance has opened a branch. It still knows them when it has forgotten or replaced
+ * the branch (rule H11).
+ */
 export class StartedRequests {
   /** When the owner stops waiting for each request, in the order of their starts. */
   readonly #endsAtMs = new Map<string, number>()

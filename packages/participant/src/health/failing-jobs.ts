@@ -9,9 +9,9 @@ const maxKnown = 4
 const maxHeads = 8
 
 /**
- * Finds the waiting job with the most failed attempts. No index of a store orders jobs by attempts, so it reads a few candidates by their keys: jobs that have
- * failed in this instance, and the first job of each queue, which may have failed in another instance or before a restart. Only the store decides whether a
- * candidate is failing.
+ * Finds the waiting job with the most failed attempts. No index of a store orders jobs by attempts, so it reads a few
+ * candidates by their keys: jobs that have failed in this instance, and the first job of each queue, which may have
+ * failed in another instance or before a restart. Only the store decides whether a candidate is failing.
  */
 export class FailingJobs {
   /** The number of failed attempts of each candidate. */

@@ -66,7 +66,10 @@ export class InstanceReporter {
     if (this.#groups.size < maxGroups) this.#groups.add(group)
   }
 
-  /** Reports that the instance has stopped as planned, unless it leaves a prepared branch behind, for which an instance must run again. */
+  /**
+   * Reports that the instance has stopped as planned, unless it leaves a prepared branch behind, for which an instance
+   * must run again.
+   */
   reportPlannedStop(): void {
     if (this.#readState().prepared > 0) return
     for (const group of this.#groups)
@@ -78,7 +81,10 @@ export class InstanceReporter {
     this.#isStopped = true
   }
 
-  /** Returns the latest results for the metrics. A collection never waits for the store: it starts the check whose result a later one gets. */
+  /**
+   * Returns the latest results for the metrics. A collection never waits for the store: it starts the check whose
+   * result a later one gets.
+   */
   failingChecks(): { readonly database: boolean; readonly nats: boolean } {
     const { world, isDraining } = this.#context
     if (world.clock.nowMs() - this.#storeCheck.atMs >= metricsPauseMs && !isDraining()) void this.#checkStore()

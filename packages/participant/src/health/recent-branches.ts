@@ -8,7 +8,10 @@ import {
   type RecentFailures,
 } from '@verdict/protocol/internal'
 
-/** Reasons that arise in this service. A branch that ends because its client or another service is gone is no failure here. */
+/**
+ * Reasons that arise in this service. A branch that ends because its client or another service is gone is no failure
+ * here.
+ */
 const ownCodes: readonly string[] = [
   reasonCodes.operationFailed,
   reasonCodes.unknownOperation,
@@ -24,8 +27,9 @@ function isOwn({ code, operation }: Reason): boolean {
 }
 
 /**
- * Counts how the branches of an instance end, and keeps the latest errors. It does no I/O. A branch counts once, when the service has done its part: when
- * the branch is prepared, read-only, committed in one phase, or refused. The outcome does not matter, because other services decide it too.
+ * Counts how the branches of an instance end, and keeps the latest errors. It does no I/O. A branch counts once, when
+ * the service has done its part: when the branch is prepared, read-only, committed in one phase, or refused. The
+ * outcome does not matter, because other services decide it too.
  */
 export class RecentBranches {
   readonly #window = new FailureWindow()

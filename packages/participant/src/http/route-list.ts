@@ -54,7 +54,10 @@ export function matches(pattern: RegExp, method: string, path: string): boolean 
   return isPlain && pattern.test(`${method} ${path}`)
 }
 
-/** Lists the entries for a message about a path. Those with the same first segment come first, because a long list is cut. */
+/**
+ * Lists the entries for a message about a path. Those with the same first segment come first, because a long list is
+ * cut.
+ */
 export function describeEntries(entries: readonly RouteEntry[], path: string): string {
   if (entries.length === 0) return 'none'
   const startOf = (text: string): string | undefined => text.split('/')[1]?.toLowerCase()

@@ -10,7 +10,8 @@ import { isStarting } from './fastify.ts'
 import { describeEntries, matches, type RouteEntry, readEntry } from './route-list.ts'
 import { serveRequest } from './serve-request.ts'
 
-// The entry point of HTTP in a participant: the `http` option, and which requests it accepts. `serve-request.ts` gives a request to the server.
+// The entry point of HTTP in a participant: the `http` option, and which requests it accepts. `serve-request.ts` gives
+// a request to the server.
 
 export { ErrorResponse } from './serve-request.ts'
 
@@ -19,11 +20,14 @@ type HttpServer = Server | SecureServer | RequestListener
 
 /** The `http` option of `defineParticipant` in its long form. */
 export interface HttpOptions {
-  /** The service's server: a server of `node:http` or `node:https`, an Express application, or `app.server` of Fastify. It need not be listening. */
+  /**
+   * The service's server: a server of `node:http` or `node:https`, an Express application, or `app.server` of Fastify.
+   * It need not be listening.
+   */
   readonly server: HttpServer
   /**
-   * The routes that transactions may reach, such as `['POST /reservations', 'GET /items/:id', '* /orders/*']`. `:name` matches one segment of the path, a
-   * final `*` matches the rest, and the method `*` matches every method.
+   * The routes that transactions may reach, such as `['POST /reservations', 'GET /items/:id', '* /orders/*']`. `:name`
+   * matches one segment of the path, a final `*` matches the rest, and the method `*` matches every method.
    * @default all routes, with the warning `VERDICT_ROUTES_NOT_LISTED`
    */
   readonly routes?: readonly string[]

@@ -5,17 +5,24 @@ import { isClosing } from './fastify.ts'
 /** `closing` also covers a server that has closed. */
 export type ServerPhase = 'starting' | 'listening' | 'closing'
 
-/** The open servers of each request listener, such as an Express application. A listener has an entry once one of its servers has listened. */
+/**
+ * The open servers of each request listener, such as an Express application. A listener has an entry once one of its
+ * servers has listened.
+ */
 const serversOf = new WeakMap<object, Set<Server>>()
 
-/** The request listeners that were removed from each server. A library such as Socket.IO removes them, and calls them from a listener of its own. */
+/**
+ * The request listeners that were removed from each server. A library such as Socket.IO removes them, and calls them
+ * from a listener of its own.
+ */
 const replacedListeners = new WeakMap<Server, Set<object>>()
 
 const haveListened = new WeakSet<Server>()
 
 const watchers = new Set<() => void>()
 
-// Node announces no new server, so the removal is the only moment at which the server of a replaced listener can be seen.
+// Node announces no new server, so the removal is the only moment at which the server of a replaced listener can be
+// seen.
 for (const name of ['removeAllListeners', 'removeListener', 'off']) {
   const remove: (...values: unknown[]) => Server = Reflect.get(Server.prototype, name)
   Reflect.set(Server.prototype, name, function (this: Server, ...values: unknown[]): Server {
@@ -41,7 +48,10 @@ subscribe('tracing:net.server.listen:asyncEnd', (message) => {
   for (const watcher of watchers) watcher()
 })
 
-/** Returns the phase of a server, or of the servers of a request listener. Node emits no event when a server begins to close, so callers have to ask. */
+/**
+ * Returns the phase of a server, or of the servers of a request listener. Node emits no event when a server begins to
+ * close, so callers have to ask.
+ */
 export function phaseOf(target: object): ServerPhase {
   if (target instanceof Server) {
     if (target.listening) haveListened.add(target)

@@ -2,7 +2,9 @@ import { reasonCodes } from '@verdict/protocol'
 import type { Clock, Timer } from '@verdict/runtime'
 import { type Resource, ResourceRefusal } from '../contract/resource.ts'
 
-/** How often an instance that has lost its database tries to open a branch. It is also the time limit of that branch. */
+/**
+ * How often an instance that has lost its database tries to open a branch. It is also the time limit of that branch.
+ */
 const probeMs = 1_000
 
 /** Whether an error of `Resource.open` means that the database is lost. A full instance or server is only busy. */

@@ -112,7 +112,10 @@ function exceptionOf(error: unknown): Pick<Reason, 'exception'> {
   return isException ? { exception: name.slice(0, maxLabelLength) } : {}
 }
 
-/** Asks the resource to explain an error, or one of its causes. The explanation contains no values, so logs and spans show it too. */
+/**
+ * Asks the resource to explain an error, or one of its causes. The explanation contains no values, so logs and spans
+ * show it too.
+ */
 function explain(error: unknown, failing: Pick<Failing, 'explain'>): Reason | undefined {
   for (const one of errorsWithin(error)) {
     const reason = one instanceof ResourceRefusal ? one.reason : failing.explain(one)
@@ -123,7 +126,10 @@ function explain(error: unknown, failing: Pick<Failing, 'explain'>): Reason | un
   return undefined
 }
 
-/** Adds advice to a lock time-out. If the transaction itself holds the lock, through another participant on the same store, retrying is useless. */
+/**
+ * Adds advice to a lock time-out. If the transaction itself holds the lock, through another participant on the same
+ * store, retrying is useless.
+ */
 function withLockAdvice(reason: Reason, { id, lockTimeoutMs }: Pick<Failing, 'id' | 'lockTimeoutMs'>): Reason {
   if (reason.heldBy?.some(({ transaction }) => transaction === id) !== true) {
     if (reason.code !== reasonCodes.lockTimeout) return reason

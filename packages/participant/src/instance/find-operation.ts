@@ -19,7 +19,8 @@ export async function findOperation(
   const definition = operation.name === localName ? local : defined
   if (definition === undefined) {
     const message = unknownOperation(what, operation.name, Object.keys(operations))
-    throw new Refusal(reasonCodes.unknownOperation, message, true) // also with a hint: the new one may be called much like an old one
+    // Also with a hint: the new one may be called much like an old one.
+    throw new Refusal(reasonCodes.unknownOperation, message, true)
   }
   const checked = await definition.input['~standard'].validate(readInput(what, operation.args))
   if (checked.issues !== undefined) {

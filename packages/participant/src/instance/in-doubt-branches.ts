@@ -21,7 +21,8 @@ import {
 import type { InstanceContext } from './instance-context.ts'
 
 /**
- * The branches in doubt of one instance. Drives `core/recovery.ts`: sends inquiries, and looks in the resource for prepared branches that are not in memory.
+ * The branches in doubt of one instance. Drives `core/recovery.ts`: sends inquiries, and looks in the resource for
+ * prepared branches that are not in memory.
  */
 export class InDoubtBranches {
   readonly #context: InstanceContext
@@ -33,7 +34,10 @@ export class InDoubtBranches {
   #sweep: Timer | undefined
   #stopped = false
 
-  /** @param missed handles a branch that was prepared and that the resource does not list. It returns false if that is not possible now, and never rejects. */
+  /**
+   * @param missed handles a branch that was prepared and that the resource does not list. It returns false if that is
+   *   not possible now, and never rejects.
+   */
   constructor(context: InstanceContext, missed: (doubt: InDoubtBranch) => Promise<boolean>) {
     this.#context = context
     this.#missed = missed
@@ -105,7 +109,8 @@ export class InDoubtBranches {
   }
 
   /**
-   * Compares memory with the branches that the resource lists as prepared, and repeats that after `sweepMs`. Never rejects.
+   * Compares memory with the branches that the resource lists as prepared, and repeats that after `sweepMs`. Never
+   * rejects.
    * @param minAgeMs younger branches are left to their leaders in this sweep
    */
   async sweep(minAgeMs: number = this.#context.settings.inquireAfterMs): Promise<void> {

@@ -12,7 +12,8 @@ import {
 import type { InstanceContext } from './instance-context.ts'
 
 /**
- * Deletes old rows of the journal. Drives `core/journal-cleanup.ts`: raises the floors of the resource to the groups' horizons, and deletes rows below them.
+ * Deletes old rows of the journal. Drives `core/journal-cleanup.ts`: raises the floors of the resource to the groups'
+ * horizons, and deletes rows below them.
  */
 export class JournalCleanup {
   readonly #context: InstanceContext

@@ -35,8 +35,9 @@ export class OnePhaseOutcomes {
   }
 
   /**
-   * Replies with the outcome in the row. Without a row the reply is `busy`, because the branch ran on another store and may be committed there. The transaction
-   * stays in doubt until the request reaches an instance on that store. Never rejects.
+   * Replies with the outcome in the row. Without a row the reply is `busy`, because the branch ran on another store and
+   * may be committed there. The transaction stays in doubt until the request reaches an instance on that store. Never
+   * rejects.
    */
   replyFromJournal(inquiry: OnePhaseInquiry, reason: Reason): Promise<void> {
     const { id, digest } = inquiry

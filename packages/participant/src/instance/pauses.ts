@@ -14,8 +14,9 @@ const sources = ['store', 'application', 'server'] as const
 type Weakness = 'closing' | 'database'
 
 /**
- * The reasons for which an instance takes no new work. A paused instance opens no branch, runs no job and checks no schedule. It finishes the branches that it
- * has, and keeps reporting to the groups. It resumes once every source has withdrawn its reason.
+ * The reasons for which an instance takes no new work. A paused instance opens no branch, runs no job and checks no
+ * schedule. It finishes the branches that it has, and keeps reporting to the groups. It resumes once every source has
+ * withdrawn its reason.
  */
 export class Pauses {
   readonly #bySource = new Map<(typeof sources)[number], Pause | undefined>()

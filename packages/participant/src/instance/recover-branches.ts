@@ -31,7 +31,8 @@ export interface RecoveredBranch {
 
 /**
  * Applies a group's outcomes to the branches that are prepared in a started resource now (rules R6, R8). Unlike an
- * instance, it reads only the answers to its own inquiries, so it takes no work and concludes nothing from missing rows.
+ * instance, it reads only the answers to its own inquiries, so it takes no work and concludes nothing from missing
+ * rows.
  * @throws ParticipantError `other-store` unless the group confirms that the store is the participant's (rule R9)
  */
 export async function recoverBranches(

@@ -14,8 +14,8 @@ import { Refusal } from '../contract/refusal.ts'
 import type { OutboxContext } from './host.ts'
 import { withdrawJob } from './withdrawal.ts'
 
-// Replaces a refused job by its compensation (the calls in `otherwise`), and lets an operator stop, discard or compensate a job. Stores and messages call a
-// compensation `undo`.
+// Replaces a refused job by its compensation (the calls in `otherwise`), and lets an operator stop, discard or
+// compensate a job. Stores and messages call a compensation `undo`.
 
 /** The result of replacing a job by its compensation. */
 export type CompensationResult =
@@ -37,7 +37,10 @@ export function compensationJobs(
   }))
 }
 
-/** Returns why the participant cannot forward those of the jobs that are for other participants. Undefined if it can, or if that is not known yet. */
+/**
+ * Returns why the participant cannot forward those of the jobs that are for other participants. Undefined if it can, or
+ * if that is not known yet.
+ */
 export async function relayRefusal(
   { participant, facts, relay }: Pick<OutboxContext, 'participant' | 'facts' | 'relay'>,
   group: GroupId,
@@ -62,9 +65,9 @@ interface CompensationOptions extends OpenOptions {
 }
 
 /**
- * Replaces a job by its compensation, in one local transaction that deletes the job's row (rule R30). The store opens that transaction only if no other attempt
- * has begun since, because that attempt may have had an effect in another system. If the compensation cannot be forwarded to its service, it is refused, and
- * the job stays as it is.
+ * Replaces a job by its compensation, in one local transaction that deletes the job's row (rule R30). The store opens
+ * that transaction only if no other attempt has begun since, because that attempt may have had an effect in another
+ * system. If the compensation cannot be forwarded to its service, it is refused, and the job stays as it is.
  */
 export async function replaceByCompensation(
   context: Pick<OutboxContext, 'participant' | 'facts' | 'relay'>,
@@ -78,7 +81,8 @@ export async function replaceByCompensation(
   try {
     const { participant } = context
     const { operation } = open
-    // A call that waits to be relayed is listed as `service.operation`. Its receiver would have reported this participant as the deferrer.
+    // A call that waits to be relayed is listed as `service.operation`. Its receiver would have reported this
+    // participant as the deferrer.
     const isForOther = found !== undefined && found.operation !== operation
     const deferredBy =
       isForOther || open.undo === undefined ? participant : deferrerOf(participant, claim.key, open.undo)
@@ -109,8 +113,9 @@ export interface OperatorIdentity {
 type EndContext = Pick<OutboxContext, 'participant' | 'facts' | 'settings' | 'relay' | 'emit'>
 
 /**
- * For an operator, stops the retries of a job, or ends a job that is no longer retried (rule R34). A job that may still be retried cannot be ended, because an
- * attempt could take effect in another system after the operator has checked that system.
+ * For an operator, stops the retries of a job, or ends a job that is no longer retried (rule R34). A job that may still
+ * be retried cannot be ended, because an attempt could take effect in another system after the operator has checked
+ * that system.
  * @returns false if the job is not in the required state, another request came first, or the COMMIT got no reply
  * @throws Refusal if the compensation cannot begin, or if the job may have reached another participant
  */
@@ -149,7 +154,8 @@ async function beginCompensation(
 ): Promise<boolean> {
   const { lockTimeoutMs, callBudgetMs } = context.settings
   const options = { lockTimeoutMs, budgetMs: callBudgetMs, leaseMs: 0, found }
-  // A job for another participant is listed as `participant.operation`, but an operation's own name may contain a dot too. Only the row tells them apart.
+  // A job for another participant is listed as `participant.operation`, but an operation's own name may contain a dot
+  // too. Only the row tells them apart.
   if (found.operation.includes('.')) {
     const open = await store.open(found.last, { lockTimeoutMs, budgetMs: callBudgetMs })
     if (open === undefined) return false
@@ -169,7 +175,10 @@ async function beginCompensation(
   return true
 }
 
-/** The names of the operations that compensate a job. An operation of another participant is prefixed with that participant's name. */
+/**
+ * The names of the operations that compensate a job. An operation of another participant is prefixed with that
+ * participant's name.
+ */
 export function describeCompensation(owningParticipant: ParticipantName, undo: Payload | undefined): readonly string[] {
   return compensationJobs(owningParticipant, undo).map(({ called, operation }) =>
     called === undefined ? operation : `${called}.${operation}`,

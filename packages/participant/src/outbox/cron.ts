@@ -25,13 +25,22 @@ import type { Worker } from './worker.ts'
 
 const noInput = encodePayload(undefined, 'The input of a schedule')
 
-/** A row from this time on was paused by a person. PostgreSQL has `infinity` for that, but the dates of MySQL end with this year. */
+/**
+ * A row from this time on was paused by a person. PostgreSQL has `infinity` for that, but the dates of MySQL end with
+ * this year.
+ */
 const pausedFromMs = Date.UTC(9999, 0, 1)
 
-/** How far a row may be ahead of the clock without a report. No schedule has two times within it, and time services make smaller corrections. */
+/**
+ * How far a row may be ahead of the clock without a report. No schedule has two times within it, and time services make
+ * smaller corrections.
+ */
 const clockToleranceMs = 60_000
 
-/** How often in a row a due time may fail to be stored before that is reported. Losing to another instance explains one failure. */
+/**
+ * How often in a row a due time may fail to be stored before that is reported. Losing to another instance explains one
+ * failure.
+ */
 const maxFailedMoves = 10
 
 /** A schedule is checked every minute, so an older result shows that the checks fail or are paused. */
@@ -60,8 +69,9 @@ interface ScheduleReading {
 }
 
 /**
- * Creates the jobs of schedules when their times have come (rule R33), and reports why if it does not. Every instance checks every schedule. The instance that
- * succeeds in moving the schedule's row writes the job in the same local transaction.
+ * Creates the jobs of schedules when their times have come (rule R33), and reports why if it does not. Every instance
+ * checks every schedule. The instance that succeeds in moving the schedule's row writes the job in the same local
+ * transaction.
  */
 export class Cron {
   readonly #context: OutboxContext
@@ -198,7 +208,10 @@ export class Cron {
     return isDone
   }
 
-  /** Checks whether the runs of a schedule are started. The cost of `look` does not depend on the jobs of other operations. */
+  /**
+   * Checks whether the runs of a schedule are started. The cost of `look` does not depend on the jobs of other
+   * operations.
+   */
   async #findBacklog(operation: string, group: GroupId): Promise<CronProblem | undefined> {
     const found = await this.#context.facts.calls?.look({ groups: [group], operations: [operation] }, maxWaitingRuns)
     if (found === undefined || found.count === 0) return undefined
@@ -207,7 +220,10 @@ export class Cron {
     return (queue?.first ?? found).dueForMs > missedAfterMs ? { kind: 'runs not started' } : undefined
   }
 
-  /** Changes a row, and writes the job for the due time with it. Returns false if another instance has changed the row first. */
+  /**
+   * Changes a row, and writes the job for the due time with it. Returns false if another instance has changed the row
+   * first.
+   */
   async #move(
     { store, group, stored }: ScheduleReading,
     name: string,

@@ -42,12 +42,18 @@ export function firstLeaseMs({ callsAtOnce }: Pick<OutboxContext['settings'], 'c
 
 type Context = Pick<OutboxContext, 'participant' | 'checkOperation' | 'facts' | 'settings' | 'relay' | 'isPaused'>
 
-/** The jobs that one run of an operation defers with `after`. They are added to its branch once the operation has returned (rule R29). */
+/**
+ * The jobs that one run of an operation defers with `after`. They are added to its branch once the operation has
+ * returned (rule R29).
+ */
 export class PendingJobs {
   readonly #context: Context & Pick<OutboxContext, 'world'>
   readonly #callbacks: CommitCallbacks
   readonly #onLate: (error: Error) => void
-  /** The first error of `after`. It refuses the operation, even if that has caught it: the branch must not commit without the call. */
+  /**
+   * The first error of `after`. It refuses the operation, even if that has caught it: the branch must not commit
+   * without the call.
+   */
   #failure: { readonly error: unknown } | undefined
   #hasReturned = false
 
@@ -161,8 +167,9 @@ export function jobStore({ participant, facts }: Pick<Context, 'participant' | '
 }
 
 /**
- * Validates each job and its compensation, so that the caller learns of a misspelt operation or invalid input while the transaction can still abort. For a job
- * of another participant, only the length of its name and whether it can be forwarded are checked. Returns the jobs with their leases.
+ * Validates each job and its compensation, so that the caller learns of a misspelt operation or invalid input while the
+ * transaction can still abort. For a job of another participant, only the length of its name and whether it can be
+ * forwarded are checked. Returns the jobs with their leases.
  * @throws Refusal
  */
 export async function validateJobs(
@@ -194,7 +201,10 @@ export async function validateJobs(
   return calls.map((call) => ({ ...leaseOf(context, call), ...call }))
 }
 
-/** The lease of a job without a delay, which lets the instance that stores the job run it at once. A paused instance takes none, because it would hide the job from the others. */
+/**
+ * The lease of a job without a delay, which lets the instance that stores the job run it at once. A paused instance
+ * takes none, because it would hide the job from the others.
+ */
 export function leaseOf(
   { settings, isPaused }: Pick<OutboxContext, 'settings' | 'isPaused'>,
   { at, delayMs, called }: Pick<NewCall, 'at' | 'delayMs' | 'called'>,

@@ -9,10 +9,16 @@ const firstDelayMs = 2_000
 /** The longest delay between two requests, and so the longest that work waits after its group has become reachable. */
 const maxDelayMs = 30_000
 
-/** How long a group may be silent before that is logged. An election, or the start of a coordinator next to the service, takes less. */
+/**
+ * How long a group may be silent before that is logged. An election, or the start of a coordinator next to the service,
+ * takes less.
+ */
 const reportAfterMs = 10_000
 
-/** Limit on the queues that one check reads. A group whose jobs are in none of them is found when it sends its next message. */
+/**
+ * Limit on the queues that one check reads. A group whose jobs are in none of them is found when it sends its next
+ * message.
+ */
 const maxQueues = 64
 
 export interface GroupSearchOptions {
@@ -23,8 +29,9 @@ export interface GroupSearchOptions {
 }
 
 /**
- * Keeps asking for the coordinator groups that schedules and stored jobs are waiting for. An instance runs only the jobs of groups from which it has received a
- * message (rule R32). It asks once when it starts, but that request can be lost, and an idle group sends nothing by itself.
+ * Keeps asking for the coordinator groups that schedules and stored jobs are waiting for. An instance runs only the
+ * jobs of groups from which it has received a message (rule R32). It asks once when it starts, but that request can be
+ * lost, and an idle group sends nothing by itself.
  */
 export class GroupSearch {
   readonly #context: OutboxContext

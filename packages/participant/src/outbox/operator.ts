@@ -40,7 +40,8 @@ export async function answerCallsRequest(
 async function readPage(context: Context, group: GroupId, search: CallSearch): Promise<CallPage> {
   const { after, limit, count, retry } = search
   const bulk = bulkStore(context)
-  // A retry moves a job to the operator's group, which must not happen to the jobs of a copied database by accident (rule R32).
+  // A retry moves a job to the operator's group, which must not happen to the jobs of a copied database by accident
+  // (rule R32).
   const filter = retry ? { isForeign: false, ...search.filter } : search.filter
   const matching = count && (await bulk.count(filter, group))
   const found = await bulk.search(filter, group, limit + 1, after)
@@ -82,7 +83,8 @@ export function bulkStore(context: Context): BulkCallStore {
 function withNotes<Call extends MatchingCall>({ operations, facts }: Context, group: GroupId, call: Call): Call {
   if (call.state === 'discarded') return call
   const isKnown = Object.hasOwn(operations, call.operation)
-  // A store that was written for 0.3 does not report `called`, so only the dot in the name shows that the job is for another service.
+  // A store that was written for 0.3 does not report `called`, so only the dot in the name shows that the job is for
+  // another service.
   const isForOther = facts.calls?.bulk ? call.called !== undefined : !isKnown && call.operation.includes('.')
   const notes: MatchingCall['notes'] = [
     ...(call.isBegun ? (['started'] as const) : []),

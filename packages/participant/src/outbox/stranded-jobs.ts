@@ -14,8 +14,8 @@ const silentGroupMs = 60_000
 type Host = Pick<OutboxHost, 'participant' | 'operations' | 'world' | 'emit' | 'describeUnknown'>
 
 /**
- * Reports jobs that this instance cannot run, once for each operation that it lacks and for each group from which it has received no message. Such jobs keep waiting,
- * because their transactions have committed.
+ * Reports jobs that this instance cannot run, once for each operation that it lacks and for each group from which it
+ * has received no message. Such jobs keep waiting, because their transactions have committed.
  */
 export class StrandedJobs {
   readonly #host: Host
@@ -63,7 +63,10 @@ export class StrandedJobs {
     this.#report(key, `deferred calls of the group ${group}`, message)
   }
 
-  /** For a store that does not report its queues: calls are due, and none is runnable. They may have been stored before the instance started. */
+  /**
+   * For a store that does not report its queues: calls are due, and none is runnable. They may have been stored before
+   * the instance started.
+   */
   async #checkList({ groups }: Runnable, store: DeferredCallStore): Promise<void> {
     if (this.#hasListed) return
     this.#hasListed = true

@@ -11,13 +11,15 @@ import type { DeferredCallStore } from '../contract/deferred-call-store.ts'
 import { Refusal } from '../contract/refusal.ts'
 import type { OutboxContext } from './host.ts'
 
-// A receiver without prepared transactions commits a job before its sender deletes it, so the sender's row does not prove that the receiver lacks the job.
-// The sender knows neither how its receiver commits nor whether a relay has begun. Before it compensates a job for another participant, it therefore
-// withdraws the job: the receiver confirms that it does not have the job, and refuses it from then on (rule R34).
+// A receiver without prepared transactions commits a job before its sender deletes it, so the sender's row does not
+// prove that the receiver lacks the job. The sender knows neither how its receiver commits nor whether a relay has
+// begun. Before it compensates a job for another participant, it therefore withdraws the job: the receiver confirms
+// that it does not have the job, and refuses it from then on (rule R34).
 
 /**
  * At the sender: withdraws a job from its receiver.
- * @throws Refusal if the receiver has the job, or does not confirm the opposite and the operator has not declared it gone
+ * @throws Refusal if the receiver has the job, or does not confirm the opposite and the operator has not declared it
+ *   gone
  */
 export async function withdrawJob(
   { participant, relay }: Pick<OutboxContext, 'participant' | 'relay'>,
@@ -48,7 +50,8 @@ export async function withdrawJob(
 
 /**
  * At the receiver: answers the withdrawal of a job.
- * @param sender the owner of the request, which NATS has authenticated. So a client can withdraw only the jobs that it relays itself.
+ * @param sender the owner of the request, which NATS has authenticated. So a client can withdraw only the jobs that it
+ *   relays itself.
  * @throws Refusal if the store commits received jobs separately, and cannot refuse one that is still on its way
  */
 export async function answerWithdrawal(
@@ -58,7 +61,8 @@ export async function answerWithdrawal(
   { sender, key }: { readonly sender: OwnerName; readonly key: CallKey },
 ): Promise<Withdrawal> {
   const received = passedKey(key, sender)
-  // A job that a two-phase commit has relayed is still at its sender only if the sender's database was restored from a backup.
+  // A job that a two-phase commit has relayed is still at its sender only if the sender's database was restored from a
+  // backup.
   if ((await store.find(received)) !== undefined) return { isWithdrawn: false }
   if (store.receive === undefined) return { isWithdrawn: true }
   if (store.withdraw !== undefined) return { isWithdrawn: await store.withdraw(received, group) }

@@ -42,7 +42,10 @@ export class SnapshotBranch {
     this.#snapshot = branch.snapshot?.()
   }
 
-  /** Returns the work that runs instead of call `n`, or undefined once the snapshot is open. A failed call ends the branch, so no step is skipped. */
+  /**
+   * Returns the work that runs instead of call `n`, or undefined once the snapshot is open. A failed call ends the
+   * branch, so no step is skipped.
+   */
   stepFor(n: number, { name, args }: Operation): (() => Promise<unknown>) | undefined {
     const step = snapshotSteps[n - 1]
     if (step === undefined) return undefined
@@ -82,14 +85,20 @@ export class SnapshotBranch {
     return step
   }
 
-  /** Any error behind the gate may come from its timeout. That is no failure of the service, so it gets a code that is neither logged nor counted. */
+  /**
+   * Any error behind the gate may come from its timeout. That is no failure of the service, so it gets a code that is
+   * neither logged nor counted.
+   */
   #spoiled(step: SnapshotStep, error: unknown): ResourceRefusal {
     if (error instanceof ResourceRefusal && !error.reason.retryable) return error
     const message = `${this.#participant} could not complete the step ${step}. ${describeError(error)}`
     return refusal(reasonCodes.snapshotSpoiled, message, true)
   }
 
-  /** Closes the gate, and lists the prepared branches. The list is read before the pin, so a decided commit is either in the list or in the snapshot. */
+  /**
+   * Closes the gate, and lists the prepared branches. The list is read before the pin, so a decided commit is either in
+   * the list or in the snapshot.
+   */
   async #close(snapshot: BranchSnapshot): Promise<readonly TransactionId[]> {
     const [prepared] = await Promise.all([
       this.#resource.inDoubt(0, maxPreparedPerParticipant + 1),

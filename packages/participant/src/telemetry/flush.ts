@@ -9,7 +9,10 @@ interface Flushable {
   readonly forceFlush?: () => Promise<void>
 }
 
-/** Exports the waiting spans, metrics and log records of any OpenTelemetry SDK in this process. Takes at most 2 s, and never rejects. */
+/**
+ * Exports the waiting spans, metrics and log records of any OpenTelemetry SDK in this process. Takes at most 2 s, and
+ * never rejects.
+ */
 export async function flushTelemetry(): Promise<void> {
   // Not `instanceof`: the proxy may belong to another copy of the API.
   const tracing: Partial<ProxyTracerProvider> = trace.getTracerProvider()

@@ -1,6 +1,8 @@
 type Callback = (error: Error | null | undefined, found?: unknown) => void
 
-/** A call of `query` in any form that `pg` accepts: text or object, with or without values, with or without a callback. */
+/**
+ * A call of `query` in any form that `pg` accepts: text or object, with or without values, with or without a callback.
+ */
 export interface ClientCall<Statement> {
   readonly statement: string | Statement
   readonly values: readonly unknown[] | undefined

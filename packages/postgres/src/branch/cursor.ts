@@ -1,5 +1,5 @@
-// `pg-cursor` and `pg-query-stream` keep a portal open, which needs the connection for itself. In a branch they get an SQL cursor instead, so that
-// pages are fetched as they are read, and other statements can run in between.
+// `pg-cursor` and `pg-query-stream` keep a portal open, which needs the connection for itself. In a branch they get an
+// SQL cursor instead, so that pages are fetched as they are read, and other statements can run in between.
 
 import { EventEmitter } from 'node:events'
 import { expectMembers } from '@verdict/protocol/internal'

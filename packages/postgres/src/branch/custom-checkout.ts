@@ -9,7 +9,10 @@ interface CustomCheckout {
 /** A call, in a transaction, of a `connect` that the service has put above its pool. */
 export const customCheckout: AsyncLocalStorage<CustomCheckout> = new AsyncLocalStorage()
 
-/** Whether a custom `connect`, or the `release` of its client, is rolling back what a user of the connection may have left open. */
+/**
+ * Whether a custom `connect`, or the `release` of its client, is rolling back what a user of the connection may have
+ * left open.
+ */
 export function isCleanupOfCheckout(text: string): boolean {
   return customCheckout.getStore()?.isOver === false && /^\s*rollback\s*;?\s*$/i.test(text)
 }

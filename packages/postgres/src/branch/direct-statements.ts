@@ -8,7 +8,8 @@ interface QueuedQuery extends pg.QueryConfig {
 }
 
 /**
- * Takes the query that a wrapper has just queued on the connection of a branch, and gives it to the branch's client instead.
+ * Takes the query that a wrapper has just queued on the connection of a branch, and gives it to the branch's client
+ * instead.
  * @returns false if the driver has other internals than expected
  */
 export function divertQueuedQuery(connection: pg.Client): boolean {

@@ -4,9 +4,9 @@ import { isId } from '@verdict/sql'
 import { isServerTimeline, type ServerTimeline } from '../server/timeline.ts'
 
 /**
- * The name of a prepared transaction (rule R14): `verdict_<participant>_<id>_<digest>_<token>_<history>`. An id consists of five parts,
- * also joined by `_`. The row of a prepared branch is invisible, so the name has to carry all that an instance needs to vote for the
- * branch, inquire about it, and end it.
+ * The name of a prepared transaction (rule R14): `verdict_<participant>_<id>_<digest>_<token>_<history>`. An id
+ * consists of five parts, also joined by `_`. The row of a prepared branch is invisible, so the name has to carry all
+ * that an instance needs to vote for the branch, inquire about it, and end it.
  */
 export type Gid = string & { readonly __brand: 'Gid' }
 
@@ -19,7 +19,9 @@ const application = 'verdict' // names of other users of prepared transactions d
 const maxGidLength = 199 // PostgreSQL refuses 200 bytes with 22023
 const gidPattern = /^[a-z0-9_-]+$/
 
-/** Makes the name of a branch. Its alphabet is safe inside SQL quotes, since `PREPARE TRANSACTION` takes no parameters. */
+/**
+ * Makes the name of a branch. Its alphabet is safe inside SQL quotes, since `PREPARE TRANSACTION` takes no parameters.
+ */
 export function makeGid(participant: ParticipantName, { id, digest, token, history }: PreparedBranch): Gid {
   const gid = `${gidPrefix(participant)}${id}_${digest}_${token}_${history}`
   if (!gidPattern.test(gid) || gid.length > maxGidLength) {

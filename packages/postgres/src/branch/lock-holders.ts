@@ -12,15 +12,15 @@ import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
 import { transactionOf } from './gid.ts'
 
-// A shared advisory lock can show a number to every role without a write, and blocks no other session. Here two numbers stand for the
-// participant and the transaction.
+// A shared advisory lock can show a number to every role without a write, and blocks no other session. Here two numbers
+// stand for the participant and the transaction.
 function tagOf(name: ParticipantName | TransactionId): number {
   return createHash('sha256').update(name).digest().readUInt32BE() >>> 1 // what fits into int4
 }
 
 /**
- * Tags a session with its transaction, for sessions that wait for its locks. The id is in a comment, which the server shows as the
- * session's last query, to its own role and to monitoring roles. The service sees no change.
+ * Tags a session with its transaction, for sessions that wait for its locks. The id is in a comment, which the server
+ * shows as the session's last query, to its own role and to monitoring roles. The service sees no change.
  */
 export async function tagSession(
   connection: Connection,
@@ -35,8 +35,9 @@ export async function tagSession(
 const sessionColumns = `substring(session.query from '/\\* verdict: ([a-z0-9_-]+) \\*/$') as marked, session.application_name as application,
     session.usename as role, host(session.client_addr) || ':' || session.client_port as address`
 
-// Finds the sessions that hold the lock which a session waits for. Only `pg_blocking_pids` knows which of them block it. It reports a
-// prepared transaction as process 0. That has no process in `pg_locks`, and is found there by the lock on its own xid.
+// Finds the sessions that hold the lock which a session waits for. Only `pg_blocking_pids` knows which of them block
+// it. It reports a prepared transaction as process 0. That has no process in `pg_locks`, and is found there by the lock
+// on its own xid.
 const selectHolders = `
   select holder.pid, holder.mode, waited.locktype as kind, ${sessionColumns}, prepared.gid,
     exists (select from pg_locks mark where mark.pid = holder.pid and mark.locktype = 'advisory' and mark.objsubid = 2
@@ -65,8 +66,8 @@ interface Found extends DescribedSession {
   readonly kind: string
   readonly gid: string | null
   /**
-   * Whether it is tagged as another participant's branch of the waiting transaction. One of the same participant is an earlier copy of the
-   * call.
+   * Whether it is tagged as another participant's branch of the waiting transaction. One of the same participant is an
+   * earlier copy of the call.
    */
   readonly isOwn: boolean
   readonly relation: string | null
@@ -147,7 +148,9 @@ async function holdersInDeadlock(
   })
 }
 
-/** Describes a lock. A changed row is locked by the transaction that changed it, and others wait for the end of that. */
+/**
+ * Describes a lock. A changed row is locked by the transaction that changed it, and others wait for the end of that.
+ */
 function whatIs(locked: string): string {
   return locked.startsWith('transaction') ? 'a row' : locked
 }

@@ -5,7 +5,10 @@ import { connectionMessage, isBrokenUrl, isUrl, trimPart, urlEncoding } from '@v
 import type pg from 'pg'
 import type { UrlParameters } from './url-parameters.ts'
 
-/** The address of a database and the login, with the same option names as in `pg.Pool`. `connectionString` overrides separate options. */
+/**
+ * The address of a database and the login, with the same option names as in `pg.Pool`. `connectionString` overrides
+ * separate options.
+ */
 export interface Address {
   /**
    * The direct address of the server, such as `postgres://user:password@host:port/database`. To connect through a
@@ -64,7 +67,9 @@ export function isPool(value: unknown): value is Pick<pg.Pool, 'options'> {
 /** Creates clients: the service's own pool, or just options with an address. */
 export interface ClientSource {
   readonly options: pg.PoolConfig
-  /** Options that the service computes for each new connection, such as a password that expires. They replace `options`. */
+  /**
+   * Options that the service computes for each new connection, such as a password that expires. They replace `options`.
+   */
   currentOptions?(): Promise<pg.PoolConfig>
   /** Sets up a new connection, for a library that has no pool of `pg`. */
   setUp?(client: pg.Client): Promise<void>
@@ -117,7 +122,10 @@ export function withOptions(options: object, others: object): pg.PoolConfig {
   return Object.defineProperties({}, all)
 }
 
-/** The address without its surrounding options, and without the white space of a file or variable. The password is unchanged. */
+/**
+ * The address without its surrounding options, and without the white space of a file or variable. The password is
+ * unchanged.
+ */
 function addressOf(options: Address): Address {
   const { connectionString, host, port, user, password, database, ssl } = options
   return {

@@ -16,7 +16,10 @@ export async function connectInTime(client: pg.Client): Promise<void> {
   }
 }
 
-/** Ends a connection that takes too long to open. The time of the service's password function has its own limit, because the server is not to blame for it. */
+/**
+ * Ends a connection that takes too long to open. The time of the service's password function has its own limit, because
+ * the server is not to blame for it.
+ */
 export class ConnectTimer {
   /** Whether the server has taken too long. */
   isLate = false

@@ -1,4 +1,5 @@
-// Turns an address into options of `pg` that are not weaker than what the address asks for. It imports no driver, because the command line uses it too.
+// Turns an address into options of `pg` that are not weaker than what the address asks for. It imports no driver,
+// because the command line uses it too.
 import { ResourceUnfitError } from '@verdict/participant'
 import { type AddressParameter, checkParameters, mayDropInheritedTls } from '@verdict/sql'
 import type pg from 'pg'
@@ -117,8 +118,8 @@ function resolve(Client: ClientClass, options: pg.PoolConfig): { readonly host: 
 }
 
 /**
- * Plans a connection to the direct address of a service whose pool has another address. It has the pool's TLS, unless the direct address has its own, or is a
- * Unix socket.
+ * Plans a connection to the direct address of a service whose pool has another address. It has the pool's TLS, unless
+ * the direct address has its own, or is a Unix socket.
  * @param direct the options of the pool, with those of the direct address in their place
  */
 export function planDirectConnection(
@@ -166,7 +167,10 @@ export function checked(plan: ConnectionPlan): ConnectionPlan {
   return plan
 }
 
-/** A class of clients that honour the parameters of their URL, for a client or a pool that is Verdict's own. Its constructor throws as `checked`. */
+/**
+ * A class of clients that honour the parameters of their URL, for a client or a pool that is Verdict's own. Its
+ * constructor throws as `checked`.
+ */
 export function honouringClient(Client: ClientClass): ClientClass {
   return class extends Client {
     constructor(given: pg.ClientConfig = {}) {

@@ -1,6 +1,9 @@
 import type pg from 'pg'
 
-/** A statement of the extended query protocol. The client gives the parameter types, and parses the columns from text itself. */
+/**
+ * A statement of the extended query protocol. The client gives the parameter types, and parses the columns from text
+ * itself.
+ */
 export interface ExtendedQuery {
   readonly text: string
   /** Types of the parameters. 0: the server infers the type. */
@@ -28,7 +31,10 @@ export function sendExtended(client: pg.Client, statement: ExtendedQuery): Promi
   })
 }
 
-/** A submittable of `pg`. All its messages are sent at once and end with one Sync, so that nothing stays open at the server. */
+/**
+ * A submittable of `pg`. All its messages are sent at once and end with one Sync, so that nothing stays open at the
+ * server.
+ */
 class Submission implements pg.Submittable {
   readonly #statement: ExtendedQuery
   readonly #resolve: (found: ExtendedResult) => void

@@ -1,7 +1,10 @@
 import { missingTable, replacedJournal } from '@verdict/sql'
 import type pg from 'pg'
 
-/** Whether the server sent this error. The service, its library and this package may each have their own copy of `pg`, with its own classes. */
+/**
+ * Whether the server sent this error. The service, its library and this package may each have their own copy of `pg`,
+ * with its own classes.
+ */
 export function isServerError(error: unknown): error is pg.DatabaseError {
   return error instanceof Error && 'severity' in error && 'code' in error
 }
@@ -17,7 +20,10 @@ function missingTableOf(error: unknown): string | undefined {
   return /\bverdict\.(?:branch|floor|call|schedule)\b/.exec(error.message)?.[0]
 }
 
-/** The message for an error which shows that Verdict's tables were dropped or replaced. A row for a replaced journal has no digest (see `digestIn`). */
+/**
+ * The message for an error which shows that Verdict's tables were dropped or replaced. A row for a replaced journal has
+ * no digest (see `digestIn`).
+ */
 export function lossBehind(error: unknown): string | undefined {
   const table = missingTableOf(error)
   if (table !== undefined) return missingTable(table)

@@ -4,7 +4,8 @@ import type { Connection } from './connection.ts'
 
 const terminateTimeoutMs = 2_000 // a statement notices at its next interrupt; none of PostgreSQL's own takes longer
 
-// The server can wait for the end of the process itself, but checks only every 100 ms. A few rollbacks would then occupy all look-up sessions.
+// The server can wait for the end of the process itself, but checks only every 100 ms. A few rollbacks would then
+// occupy all look-up sessions.
 const pollSeconds = 0.002
 
 /** For each session, a time of the server's clock at which the session existed, in seconds since 1970. */
@@ -28,11 +29,12 @@ export function terminable(connector: Connector<Connection>): Connector<Connecti
 }
 
 /**
- * Terminates the session of an open branch at the server, which releases its locks. The server does not notice a closed socket while a statement runs.
+ * Terminates the session of an open branch at the server, which releases its locks. The server does not notice a closed
+ * socket while a statement runs.
  *
- * A process id can belong to another client by now. After a failover the server has another timeline, and after a restart the process is younger than the
- * branch's session. In both cases nothing is terminated. A proxy can also give the same process to another client, so behind a proxy the process must
- * still hold the branch's tag.
+ * A process id can belong to another client by now. After a failover the server has another timeline, and after a
+ * restart the process is younger than the branch's session. In both cases nothing is terminated. A proxy can also give
+ * the same process to another client, so behind a proxy the process must still hold the branch's tag.
  */
 export async function terminate(lookupSession: Connection, victim: Connection): Promise<void> {
   const endMs = timers.nowMs() + terminateTimeoutMs
@@ -41,10 +43,12 @@ export async function terminate(lookupSession: Connection, victim: Connection): 
 }
 
 /**
- * Cancels the running statement of an open branch, with the same checks as `terminate`. Returns whether the signal was sent.
+ * Cancels the running statement of an open branch, with the same checks as `terminate`. Returns whether the signal was
+ * sent.
  *
- * Once this has returned, the signal is pending in the process, and a process discards a cancellation before it begins its next statement. So a statement
- * that is sent afterwards cannot be cancelled. If this throws, the signal may still come, and the session must not be used again.
+ * Once this has returned, the signal is pending in the process, and a process discards a cancellation before it begins
+ * its next statement. So a statement that is sent afterwards cannot be cancelled. If this throws, the signal may still
+ * come, and the session must not be used again.
  */
 export function cancel(lookupSession: Connection, victim: Connection): Promise<boolean> {
   return signal(lookupSession, victim, 'pg_cancel_backend(pid)')

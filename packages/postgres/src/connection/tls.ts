@@ -16,7 +16,9 @@ export function isWeaker(one: Tls, other: Tls): boolean {
   return strength.indexOf(one) < strength.indexOf(other)
 }
 
-/** The protection that an option `ssl` gives. A custom check of the host name may check nothing, so it does not count. */
+/**
+ * The protection that an option `ssl` gives. A custom check of the host name may check nothing, so it does not count.
+ */
 export function tlsOfOption(ssl: Ssl): Tls {
   if (!ssl) return 'none'
   const { rejectUnauthorized, checkServerIdentity } = optionsOf(ssl)

@@ -10,8 +10,8 @@ const parsers: ReadonlyMap<number, (text: string) => unknown> = new Map<number, 
 ])
 
 /**
- * Type parsers for Verdict's own statements. They ignore parsers that the service sets for its pool, or for the whole process by
- * `pg.types.setTypeParser`.
+ * Type parsers for Verdict's own statements. They ignore parsers that the service sets for its pool, or for the whole
+ * process by `pg.types.setTypeParser`.
  */
 export const internalTypes: pg.CustomTypesConfig = {
   getTypeParser(type: number, format?: 'text' | 'binary') {

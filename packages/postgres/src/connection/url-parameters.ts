@@ -1,4 +1,5 @@
-// What each parameter of a PostgreSQL URL means. `pg` reads only some of those that libpq, Prisma and postgres.js define, and ignores the rest silently.
+// What each parameter of a PostgreSQL URL means. `pg` reads only some of those that libpq, Prisma and postgres.js
+// define, and ignores the rest silently.
 import { type AddressParameter, fateOfUnknown } from '@verdict/sql'
 
 /** The parameters of an address, by name. */
@@ -104,7 +105,10 @@ const serverSettings: ReadonlySet<string> = new Set([
   ...['synchronous_commit', 'work_mem', 'jit', 'plan_cache_mode', 'random_page_cost'],
 ])
 
-/** Whether every supported server accepts a setting of this name. A server refuses the whole connection for a name that it does not know. */
+/**
+ * Whether every supported server accepts a setting of this name. A server refuses the whole connection for a name that
+ * it does not know.
+ */
 export function isServerSetting(name: string): boolean {
   return serverSettings.has(name.toLowerCase()) || /^[a-z_]\w*(\.[a-z_]\w*)+$/i.test(name)
 }

@@ -4,8 +4,8 @@ import type { Connection } from '../connection/connection.ts'
 
 // Selects every lock that a session waits for, with all its holders and waiters. Every role may read these views.
 // - A prepared transaction has no process. It is found by the lock on its own xid.
-// - A session waits for a row by waiting for the xid of its holder, which does not show the table. The waiter usually holds a tuple lock that does. Otherwise
-//   the row is in one of the tables in which both sessions have locked rows.
+// - A session waits for a row by waiting for the xid of its holder, which does not show the table. The waiter usually
+//   holds a tuple lock that does. Otherwise the row is in one of the tables in which both sessions have locked rows.
 const selectLocks = `
   with lock as materialized (
     select *, concat_ws(' ', locktype, database, relation, page, tuple, virtualxid, transactionid, classid, objid, objsubid) as object,
@@ -38,7 +38,10 @@ interface Lock {
   readonly tables: string | null
 }
 
-/** For each lock mode, an X marks the modes that conflict with it, in the same order (PostgreSQL's manual, "Conflicting Lock Modes"). */
+/**
+ * For each lock mode, an X marks the modes that conflict with it, in the same order (PostgreSQL's manual, "Conflicting
+ * Lock Modes").
+ */
 const conflicts = new Map([
   ['AccessShareLock', '.......X'],
   ['RowShareLock', '......XX'],
@@ -87,7 +90,9 @@ function nameOf({ pid, gid }: Lock): SessionWait['blockers'] {
   return name === undefined ? [] : [name]
 }
 
-/** A request that conflicts with no holder still waits behind an earlier request that does, such as one of ALTER TABLE. */
+/**
+ * A request that conflicts with no holder still waits behind an earlier request that does, such as one of ALTER TABLE.
+ */
 function queuedAhead({ ahead }: Lock): readonly number[] {
   return (ahead ?? []).filter((pid) => pid !== 0)
 }

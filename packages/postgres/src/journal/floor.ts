@@ -4,9 +4,10 @@ import type { Connection, Statement } from '../connection/connection.ts'
 import { gateLock, passGate } from '../snapshots/gate.ts'
 
 // Floors, and the deletion of rows below them (rule R12).
-// A trigger checks the floor after a row is in its index, so that no version of Verdict can write a row without the check. The trigger
-// needs a read view that is newer than the row. Each statement of a volatile function has one at READ COMMITTED. At REPEATABLE READ and
-// above there is none, so the trigger refuses the row, unless the session announces that it reads the floor elsewhere.
+// A trigger checks the floor after a row is in its index, so that no version of Verdict can write a row without the
+// check. The trigger needs a read view that is newer than the row. Each statement of a volatile function has one at
+// READ COMMITTED. At REPEATABLE READ and above there is none, so the trigger refuses the row, unless the session
+// announces that it reads the floor elsewhere.
 
 /** SQL: the floor that an id is at or below. */
 function passed(participant: string, id: string): string {
@@ -16,14 +17,15 @@ function passed(participant: string, id: string): string {
 }
 
 /**
- * Workers of logical replication are exempt: they copy rows that another database has checked, and would restart a table forever if its
- * floor came first. They are the only sessions without a client's query. Any other session that calls itself `replica` is checked.
+ * Workers of logical replication are exempt: they copy rows that another database has checked, and would restart a
+ * table forever if its floor came first. They are the only sessions without a client's query. Any other session that
+ * calls itself `replica` is checked.
  *
- * The floor is read by a separate statement, whose plan the session keeps. PostgreSQL before 18 would plan a call of `verdict.is_expired`
- * again in each transaction, for a fifth of a branch's total cost.
+ * The floor is read by a separate statement, whose plan the session keeps. PostgreSQL before 18 would plan a call of
+ * `verdict.is_expired` again in each transaction, for a fifth of a branch's total cost.
  *
- * One-phase commits pass the gate of snapshots here, so that those of earlier releases do, too. Release 0.3.0 replaces a function that does not call
- * `current_query()`.
+ * One-phase commits pass the gate of snapshots here, so that those of earlier releases do, too. Release 0.3.0 replaces
+ * a function that does not call `current_query()`.
  */
 export const checkFloor: string = `create or replace function verdict.check_floor() returns trigger language plpgsql volatile as $body$
     begin
@@ -44,7 +46,9 @@ export const checkFloor: string = `create or replace function verdict.check_floo
     end
   $body$`
 
-/** Whether the trigger's function is an earlier one, which lacks the gate of snapshots, and this role may replace it. */
+/**
+ * Whether the trigger's function is an earlier one, which lacks the gate of snapshots, and this role may replace it.
+ */
 export const hasEarlierCheck: Statement = {
   text: `select from pg_proc where oid = to_regprocedure('verdict.check_floor()') and strpos(prosrc, $1) = 0
     and pg_has_role(proowner, 'usage') and has_schema_privilege(pronamespace, 'create')`,

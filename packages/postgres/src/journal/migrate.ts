@@ -11,14 +11,17 @@ import { laterTables, migrationFrom, version as newest, repairJournal, replaceme
 
 const migrationLock = 7_236_182_004 // an arbitrary number; instances start one after another behind this lock
 
-// A prepared branch keeps a lock on the table that its row is in. A migration that waits for it would block other branches from preparing.
+// A prepared branch keeps a lock on the table that its row is in. A migration that waits for it would block other
+// branches from preparing.
 const migrationTimeoutMs = 3_000
 
 /**
- * Creates the journal, or migrates it. Any number of instances may do so at once. The connection keeps a lock until it ends.
- * Warns of tables that were dropped, and creates them again.
- * @param wasUsed finds out whether the participant has used this database before, which is the only evidence if the whole schema was dropped
- * @throws ResourceUnfitError if a later version made the journal, branches in doubt lock it, or another role has to create it
+ * Creates the journal, or migrates it. Any number of instances may do so at once. The connection keeps a lock until it
+ * ends. Warns of tables that were dropped, and creates them again.
+ * @param wasUsed finds out whether the participant has used this database before, which is the only evidence if the
+ *   whole schema was dropped
+ * @throws ResourceUnfitError if a later version made the journal, branches in doubt lock it, or another role has to
+ *   create it
  */
 export async function migrate(connection: Connection, wasUsed: () => Promise<boolean>): Promise<void> {
   let found: Found | undefined
@@ -87,15 +90,18 @@ async function bringUpToDate(connection: Connection, { hasSchema, version, needs
   })
 }
 
-/** Replaces the trigger's function. The tables and their version stay. Rows of every version of Verdict are checked by the present function. */
+/**
+ * Replaces the trigger's function. The tables and their version stay. Rows of every version of Verdict are checked by
+ * the present function.
+ */
 async function replaceCheck(connection: Connection): Promise<void> {
   await lockMigrations(connection)
   await connection.command(checkFloor)
 }
 
 /**
- * Creates the tables of deferred calls and schedules, if an earlier release made the others. Their version stays, so that this release can still be rolled
- * back. If the server refuses, the participant runs without deferred calls.
+ * Creates the tables of deferred calls and schedules, if an earlier release made the others. Their version stays, so
+ * that this release can still be rolled back. If the server refuses, the participant runs without deferred calls.
  */
 async function addTables(connection: Connection): Promise<void> {
   await lockMigrations(connection)

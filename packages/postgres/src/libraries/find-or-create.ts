@@ -24,8 +24,9 @@ const savepoint = 'verdict_find_or_create'
 const inserting = new WeakMap<Client, Promise<void>>()
 
 /**
- * `findOrCreate` catches a duplicate key in a temporary function, and a transaction that has used one cannot be prepared. In a branch the insert runs in a
- * savepoint instead, so that Sequelize gets the same details of the duplicate from the server.
+ * `findOrCreate` catches a duplicate key in a temporary function, and a transaction that has used one cannot be
+ * prepared. In a branch the insert runs in a savepoint instead, so that Sequelize gets the same details of the
+ * duplicate from the server.
  */
 export function joinFindOrCreate(queries: QueryInterface): void {
   const insert = queries.insert.bind(queries)
@@ -44,7 +45,10 @@ export function joinFindOrCreate(queries: QueryInterface): void {
   }
 }
 
-/** Holds back other statements of the client during `work`. Parallel calls may share a transaction, and a rollback must not undo their statements. */
+/**
+ * Holds back other statements of the client during `work`. Parallel calls may share a transaction, and a rollback must
+ * not undo their statements.
+ */
 async function exclusively<T>(client: Client, work: (send: Client['query']) => Promise<T>): Promise<T> {
   while (inserting.has(client)) await inserting.get(client)
   const { query } = client

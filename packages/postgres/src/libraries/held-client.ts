@@ -11,13 +11,17 @@ interface Query {
 /** The methods of postgres.js that only create a query or a value. Any other may use a connection at once. */
 const lazyMethods: ReadonlySet<PropertyKey> = new Set(['unsafe', 'file', 'json', 'array', 'typed', 'types'])
 
-/** Whether this is a client of postgres.js or Prisma. Any other, such as Drizzle's, stays with its branch, which refuses a late query. */
+/**
+ * Whether this is a client of postgres.js or Prisma. Any other, such as Drizzle's, stays with its branch, which refuses
+ * a late query.
+ */
 export function canHold(own: object): boolean {
   return typeof own === 'function' || '$extends' in own
 }
 
 /**
- * Returns a client of postgres.js or Prisma whose queries wait before they are sent, for code that runs between the end of its operation and the outcome.
+ * Returns a client of postgres.js or Prisma whose queries wait before they are sent, for code that runs between the end
+ * of its operation and the outcome.
  * @param hold returns the promise to wait for, if there still is one. If it rejects, the query fails.
  */
 export function heldClient<Db extends object>(own: Db, hold: () => Promise<void> | undefined): Db {

@@ -1,4 +1,5 @@
-// The internals of Prisma on which Verdict relies. prisma-probe.ts checks at each start that they still behave as expected.
+// The internals of Prisma on which Verdict relies. prisma-probe.ts checks at each start that they still behave as
+// expected.
 import { ResourceUnfitError } from '@verdict/participant'
 
 export interface PrismaClient {

@@ -9,8 +9,8 @@ const probing = new AsyncLocalStorage<Adapter[]>()
 const patched = new WeakSet<Adapter>()
 
 /**
- * Starts two batches in one tick, and checks that each reaches the adapter in its own asynchronous context. They are answered there, so neither the
- * database nor an extension sees them.
+ * Starts two batches in one tick, and checks that each reaches the adapter in its own asynchronous context. They are
+ * answered there, so neither the database nor an extension sees them.
  * @returns the client's adapter, which a client that is already connected does not expose
  * @throws ResourceUnfitError if Prisma mixes up or loses the context
  */
@@ -31,7 +31,8 @@ export async function probe({ root, factory }: PrismaParts): Promise<Adapter> {
 
 /** The class of adapters is not exported, so this creates one. Its pool never connects. */
 async function adapterPrototype(factory: AdapterFactory): Promise<Adapter> {
-  const PrismaPg = findDefiningPrototype(factory, 'connectToShadowDb')?.constructor // not a subclass, which may take other arguments
+  // Not a subclass, which may take other arguments.
+  const PrismaPg = findDefiningPrototype(factory, 'connectToShadowDb')?.constructor
   if (PrismaPg === undefined || PrismaPg === Object) throw unknownPrisma()
   const sample = await (Reflect.construct(PrismaPg, [{}]) as AdapterFactory).connect()
   const prototype = findDefiningPrototype(sample, 'startTransaction')

@@ -9,7 +9,10 @@ const buildLock = 7_236_182_005 // an arbitrary number; the instance that holds 
 
 const retryMs = 60_000 // a build reads the whole table, so a failing one must not be repeated at every poll
 
-/** The settings of the session that builds the index. A waiting build blocks no writer, but it keeps VACUUM off the table, so the wait is limited. */
+/**
+ * The settings of the session that builds the index. A waiting build blocks no writer, but it keeps VACUUM off the
+ * table, so the wait is limited.
+ */
 export const buildSettings: Readonly<Record<string, string>> = {
   default_transaction_read_only: 'off',
   default_transaction_isolation: 'read committed',

@@ -1,9 +1,10 @@
 import type { Connection } from '../connection/connection.ts'
 
 /**
- * The planner settings for statements on `verdict.call`. A queue changes its size faster than its statistics and cached plans do, so a plan that was right
- * for an empty table may later read a whole backlog. With these settings, the planner uses the index that has the order that the statement requests. JIT is
- * off because a sort that cannot be avoided now has a very high estimated cost.
+ * The planner settings for statements on `verdict.call`. A queue changes its size faster than its statistics and cached
+ * plans do, so a plan that was right for an empty table may later read a whole backlog. With these settings, the
+ * planner uses the index that has the order that the statement requests. JIT is off because a sort that cannot be
+ * avoided now has a very high estimated cost.
  */
 export const indexScansOnly: Readonly<Record<string, string>> = {
   enable_indexscan: 'on',
@@ -38,7 +39,10 @@ export async function withIndexScans<T>(connection: Connection, send: () => Prom
   return result
 }
 
-/** SQL: a condition that the planner cannot match with an index, so that it finds the row by the statement's other conditions. */
+/**
+ * SQL: a condition that the planner cannot match with an index, so that it finds the row by the statement's other
+ * conditions.
+ */
 export function unindexed(condition: string): string {
   return `case when ${condition} then true end`
 }

@@ -1,14 +1,18 @@
 import type { StoreFinding } from '@verdict/protocol'
 import type { Query } from '../server/server-settings.ts'
 
-// The index `call_queue` orders jobs by operation. Tables that 0.3.0 created do not have it, and the outbox also works without it.
+// The index `call_queue` orders jobs by operation. Tables that 0.3.0 created do not have it, and the outbox also works
+// without it.
 
 const definition = `call_queue on verdict.call (participant, state, group_id, called, operation, begun, due) where state <> 'discarded'`
 
 /** SQL: creates the index, and blocks writes to the table until the transaction ends. */
 export const createQueueIndex: string = `create index if not exists ${definition}`
 
-/** The statements that create the index without blocking writes. The first removes what an interrupted attempt has left. Neither can run in a transaction. */
+/**
+ * The statements that create the index without blocking writes. The first removes what an interrupted attempt has left.
+ * Neither can run in a transaction.
+ */
 export const createQueueIndexConcurrently: readonly [drop: string, create: string] = [
   'drop index concurrently if exists verdict.call_queue',
   `create index concurrently if not exists ${definition}`,
@@ -29,8 +33,9 @@ export function missingQueueIndex(cause: string): string {
 }
 
 /**
- * SQL: creates the index if the table is small and no transaction is writing to it, and otherwise warns. It never waits for the table's lock, because a
- * prepared branch may hold that lock, and every other writer would queue behind the waiting statement.
+ * SQL: creates the index if the table is small and no transaction is writing to it, and otherwise warns. It never waits
+ * for the table's lock, because a prepared branch may hold that lock, and every other writer would queue behind the
+ * waiting statement.
  */
 export const addQueueIndex: string = `do $body$ begin
   if to_regclass('verdict.call_queue') is null and pg_relation_size('verdict.call') <= ${smallTableBytes} then

@@ -4,11 +4,12 @@ import { passedCall, type StoreRequest, type TakenRow } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { withIndexScans } from './planner.ts'
 
-// Rows of `verdict.call` that this participant stores for others. A branch deletes them, and the called participant writes them in the same transaction.
+// Rows of `verdict.call` that this participant stores for others. A branch deletes them, and the called participant
+// writes them in the same transaction.
 
 /**
- * The participants that due calls wait for. Each step reads the next pair of participant and group from the index, so a million calls for one of them cost no
- * more than one.
+ * The participants that due calls wait for. Each step reads the next pair of participant and group from the index, so a
+ * million calls for one of them cost no more than one.
  */
 export const findDestinations: StoreRequest<Connection, 'destinations'> = async (
   connection,
@@ -35,8 +36,9 @@ export const findDestinations: StoreRequest<Connection, 'destinations'> = async 
 }
 
 /**
- * Deletes the first due calls for another participant, and returns them. Rows that another session has deleted are left out, also while its branch is prepared. The addresses are an
- * array, since PostgreSQL may run a plain sub-select of IN again for each row, and then finds the next ones each time.
+ * Deletes the first due calls for another participant, and returns them. Rows that another session has deleted are left
+ * out, also while its branch is prepared. The addresses are an array, since PostgreSQL may run a plain sub-select of IN
+ * again for each row, and then finds the next ones each time.
  */
 export async function takeCalls(
   connection: Connection,

@@ -3,7 +3,8 @@ import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
 
-// The table `verdict.schedule` has the last time of each schedule. One statement moves it and writes the call that is due.
+// The table `verdict.schedule` has the last time of each schedule. One statement moves it and writes the call that is
+// due.
 
 /** Whether the table is there, and this role may use it. */
 export async function hasScheduleTable(connection: Connection): Promise<boolean> {
@@ -27,8 +28,9 @@ function inMs(time: string): string {
   return `round((extract(epoch from date_trunc('milliseconds', ${time})) * 1000)::float8)`
 }
 
-// The row without a group has the last time that was done, whichever group has done it. `last` is compared in milliseconds, since its microseconds, which a
-// person may have written, are not read. Only the keys of scheduled calls have a colon, in their time.
+// The row without a group has the last time that was done, whichever group has done it. `last` is compared in
+// milliseconds, since its microseconds, which a person may have written, are not read. Only the keys of scheduled calls
+// have a colon, in their time.
 const move = `with own as (
     select from verdict.schedule
     where participant = $1::text and group_id = $2::text and name = $3::text and text = $6::text

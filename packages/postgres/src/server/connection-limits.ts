@@ -1,6 +1,6 @@
 /**
- * SQL: the limits of the server, the database and the role on sessions. It reads the function behind pg_stat_activity once: a new session needs
- * twice as long for the view.
+ * SQL: the limits of the server, the database and the role on sessions. It reads the function behind pg_stat_activity
+ * once: a new session needs twice as long for the view.
  */
 export const selectLimits = `
   select what, taken, most from (

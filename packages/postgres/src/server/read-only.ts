@@ -1,4 +1,5 @@
-// Verdict's sessions set `default_transaction_read_only` for their own purposes. This file finds the value that a new connection of the service would have.
+// Verdict's sessions set `default_transaction_read_only` for their own purposes. This file finds the value that a new
+// connection of the service would have.
 import type { Reason } from '@verdict/protocol'
 import { readOnlyReason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
@@ -6,8 +7,9 @@ import type { Connection } from '../connection/connection.ts'
 export const databaseReadOnly: Reason = readOnlyReason('default_transaction_read_only is on')
 
 /**
- * SQL: whether a new connection of the service would be read-only. The sources are in the server's order of precedence. ALTER DATABASE and ALTER ROLE do
- * not affect open sessions, so their catalog is read. A null value makes `set_config` return the default, which follows the server's configuration.
+ * SQL: whether a new connection of the service would be read-only. The sources are in the server's order of precedence.
+ * ALTER DATABASE and ALTER ROLE do not affect open sessions, so their catalog is read. A null value makes `set_config`
+ * return the default, which follows the server's configuration.
  * @param ofPool the parameter that has `Connection.readOnlyOfPool`
  */
 export function isReadOnlyNow(ofPool: string): string {

@@ -1,5 +1,5 @@
-// PostgreSQL lets only the role that prepared a transaction end it, and superusers (`LockGXact`). What counts is the current role of the
-// session. A member of the preparing role has to take that role by SET ROLE first.
+// PostgreSQL lets only the role that prepared a transaction end it, and superusers (`LockGXact`). What counts is the
+// current role of the session. A member of the preparing role has to take that role by SET ROLE first.
 
 /** SQL: whether the session may take a role. From PostgreSQL 16 on a membership may lack that right. */
 export function mayTake(role: string): string {

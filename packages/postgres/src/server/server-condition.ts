@@ -203,8 +203,9 @@ const selectOthers = `
   where datname = current_database() and usename = session_user and starts_with(application_name, $1) order by name`
 
 /**
- * Warns if another service uses this database with the same login. Usually its address was copied by mistake. It is only a warning, since
- * branches are separated by their participants' names. Not with `NODE_ENV=test`, since tests share databases.
+ * Warns if another service uses this database with the same login. Usually its address was copied by mistake. It is
+ * only a warning, since branches are separated by their participants' names. Not with `NODE_ENV=test`, since tests
+ * share databases.
  */
 export async function warnIfShared(connection: Connection, participant: ParticipantName): Promise<void> {
   served.add(applicationNameOf(participant))

@@ -34,7 +34,10 @@ export interface ProxiedSession {
   readonly tag: number
   /** SQL that fails with a division by zero in any other server process. */
   readonly check: string
-  /** SQL that repeats what the proxy has set. PgBouncer applies startup parameters such as `client_encoding` by SET, so RESET ALL undoes them. */
+  /**
+   * SQL that repeats what the proxy has set. PgBouncer applies startup parameters such as `client_encoding` by SET, so
+   * RESET ALL undoes them.
+   */
   readonly settings: string
 }
 
@@ -53,8 +56,9 @@ export async function readProxiedSession(client: pg.Client): Promise<ProxiedSess
 }
 
 /**
- * The commands that precede the BEGIN of a branch, in the same message. They have a separate transaction, so that the branch has no read view yet. If
- * the check fails, that transaction stays open and aborted, and the server rejects every statement of the branch.
+ * The commands that precede the BEGIN of a branch, in the same message. They have a separate transaction, so that the
+ * branch has no read view yet. If the check fails, that transaction stays open and aborted, and the server rejects
+ * every statement of the branch.
  */
 export function claimSession({ check, tag }: ProxiedSession): readonly string[] {
   return ['begin isolation level read committed', `${check}, pg_advisory_lock_shared(${tag})`, 'commit']
@@ -64,8 +68,9 @@ const probeRounds = 5 // one round finds a quiet pool; a busy one can give the e
 const probeTimeoutMs = 5_000 // the same as for any other connection
 
 /**
- * Looks for a pooler in transaction or statement mode, with two connections that change nothing. A pooler that reuses the most recent session gives both
- * the same process. A pooler that rotates its sessions gives one connection two processes.
+ * Looks for a pooler in transaction or statement mode, with two connections that change nothing. A pooler that reuses
+ * the most recent session gives both the same process. A pooler that rotates its sessions gives one connection two
+ * processes.
  * @throws ResourceUnfitError if the proxy shares sessions
  */
 export async function probeProxy(factory: ClientFactory): Promise<void> {

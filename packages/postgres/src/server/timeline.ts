@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 
 /**
- * Identifies the server and its timeline that prepared a branch (rule R13): 40 bits in hexadecimal. A failover, or a restore to an earlier
- * moment, begins a new timeline. Branches prepared before may then be lost.
+ * Identifies the server and its timeline that prepared a branch (rule R13): 40 bits in hexadecimal. A failover, or a
+ * restore to an earlier moment, begins a new timeline. Branches prepared before may then be lost.
  */
 export type ServerTimeline = string & { readonly __brand: 'HistoryMark' }
 
@@ -10,7 +10,8 @@ const markLength = 10
 
 /**
  * Made from the server's system identifier, and the timeline of its present log file (8 hexadecimal digits).
- * @param neonTimeline the setting `neon.timeline_id`. On Neon, a copy or a restore of the database changes only this, and inherits prepared transactions.
+ * @param neonTimeline the setting `neon.timeline_id`. On Neon, a copy or a restore of the database changes only this,
+ *   and inherits prepared transactions.
  */
 export function serverTimeline(
   systemIdentifier: string,

@@ -22,12 +22,13 @@ export function needsTwoPhases(participant: ParticipantName): Reason {
 }
 
 /**
- * SQL: the value of `verdict.call.participant` in the rows that remember the keys of received calls. No participant can have this name, so no query
- * for calls finds these rows, in any release.
+ * SQL: the value of `verdict.call.participant` in the rows that remember the keys of received calls. No participant can
+ * have this name, so no query for calls finds these rows, in any release.
  */
 const receivedBy = `$1::text || ' (received)'`
 
-// `tries` counts the repetitions of a key. A repetition writes, too, so that its commit waits for a standby that may still lack the first one.
+// `tries` counts the repetitions of a key. A repetition writes, too, so that its commit waits for a standby that may
+// still lack the first one.
 const insertReceived = `
   with seen as (
     insert into verdict.call as known (participant, key, group_id, called, operation, input, due, state)
@@ -39,12 +40,14 @@ const insertReceived = `
   returning key`
 
 /**
- * The value of `tries` that marks a key as withdrawn. It is the largest integer, so `insertReceived` fails when it adds 1. An instance of 0.4.0 runs the same
- * statement, and therefore refuses the call too. It would take any other mark for a call that it has received, and the sender would delete the only copy.
+ * The value of `tries` that marks a key as withdrawn. It is the largest integer, so `insertReceived` fails when it
+ * adds 1. An instance of 0.4.0 runs the same statement, and therefore refuses the call too. It would take any other
+ * mark for a call that it has received, and the sender would delete the only copy.
  */
 const withdrawnTries = 2 ** 31 - 1
 
-// The primary key decides between this statement and `insertReceived`: the later one waits for the commit of the earlier one.
+// The primary key decides between this statement and `insertReceived`: the later one waits for the commit of the
+// earlier one.
 const insertWithdrawn = `
   insert into verdict.call as known (participant, key, group_id, called, operation, input, due, state, tries)
   values (${receivedBy}, $3, $2, $1::text, '', '', now(), 'discarded', ${withdrawnTries})
@@ -70,7 +73,8 @@ const notReplicated = reason(
 )
 
 /**
- * Commits calls that another participant passes on, except those that were received before, and returns their keys (rule R31).
+ * Commits calls that another participant passes on, except those that were received before, and returns their keys
+ * (rule R31).
  * @throws ResourceRefusal if a call was withdrawn or the commit may not be durable, or what the database throws
  */
 export async function receiveCalls(

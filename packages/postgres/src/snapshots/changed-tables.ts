@@ -1,32 +1,40 @@
-// PostgreSQL keeps versions of rows, but finds a table's name, file and partitions in the latest catalog. After TRUNCATE, a rewrite or a swap, an older read view
-// therefore reads wrong rows without an error. A query on the catalog's tables shows them as of the snapshot, and the catalog's functions show them as they are
-// now. The queries here compare the two.
+// PostgreSQL keeps versions of rows, but finds a table's name, file and partitions in the latest catalog. After
+// TRUNCATE, a rewrite or a swap, an older read view therefore reads wrong rows without an error. A query on the
+// catalog's tables shows them as of the snapshot, and the catalog's functions show them as they are now. The queries
+// here compare the two.
 
 /** SQL: the current schema, name and, for a column, column name. It is null if the relation was dropped. */
 function currentNames(relation: string, column = '0'): string {
   return `(pg_identify_object_as_address('pg_class'::regclass, ${relation}, ${column})).object_names`
 }
 
-/** SQL: whether a row of the catalog was changed or deleted after the snapshot. `xmax` has 32 bits, so the nearest id with these bits is looked up. */
+/**
+ * SQL: whether a row of the catalog was changed or deleted after the snapshot. `xmax` has 32 bits, so the nearest id
+ * with these bits is looked up.
+ */
 function isOutdated(row: string): string {
   const near = 'pg_snapshot_xmax(pg_current_snapshot())::text::bigint'
   const id = `${near} + ((${row}.xmax::text::bigint - ${near} + 2147483648) & 4294967295) - 2147483648`
   return `case when ${row}.xmax <> '0' then pg_xact_status((${id})::text::xid8) = 'committed' end`
 }
 
-/** SQL: whether the table had a default partition that may have rows in the snapshot. Vacuum cannot shrink a file with such rows, but TRUNCATE replaces it. */
+/**
+ * SQL: whether the table had a default partition that may have rows in the snapshot. Vacuum cannot shrink a file with
+ * such rows, but TRUNCATE replaces it.
+ */
 function hasFilledDefault(table: string): string {
   return `exists (select from pg_partitioned_table join pg_class as rest on rest.oid = partdefid where partrelid = ${table}
     and (rest.relkind <> 'r' or rest.relfilenode <> pg_relation_filenode(partdefid) or pg_relation_size(partdefid) > 0))`
 }
 
 /**
- * SQL: says how one of these relations has changed since the snapshot, as in `public.entry was truncated or rewritten`. It is null if none has.
+ * SQL: says how one of these relations has changed since the snapshot, as in `public.entry was truncated or rewritten`.
+ * It is null if none has.
  * @param relations a query for their oids
  */
 function describeChange(relations: string): string {
-  // A new partition that is empty adds no rows. If it has replaced another one, that shows at its parent. It can hide rows of the default
-  // partition, because the planner no longer looks there for its keys.
+  // A new partition that is empty adds no rows. If it has replaced another one, that shows at its parent. It can hide
+  // rows of the default partition, because the planner no longer looks there for its keys.
   return `(
     with used(id) as materialized (${relations})
     select coalesce(nspname || '.' || relname, id::regclass::text) || ' ' || change
@@ -61,8 +69,9 @@ const firstUserOid = 16_384
 const readRelations = `select distinct relation from pg_locks where pid = pg_backend_pid() and locktype = 'relation' and relation >= ${firstUserOid}`
 
 /**
- * A query for the session's `locks`, and the `change` of a relation that it has read. The check takes long if there are many partitions, so it is skipped
- * if the locks equal `$1`. Pass only locks that were checked, and have been held since.
+ * A query for the session's `locks`, and the `change` of a relation that it has read. The check takes long if there are
+ * many partitions, so it is skipped if the locks equal `$1`. Pass only locks that were checked, and have been held
+ * since.
  */
 export const selectReadChange: string = `
   select locks, case when locks <> $1 then ${describeChange(readRelations)} end as change

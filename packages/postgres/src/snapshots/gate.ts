@@ -1,12 +1,16 @@
-// The gate at which one-phase commits wait while a snapshot is opened. It is an advisory lock for each participant: commits share it, and the snapshot takes
-// it exclusively. A lock on a table would conflict with autovacuum, and two participants in one database would block each other's gate.
+// The gate at which one-phase commits wait while a snapshot is opened. It is an advisory lock for each participant:
+// commits share it, and the snapshot takes it exclusively. A lock on a table would conflict with autovacuum, and two
+// participants in one database would block each other's gate.
 
 /** SQL: the key of a participant's gate. Instances of all releases must agree on it. */
 export function gateOf(participant: string): string {
   return `hashtextextended('verdict gate ' || ${participant}, 0)`
 }
 
-/** Far longer than a gate can stay closed. The branch's own lock timeout may be shorter than that, and would abort the commit. */
+/**
+ * Far longer than a gate can stay closed. The branch's own lock timeout may be shorter than that, and would abort the
+ * commit.
+ */
 const gateTimeoutMs = 5_000
 
 /** The call by which a trigger function that has the gate is recognised. */

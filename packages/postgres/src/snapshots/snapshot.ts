@@ -1,5 +1,6 @@
-// A snapshot in the session of a branch. The gate is a lock of the session, because the query that takes it must precede the transaction that is pinned.
-// Each step sends all its statements at once, so none can follow the branch's rollback. The reset after that rollback opens the gate, too.
+// A snapshot in the session of a branch. The gate is a lock of the session, because the query that takes it must
+// precede the transaction that is pinned. Each step sends all its statements at once, so none can follow the branch's
+// rollback. The reset after that rollback opens the gate, too.
 import { type BranchSnapshot, ResourceRefusal, type SnapshotFacts } from '@verdict/participant'
 import { type GroupId, type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
 import { attempt, BranchMisuseError, guardForSnapshots, reason } from '@verdict/sql'
@@ -21,7 +22,8 @@ const selectGate = `
 /** SQL: changes if the transaction ends, or stops being a read-only snapshot. */
 const moment = `concat_ws(' ', pg_current_snapshot(), current_setting('transaction_isolation'), current_setting('transaction_read_only'))`
 
-// The recursion finds each group by one look into the primary key. The ids of a group begin with its own id and `_`, and a backtick is the next character.
+// The recursion finds each group by one look into the primary key. The ids of a group begin with its own id and `_`,
+// and a backtick is the next character.
 const groupOfRow = `split_part(id, '_', 1) || '_' || split_part(id, '_', 2)`
 const selectFacts = `
   with recursive found(group_id) as (
@@ -67,7 +69,10 @@ export class PostgresSnapshot implements BranchSnapshot {
   #isIntact = Promise.resolve(true)
   /** Set once a statement has read a table that has changed its shape. */
   #changedTable: string | undefined
-  /** The locks after the last statement. Empty while that statement runs and if it has failed, because it may release them. */
+  /**
+   * The locks after the last statement. Empty while that statement runs and if it has failed, because it may release
+   * them.
+   */
   #checked = { locks: '' }
 
   constructor(
@@ -95,7 +100,8 @@ export class PostgresSnapshot implements BranchSnapshot {
     const connection = this.#use()
     const closing = connection.script([
       ...(connection.proxied ? [connection.proxied.check] : []),
-      // The server ends a silent session, and with it the lock. These settings are committed, so that they outlast an error as the lock does.
+      // The server ends a silent session, and with it the lock. These settings are committed, so that they outlast an
+      // error as the lock does.
       `set idle_in_transaction_session_timeout = ${withinMs}`,
       `set idle_session_timeout = ${withinMs}`,
       'commit',
@@ -135,7 +141,8 @@ export class PostgresSnapshot implements BranchSnapshot {
       connection.query<{ wasHeld: boolean }>({ text: `select pg_advisory_unlock(${this.#gate}) as "wasHeld"` }),
       connection.script([`set local idle_in_transaction_session_timeout = ${silenceMs ?? 'default'}`]),
       connection.query<Facts>({ text: selectFacts, values: [participant] }),
-      connection.script(['savepoint verdict_snapshot']), // so that a failed statement does not bring the gate's timeout back
+      // So that a failed statement does not bring the gate's timeout back.
+      connection.script(['savepoint verdict_snapshot']),
     ]).catch(this.#explainTimeout)
     if (unlocked.rows[0]?.wasHeld !== true) throw gateOpened()
     const [facts] = rows
@@ -154,9 +161,10 @@ export class PostgresSnapshot implements BranchSnapshot {
   }
 
   /**
-   * Returns the result of a statement that was just sent, if the session is still in the snapshot afterwards. The text of a statement cannot show that:
-   * before PostgreSQL 16 any function can leave the snapshot by RESET transaction_isolation. The tables that it has read are checked at once too, because
-   * the next statement may fail in a savepoint, which releases their locks.
+   * Returns the result of a statement that was just sent, if the session is still in the snapshot afterwards. The text
+   * of a statement cannot show that: before PostgreSQL 16 any function can leave the snapshot by RESET
+   * transaction_isolation. The tables that it has read are checked at once too, because the next statement may fail in
+   * a savepoint, which releases their locks.
    */
   async #verify<T>(answer: Promise<T>, pinned: string): Promise<T> {
     const earlier = this.#checked

@@ -59,8 +59,9 @@ interface Slot {
 }
 
 /**
- * Computes the share of recent failures. The window adapts to the traffic: it covers 10 seconds of a busy service, so that a repair shows quickly, and up
- * to 15 minutes of a quiet one, so that rare requests that all fail are noticed too.
+ * Computes the share of recent failures. The window adapts to the traffic: it covers 10 seconds of a busy service, so
+ * that a repair shows quickly, and up to 15 minutes of a quiet one, so that rare requests that all fail are noticed
+ * too.
  */
 export class FailureWindow {
   /** The oldest comes first. */

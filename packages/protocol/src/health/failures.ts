@@ -4,8 +4,8 @@ import { cutText, type Reason, reasonCodes } from '../model/reason.ts'
 import type { FailureCause } from './failure-window.ts'
 
 /**
- * Verdict's own reasons that are a normal result: the application, an operator or a deployment has ended the transaction. Applications use `conflict`
- * and `expired` for their own refusals too.
+ * Verdict's own reasons that are a normal result: the application, an operator or a deployment has ended the
+ * transaction. Applications use `conflict` and `expired` for their own refusals too.
  */
 const intended: readonly string[] = [
   reasonCodes.clientAborted,
@@ -22,7 +22,10 @@ const failureCodes: ReadonlySet<string> = new Set(
   [...Object.values(reasonCodes), ...Object.keys(protocolErrors)].filter((code) => !intended.includes(code)),
 )
 
-/** Returns the cause if a reason is a failure that operators should see. Returns undefined for a business refusal, such as "sold out". */
+/**
+ * Returns the cause if a reason is a failure that operators should see. Returns undefined for a business refusal, such
+ * as "sold out".
+ */
 export function failureCauseOf({ code, message, retryable, status, operation }: Reason): FailureCause | undefined {
   // Like an error of the transaction's callback, an error of code given to `tx.local` may be intended.
   if (code === reasonCodes.operationFailed && operation === localOperation) return undefined

@@ -1,4 +1,5 @@
-// A latency histogram is a list of counts. Class 0 has durations up to 1 ms, and each further class ends 19 % above the one before.
+// A latency histogram is a list of counts. Class 0 has durations up to 1 ms, and each further class ends 19 % above the
+// one before.
 
 const classesPerDoubling = 4
 

@@ -34,7 +34,10 @@ export const sweepAnswer: MessageSchema<SweepAnswer> = objectOf<SweepAnswer>()({
   horizon: epoch,
 })
 
-/** A participant queries which of its committed rows it may delete. Where the group still has a record, the row counts as an acknowledgement (rule R12). */
+/**
+ * A participant queries which of its committed rows it may delete. Where the group still has a record, the row counts
+ * as an acknowledgement (rule R12).
+ */
 export interface Sweep {
   readonly type: 'sweep'
   /** The instance to reply to. */

@@ -12,15 +12,19 @@ export function appendMessage(text: string, addition: string): string {
 }
 
 /**
- * Adds the section of the manual that explains a code, in place of the link of a quoted message. If several classes have the code, pass the section's anchor.
- * It adds no full stop, because a message may end with SQL or a command that the reader copies.
+ * Adds the section of the manual that explains a code, in place of the link of a quoted message. If several classes
+ * have the code, pass the section's anchor. It adds no full stop, because a message may end with SQL or a command that
+ * the reader copies.
  */
 export function withLinkToCode(message: string, code: string): string {
   const text = message.replaceAll(/ \(See docs\/reference\/errors\.md#[\w-]+\)/g, '')
   return `${text} (See docs/reference/errors.md#${code.toLowerCase()})`
 }
 
-/** An error with everything inside it, from the outside in: its `cause`, and the `errors` of an AggregateError. Each appears once. */
+/**
+ * An error with everything inside it, from the outside in: its `cause`, and the `errors` of an AggregateError. Each
+ * appears once.
+ */
 export function errorsWithin(error: unknown): readonly unknown[] {
   const found = new Set<unknown>([error])
   // Iterating over a Set includes what is added meanwhile.
@@ -38,7 +42,10 @@ export function errorsWithin(error: unknown): readonly unknown[] {
   return [...found]
 }
 
-/** An error and its causes as one text. The outermost message is often the least useful (`fetch failed`, or nothing at all). */
+/**
+ * An error and its causes as one text. The outermost message is often the least useful (`fetch failed`, or nothing at
+ * all).
+ */
 export function describeError(error: unknown): string {
   const texts: string[] = []
   for (const inner of errorsWithin(error)) {
@@ -49,7 +56,10 @@ export function describeError(error: unknown): string {
   return texts.slice(0, maxErrors).join(', because of ')
 }
 
-/** A thrown value as text, even if it is no Error. For an object it lists the names of the fields only, since the values may be secrets. */
+/**
+ * A thrown value as text, even if it is no Error. For an object it lists the names of the fields only, since the values
+ * may be secrets.
+ */
 function textOf(thrown: unknown): string {
   if (thrown === undefined || thrown === null) return `it threw ${thrown}, expected an Error`
   if (typeof thrown !== 'object') return convert(thrown)

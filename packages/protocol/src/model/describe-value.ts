@@ -6,9 +6,13 @@ export function kindOf(value: unknown): string {
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`
 }
 
-/** A text for a message, without the login of an address: a user may have passed a database's address to the wrong option. */
+/**
+ * A text for a message, without the login of an address: a user may have passed a database's address to the wrong
+ * option.
+ */
 export function withoutLogin(text: string): string {
-  return text.replace(/:\/\/.*@/gs, '://…@').replace(/(verdict:\/\/(?=eyJ)|verdict-secret-(?=\d+-\d))[\w.~-]+/gi, '$1…') // a token that is cut off, or the secret of the servers
+  // A token that is cut off, or the secret of the servers.
+  return text.replace(/:\/\/.*@/gs, '://…@').replace(/(verdict:\/\/(?=eyJ)|verdict-secret-(?=\d+-\d))[\w.~-]+/gi, '$1…')
 }
 
 /** The value of an option that is no secret, for a message. */

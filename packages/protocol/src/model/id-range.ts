@@ -11,9 +11,9 @@ export interface IdRange {
 const letters = 26
 
 /**
- * All ids of a group up to an epoch, as ranges for an ordered index, older ones roughly first. With `after`, only those that follow that id.
- * Epochs are in base32, whose digits 26 to 31 are numerals and sort before the letters, its digits 0 to 25. So there are two ranges for each
- * position: the letters below its digit, and the numerals below it.
+ * All ids of a group up to an epoch, as ranges for an ordered index, older ones roughly first. With `after`, only those
+ * that follow that id. Epochs are in base32, whose digits 26 to 31 are numerals and sort before the letters, its digits
+ * 0 to 25. So there are two ranges for each position: the letters below its digit, and the numerals below it.
  */
 export function idsUpTo(group: GroupId, epoch: Epoch, after?: TransactionId): readonly IdRange[] {
   const text = numberToBase32(epoch, epochBits)

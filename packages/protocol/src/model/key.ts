@@ -10,7 +10,10 @@ export type KeyKind = 'lock' | 'election' | 'service' | 'setting'
 /** A kind and a name: `lock/stock/recount`. */
 export type Key = string & { readonly __brand: 'Key' }
 
-/** An increasing number from the group's log. It identifies a session, a claim (as its fencing token) or the last change of a setting. 0 means none. */
+/**
+ * An increasing number from the group's log. It identifies a session, a claim (as its fencing token) or the last change
+ * of a setting. 0 means none.
+ */
 export type Revision = number & { readonly __brand: 'Revision' }
 
 const kinds: readonly string[] = ['lock', 'election', 'service', 'setting'] satisfies KeyKind[]

@@ -12,9 +12,15 @@ import { type InstanceId, type ParticipantName, participantName, type Token } fr
 import { decodePayload, encodePayload, type Payload } from './payload.ts'
 import { ProtocolError } from './protocol-error.ts'
 
-/** An operation of the log in the entry that commits a transaction: it compares leases and settings, and changes settings (rule R20). */
+/**
+ * An operation of the log in the entry that commits a transaction: it compares leases and settings, and changes
+ * settings (rule R20).
+ */
 export type LogOperation =
-  /** Requires that the claim with this token holds the key, and that its session belongs to the owner of the transaction. */
+  /**
+   * Requires that the claim with this token holds the key, and that its session belongs to the owner of the
+   * transaction.
+   */
   | { readonly kind: 'hold'; readonly place: Key; readonly token: Revision }
   /** Requires that the setting has this revision; 0 for a setting without a value. */
   | { readonly kind: 'expect'; readonly place: Key; readonly revision: Revision }
@@ -22,8 +28,8 @@ export type LogOperation =
   | { readonly kind: 'drop'; readonly place: Key }
 
 /**
- * The participant of the log's branch in a branch list. Through it the digest binds the log operations, so that a leader that lacks them cannot
- * commit. No service can have this name, and no vote is requested from it.
+ * The participant of the log's branch in a branch list. Through it the digest binds the log operations, so that a
+ * leader that lacks them cannot commit. No service can have this name, and no vote is requested from it.
  */
 export const logParticipant: ParticipantName = participantName('verdict--log')
 

@@ -14,7 +14,10 @@ export type OwnerName = string & { readonly __brand: 'OwnerName' }
 /** A coordinator group's name. `[a-z0-9-]`, at most 14 characters. */
 export type GroupName = string & { readonly __brand: 'GroupName' }
 
-/** Distinguishes a coordinator group from earlier ones of its name. `verdict group init` makes it: 64 random bits in base32. */
+/**
+ * Distinguishes a coordinator group from earlier ones of its name. `verdict group init` makes it: 64 random bits in
+ * base32.
+ */
 export type Incarnation = string & { readonly __brand: 'Incarnation' }
 
 /** A group's name and incarnation: `<name>_<incarnation>`, one subject token. */
@@ -38,7 +41,10 @@ export const incarnationBits = 64
 
 const namePattern = /^[a-z0-9-]+$/
 
-/** Names that no operation can have, since `await` and `JSON.stringify` read them from every object, also from what `tx.on` returns. */
+/**
+ * Names that no operation can have, since `await` and `JSON.stringify` read them from every object, also from what
+ * `tx.on` returns.
+ */
 export const reservedOperations: ReadonlySet<string> = new Set(['then', 'toJSON'])
 
 function parseName(kind: string, text: unknown, maxLength: number): string {

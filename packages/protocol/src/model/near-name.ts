@@ -2,8 +2,9 @@
 const minLength = 4
 
 /**
- * Returns the known name of which this one is a typing error: a letter is missing, too many, wrong, or is swapped with the next, or only capitals
- * and separators differ. Names that differ in a number, or in a short part as `shop-a` and `shop-b` do, are both meant.
+ * Returns the known name of which this one is a typing error: a letter is missing, too many, wrong, or is swapped with
+ * the next, or only capitals and separators differ. Names that differ in a number, or in a short part as `shop-a` and
+ * `shop-b` do, are both meant.
  */
 export function nearName(name: string, known: Iterable<string>): string | undefined {
   return [...known].find((one) => one !== name && isSlip(one, name))

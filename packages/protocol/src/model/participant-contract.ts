@@ -5,7 +5,10 @@ export interface OperationContract<Input = unknown, Output = unknown> {
   readonly '~types'?: { readonly input: Input; readonly output: Output } | undefined
 }
 
-/** The type that a client's compiler needs of a participant. The type that a participant exports satisfies it, so its code is not needed. */
+/**
+ * The type that a client's compiler needs of a participant. The type that a participant exports satisfies it, so its
+ * code is not needed.
+ */
 export interface ParticipantContract {
   readonly name: string
   readonly operations: { readonly [operation: string]: OperationContract }
@@ -36,8 +39,8 @@ export type OutputOf<O extends OperationContract> =
   O extends OperationContract<unknown, infer Output> ? Serialized<Output> : never
 
 /**
- * A type as it arrives at the other side (see `encodeValue`): unchanged, except for objects with `toJSON`. What cannot be sent becomes `never`, so
- * that the compiler refuses it.
+ * A type as it arrives at the other side (see `encodeValue`): unchanged, except for objects with `toJSON`. What cannot
+ * be sent becomes `never`, so that the compiler refuses it.
  */
 export type Serialized<T> = unknown extends T
   ? T

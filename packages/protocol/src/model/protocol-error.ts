@@ -1,28 +1,41 @@
 import { shareInstanceOf } from '../copies.ts'
-/** Every code of `ProtocolError`, with `retryable`: whether the same request may succeed later without any change by the caller. */
+/**
+ * Every code of `ProtocolError`, with `retryable`: whether the same request may succeed later without any change by the
+ * caller.
+ */
 export const protocolErrors = {
   /**
-   * A name is invalid. Names of participants, owners, groups and namespaces may contain only `a-z`, `0-9` and `-`, and have a maximum length. Names of
-   * locks, elections, settings and instance lists may have up to 128 characters and no spaces.
+   * A name is invalid. Names of participants, owners, groups and namespaces may contain only `a-z`, `0-9` and `-`, and
+   * have a maximum length. Names of locks, elections, settings and instance lists may have up to 128 characters and no
+   * spaces.
    */
   'bad-name': { retryable: false },
   /** The string is not a transaction id. Store ids exactly as `newId()` returned them. */
   'bad-id': { retryable: false },
-  /** A branch list is empty, too long or not sorted, names a participant twice, or mixes interactive and one-shot branches. */
+  /**
+   * A branch list is empty, too long or not sorted, names a participant twice, or mixes interactive and one-shot
+   * branches.
+   */
   'bad-list': { retryable: false },
   /**
-   * Part of an argument or value cannot be sent without being changed. The message gives its path, such as `lines[0].deliverBy`. For the supported
-   * types, see docs/reference/options.md#supported-value-types.
+   * Part of an argument or value cannot be sent without being changed. The message gives its path, such as
+   * `lines[0].deliverBy`. For the supported types, see docs/reference/options.md#supported-value-types.
    */
   'bad-payload': { retryable: false },
   /**
-   * The arguments or a value exceed 64 KiB. For the value of a setting, a leader or a service instance, the limit is 60 KiB. Store large data elsewhere
-   * and pass its key.
+   * The arguments or a value exceed 64 KiB. For the value of a setting, a leader or a service instance, the limit is 60
+   * KiB. Store large data elsewhere and pass its key.
    */
   'payload-too-large': { retryable: false },
-  /** A received message was damaged, or one of its fields violates the protocol. The message was counted and dropped, and had no effect. */
+  /**
+   * A received message was damaged, or one of its fields violates the protocol. The message was counted and dropped,
+   * and had no effect.
+   */
   'malformed-message': { retryable: false },
-  /** A received message uses another version of the protocol. Run releases that use the same protocol version: docs/operate/upgrading.md. */
+  /**
+   * A received message uses another version of the protocol. Run releases that use the same protocol version:
+   * docs/operate/upgrading.md.
+   */
   'unsupported-version': { retryable: false },
 } as const
 

@@ -1,9 +1,10 @@
 import { types } from 'node:util'
 import { isPlain, type Unsendable, whyNotEmpty, whyUnsendable } from './unsendable.ts'
 
-// Users' data as MessagePack, byte for byte as 0.1.0 wrote and reads it. MessagePack has several lengths of header for the same value, and every
-// reader accepts each. The longest header, where a shorter one would do, marks a type that the format does not have. Readers that do not know the
-// marks get an object for a Map, a list for a Set, and bytes for bytes, as always.
+// Users' data as MessagePack, byte for byte as 0.1.0 wrote and reads it. MessagePack has several lengths of header for
+// the same value, and every reader accepts each. The longest header, where a shorter one would do, marks a type that
+// the format does not have. Readers that do not know the marks get an object for a Map, a list for a Set, and bytes for
+// bytes, as always.
 const longMap = 0xdf // a Map; an object has a short one
 
 const longArray = 0xdd // a Set; a list has a short one
@@ -33,12 +34,13 @@ export class ValueTooLargeError extends Error {
 }
 
 /**
- * Encodes what can be decoded unchanged: null, undefined, booleans, numbers, strings, bigints of 64 bits, Dates, Buffers and Uint8Arrays, and lists,
- * Sets, objects and Maps (with strings as keys) of these. An object with `toJSON` is encoded as its result, and an instance of another class as its
- * own public fields. An object without public fields that keeps data elsewhere (an iterator, a Blob, a class with private fields) is refused, since
- * it would arrive empty.
+ * Encodes what can be decoded unchanged: null, undefined, booleans, numbers, strings, bigints of 64 bits, Dates,
+ * Buffers and Uint8Arrays, and lists, Sets, objects and Maps (with strings as keys) of these. An object with `toJSON`
+ * is encoded as its result, and an instance of another class as its own public fields. An object without public fields
+ * that keeps data elsewhere (an iterator, a Blob, a class with private fields) is refused, since it would arrive empty.
  *
- * @param maxBytes to write. An object is written once for each reference to it: a few dozen nested references can take more than any memory has.
+ * @param maxBytes to write. An object is written once for each reference to it: a few dozen nested references can take
+ *   more than any memory has.
  * @throws ValueError, ValueTooLargeError
  */
 export function encodeValue(
@@ -51,7 +53,10 @@ export function encodeValue(
   return writer.written()
 }
 
-/** Decodes what `encodeValue` or 0.1.0 has written. The bytes must have been checked. The result shares no memory with them. */
+/**
+ * Decodes what `encodeValue` or 0.1.0 has written. The bytes must have been checked. The result shares no memory with
+ * them.
+ */
 export function decodeValue(bytes: Uint8Array): unknown {
   return new Reader(bytes).read()
 }
@@ -74,7 +79,10 @@ class Writer {
     return new Uint8Array(this.#bytes.subarray(0, this.#at))
   }
 
-  /** @param inInstance whether the value belongs to an instance of a class: its functions are left out, as those of `pg` results. */
+  /**
+   * @param inInstance whether the value belongs to an instance of a class: its functions are left out, as those of `pg`
+   *   results.
+   */
   write(value: unknown, inInstance: boolean): void {
     if (value === undefined || (inInstance && typeof value === 'function')) this.#put([0xd4, 0, 0])
     else if (value === null) this.#put([0xc0])

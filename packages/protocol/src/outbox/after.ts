@@ -21,14 +21,18 @@ export interface AfterOptions {
    */
   readonly delayMs?: number
   /**
-   * The undo of the call: `verdict.call('orders').cancel({ id })`, or a list of up to 16. It is called instead if the operation refuses permanently, and gets
-   * the reason as `refusal` in its context. A call that fails in another way waits for an operator to start the undo.
+   * The undo of the call: `verdict.call('orders').cancel({ id })`, or a list of up to 16. It is called instead if the
+   * operation refuses permanently, and gets the reason as `refusal` in its context. A call that fails in another way
+   * waits for an operator to start the undo.
    * @default none
    */
   readonly otherwise?: PlannedOperation | readonly PlannedOperation[]
 }
 
-/** The operations of a participant, as functions that defer a call. They return nothing, since the call is made after the commit. */
+/**
+ * The operations of a participant, as functions that defer a call. They return nothing, since the call is made after
+ * the commit.
+ */
 export type DeferredCalls<P extends ParticipantContract> = {
   readonly [O in keyof P['operations']]: (...input: Arguments<InputOf<P['operations'][O]>>) => void
 }
@@ -44,7 +48,8 @@ const afterOptions: OptionNames<AfterOptions> = { at: true, delayMs: true, other
 /** What is wrong with the options of `after`. Undefined if nothing is. */
 export function faultInAfter(options: AfterOptions, wallMs: number): string | undefined {
   const fault = faultInOptions('after', options, afterOptions) ?? faultInTime(options, wallMs)
-  // A call that is made or deferred there by mistake returns undefined: without this check the undo would run beside its call.
+  // A call that is made or deferred there by mistake returns undefined: without this check the undo would run beside
+  // its call.
   return fault ?? ('otherwise' in options ? faultInUndo(options.otherwise) : undefined)
 }
 
@@ -78,8 +83,8 @@ export function deferredInSavepoint({ participant, call }: DeferredTo): string {
 }
 
 /**
- * Refuses arguments of a deferred call that its operation would not get. A call that an array makes, as in `orders.forEach(tx.after('mailer').send)`, loses
- * nothing.
+ * Refuses arguments of a deferred call that its operation would not get. A call that an array makes, as in
+ * `orders.forEach(tx.after('mailer').send)`, loses nothing.
  * @param others those after the first
  * @throws ProtocolError `bad-payload`
  */

@@ -10,12 +10,15 @@ import { label, listOf, objectOf, wholeNumber } from '../model/schema.ts'
 import { bytesOfCall } from './undo.ts'
 
 /**
- * Names a deferred call: the id of its transaction, a dot, and the number of the call in it, or a hash if an operation has deferred it. It is the same at
- * each try, so other systems can recognise a repeated request by it.
+ * Names a deferred call: the id of its transaction, a dot, and the number of the call in it, or a hash if an operation
+ * has deferred it. It is the same at each try, so other systems can recognise a repeated request by it.
  */
 export type CallKey = string & { readonly __brand: 'CallKey' }
 
-/** A deferred call: a participant stores it as part of its branch, and makes it once the transaction is committed (rule R29). */
+/**
+ * A deferred call: a participant stores it as part of its branch, and makes it once the transaction is committed (rule
+ * R29).
+ */
 export interface DeferredCall {
   /** 1 for the first deferred call of the transaction, then 2, 3, … */
   readonly n: number
@@ -35,7 +38,10 @@ export interface DeferredTo {
   readonly call: Omit<DeferredCall, 'n'>
 }
 
-/** The operation by which a participant stores deferred calls in its branch. No operation of a service can have this name. */
+/**
+ * The operation by which a participant stores deferred calls in its branch. No operation of a service can have this
+ * name.
+ */
 export const deferOperation = '(defer)'
 
 /** Bytes that a call takes in a message besides its input. */
@@ -48,7 +54,7 @@ const deferredCall: z.ZodType<DeferredCall> = objectOf<DeferredCall>()({
   at: z.exactOptional(z.date()),
   delayMs: z.exactOptional(wholeNumber(0, maxDelayMs)),
   undo: z.exactOptional(payload),
-}).strict() // a field of a later release must not be dropped: the call would be made in another way than its caller requested
+}).strict() // if a field of a later release were dropped, the call would not be made as its caller requested
 
 const deferredCalls = listOf(deferredCall, 1, maxDeferredCalls)
 
@@ -57,7 +63,8 @@ export function callKey(id: TransactionId, n: number): CallKey {
 }
 
 /**
- * The key of a call that an operation has deferred. It is the same in each copy of a one-shot and at each try, and no other call has it.
+ * The key of a call that an operation has deferred. It is the same in each copy of a one-shot and at each try, and no
+ * other call has it.
  * @param id the transaction that all of it began with
  * @param by the participant of the operation or, if that is a deferred call itself, its key
  * @param n 1 for the first call that was deferred there, then 2, 3, …
@@ -66,7 +73,10 @@ export function deferredCallKey(id: TransactionId, by: ParticipantName | CallKey
   return `${id}.${hash('sha256', `${by} ${n}`, 'base64url').slice(0, 20)}` as CallKey
 }
 
-/** The key of the nth call of an undo. It is the same whichever try was refused, and no call that the operation defers has it. */
+/**
+ * The key of the nth call of an undo. It is the same whichever try was refused, and no call that the operation defers
+ * has it.
+ */
 export function undoKey(key: CallKey, n: number): CallKey {
   return deferredCallKey(transactionOfCall(key), `undo ${key}` as CallKey, n)
 }

@@ -20,7 +20,10 @@ export interface PassedCall {
   readonly undo?: Payload
 }
 
-/** The operation by which a participant takes over calls that another one has stored for it. No operation of a service can have this name. */
+/**
+ * The operation by which a participant takes over calls that another one has stored for it. No operation of a service
+ * can have this name.
+ */
 export const receiveOperation = '(receive)'
 
 /** Calls that one transaction passes on. */
@@ -69,8 +72,8 @@ export function decodePassedCalls(args: Payload): readonly PassedCall[] {
 }
 
 /**
- * The key of a call that was passed on. It names the participant that did so, which NATS permissions protect: no other client can occupy the key, and keep
- * the call from being taken over.
+ * The key of a call that was passed on. It names the participant that did so, which NATS permissions protect: no other
+ * client can occupy the key, and keep the call from being taken over.
  */
 export function passedKey(key: CallKey, by: OwnerName): CallKey {
   return `${key}.${by}` as CallKey

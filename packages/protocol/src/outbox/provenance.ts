@@ -8,7 +8,10 @@ import { decodeUndoNote, encodeCallRefusal, encodeRefusal } from './undo.ts'
 
 // The services that deferred and refused a job, as far as NATS permissions prove it (rule R31).
 
-/** The owner name under which a participant relays jobs. Participant names can be longer than owner names, so it may be only a prefix. */
+/**
+ * The owner name under which a participant relays jobs. Participant names can be longer than owner names, so it may be
+ * only a prefix.
+ */
 export function relayOwnerOf(name: string): OwnerName {
   return name.slice(0, maxOwnerNameLength) as OwnerName
 }
@@ -18,7 +21,10 @@ function verifiedName(claimed: string | undefined, sender: string): string {
   return claimed !== undefined && relayOwnerOf(claimed) === sender ? claimed : sender
 }
 
-/** The note of a relayed job as its receiver stores it. A refusal in the name of another service is attributed to the sender instead. */
+/**
+ * The note of a relayed job as its receiver stores it. A refusal in the name of another service is attributed to the
+ * sender instead.
+ */
 export function receivedNote(note: Payload, sender: OwnerName): Payload {
   const { refusal } = decodeUndoNote(note)
   if (refusal === undefined) return note
@@ -27,8 +33,9 @@ export function receivedNote(note: Payload, sender: OwnerName): Payload {
 }
 
 /**
- * Adds the storing participant's full name to the compensation of a job that it relays, if the job's key will have only a prefix of that name. The name
- * is stored in the planned calls because 0.3.0 ignores unknown fields there, but rejects them at the top level of the note.
+ * Adds the storing participant's full name to the compensation of a job that it relays, if the job's key will have only
+ * a prefix of that name. The name is stored in the planned calls because 0.3.0 ignores unknown fields there, but
+ * rejects them at the top level of the note.
  */
 export function withStoringParticipant(note: Payload, storingParticipant: ParticipantName): Payload {
   if (storingParticipant.length <= maxOwnerNameLength) return note
@@ -41,7 +48,8 @@ export function withStoringParticipant(note: Payload, storingParticipant: Partic
 const storingParticipantNote = z.object({ calls: z.tuple([z.object({ keeper: participant })], z.unknown()) })
 
 /**
- * Returns the service that deferred a job stored by `ownName`. It follows from the key, whose last part the participant wrote itself, in every release:
+ * Returns the service that deferred a job stored by `ownName`. It follows from the key, whose last part the participant
+ * wrote itself, in every release:
  *
  * - `ID.NUMBER`: the client that owns the transaction.
  * - `ID.HASH`: an operation of `ownName`.

@@ -5,7 +5,10 @@ import { otherLabel } from './names.ts'
 /** Values of one label. Each makes a series that is never deleted, and operators choose the names of participants. */
 export const maxLabelValues = 100
 
-/** Values of one attribute of a metric. The first ones stay unchanged and all later ones become `_OTHER`, which limits the number of series. */
+/**
+ * Values of one attribute of a metric. The first ones stay unchanged and all later ones become `_OTHER`, which limits
+ * the number of series.
+ */
 export class BoundedLabel {
   readonly #known = new Set<string>()
 
@@ -19,7 +22,10 @@ export class BoundedLabel {
 
 const protocolCodes: ReadonlySet<string> = new Set([...Object.values(reasonCodes), ...Object.keys(protocolErrors)])
 
-/** A code as `error.type` of a metric. Codes of the protocol stay; those of operations are unbounded, and become `_OTHER`. */
+/**
+ * A code as `error.type` of a metric. Codes of the protocol stay; those of operations are unbounded, and become
+ * `_OTHER`.
+ */
 export function codeLabel(code: string): string {
   return protocolCodes.has(code) ? code : otherLabel
 }

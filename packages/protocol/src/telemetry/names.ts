@@ -1,18 +1,20 @@
-// Every name that spans and metrics of client, coordinator, participant and resources carry; `packages/raft/src/telemetry.ts` has the
-// log's own. docs/reference/telemetry.md lists them all, made of these doc comments and of what a run emits.
+// Every name that spans and metrics of client, coordinator, participant and resources carry;
+// `packages/raft/src/telemetry.ts` has the log's own. docs/reference/telemetry.md lists them all, made of these doc
+// comments and of what a run emits.
 
 /** Attributes of the semantic conventions (1.45, stable), as far as they are used here. */
 export const conventions = {
   /** Always `verdict`. */
   rpcSystem: 'rpc.system.name',
   /**
-   * `<participant>/<operation>`, `coordinator/commit`, and so on. An HTTP request in a transaction is `<participant>/(http)`, whatever its path is.
-   * Metrics use `_OTHER` for operations that do not exist and, on a client, for all operations after the first 100.
+   * `<participant>/<operation>`, `coordinator/commit`, and so on. An HTTP request in a transaction is
+   * `<participant>/(http)`, whatever its path is. Metrics use `_OTHER` for operations that do not exist and, on a
+   * client, for all operations after the first 100.
    */
   rpcMethod: 'rpc.method',
   /**
-   * Why a span or measurement counts as a failure. On spans it is a code or the name of an error. On metrics it is a code that the protocol defines, or
-   * `_OTHER`.
+   * Why a span or measurement counts as a failure. On spans it is a code or the name of an error. On metrics it is a
+   * code that the protocol defines, or `_OTHER`.
    */
   errorType: 'error.type',
   /** Host of the database. */
@@ -34,7 +36,10 @@ export const conventions = {
 /** The value of `rpc.system.name`: calls go over the bus, under Verdict's rules. */
 export const rpcSystem = 'verdict'
 
-/** What a value becomes that is outside a bounded set of labels; the conventions have it for `rpc.method` and `error.type`. */
+/**
+ * What a value becomes that is outside a bounded set of labels; the conventions have it for `rpc.method` and
+ * `error.type`.
+ */
 export const otherLabel = '_OTHER'
 
 /** Verdict's own attributes of spans. They have no bound, and never label a metric. */
@@ -55,15 +60,23 @@ export const spanAttributes = {
   group: 'verdict.group',
   /** Token of the instance. */
   instance: 'verdict.instance',
-  /** In a delegated call, the participant whose operation or route has made it. It is absent if the owner of the transaction has made the call. */
+  /**
+   * In a delegated call, the participant whose operation or route has made it. It is absent if the owner of the
+   * transaction has made the call.
+   */
   caller: 'verdict.caller',
   /** The number of the attempt or resend. It is set from the second attempt on. */
   attempt: 'verdict.attempt',
   /** The operation of a deferred call as it is stored, even if the instance does not have that operation. */
   callOperation: 'verdict.call.operation',
-  /** The key of a deferred call, which is the same in every attempt. The log and `verdict call list` show the same key. */
+  /**
+   * The key of a deferred call, which is the same in every attempt. The log and `verdict call list` show the same key.
+   */
   callKey: 'verdict.call.key',
-  /** Why the branch was refused or the transaction aborted: your operation's own code, or one of Verdict's (docs/reference/errors.md#reasons). */
+  /**
+   * Why the branch was refused or the transaction aborted: your operation's own code, or one of Verdict's
+   * (docs/reference/errors.md#reasons).
+   */
   reasonCode: 'verdict.reason.code',
   /** The human-readable message of the reason. */
   reasonMessage: 'verdict.reason.message',
@@ -77,7 +90,10 @@ export const spanAttributes = {
 
 /** Attributes with few values, for spans and metrics. */
 export const labels = {
-  /** Name of the participant. The metrics of coordinators and clients use the first 100 names, and `_OTHER` for the rest. */
+  /**
+   * Name of the participant. The metrics of coordinators and clients use the first 100 names, and `_OTHER` for the
+   * rest.
+   */
   participant: 'verdict.participant',
   /** Name of the replica. */
   replica: 'verdict.replica',
@@ -87,25 +103,31 @@ export const labels = {
   peer: 'verdict.peer',
   /** `interactive`, `one-shot`. */
   mode: 'verdict.mode',
-  /** `committed` or `aborted`. On a client it can also be `in-doubt`, or `hazard` (committed, but not applied everywhere). */
+  /**
+   * `committed` or `aborted`. On a client it can also be `in-doubt`, or `hazard` (committed, but not applied
+   * everywhere).
+   */
   outcome: 'verdict.outcome',
   /**
-   * How the transaction was decided: `logged` (in the coordinator group's log), `lone` (one-phase commit by the only writer) or `read-only` (no record needed).
+   * How the transaction was decided: `logged` (in the coordinator group's log), `lone` (one-phase commit by the only
+   * writer) or `read-only` (no record needed).
    */
   path: 'verdict.path',
   /** `prepared`, `read-only`, `refused`, `busy`. */
   vote: 'verdict.vote',
   /** `waiting`, `open`, `prepared`. */
   branchState: 'verdict.branch.state',
-  /** Name of the limit or setting that was reached, as spelled in the code, such as `maxPayloadBytes` or `maxUnderway`. */
+  /**
+   * Name of the limit or setting that was reached, as spelled in the code, such as `maxPayloadBytes` or `maxUnderway`.
+   */
   limit: 'verdict.limit',
   /** The result of applying an outcome at a participant: `committed`, `aborted`, `discarded` or `hazard`. */
   ending: 'verdict.ending',
   /** The kind of hazard: docs/operate/runbooks/hazard.md. */
   hazard: 'verdict.hazard',
   /**
-   * The sender of a message that could not be used, taken from the message's subject: a participant, an owner, a replica or a group. The first 100
-   * names are used, and `_OTHER` for the rest.
+   * The sender of a message that could not be used, taken from the message's subject: a participant, an owner, a
+   * replica or a group. The first 100 names are used, and `_OTHER` for the rest.
    */
   sender: 'verdict.sender',
   /** Why something is stuck: `quarantined`, `failing`, `overdue`, `poisoned`. */
@@ -117,15 +139,19 @@ export const labels = {
 /** Spans that are no calls. A call is named by its method, `<service>/<method>`. */
 export const spanNames = {
   /**
-   * A whole `transaction()` or `submit()` on the client. This span is active while your callback runs. It has error status if the transaction aborted,
-   * is in doubt or has a hazard.
+   * A whole `transaction()` or `submit()` on the client. This span is active while your callback runs. It has error
+   * status if the transaction aborted, is in doubt or has a hazard.
    */
   transaction: 'transaction',
-  /** A root span that lasts as long as this client holds a lock or leadership. It has error status if the lease was lost. */
+  /**
+   * A root span that lasts as long as this client holds a lock or leadership. It has error status if the lease was
+   * lost.
+   */
   hold: 'hold',
   /**
-   * A whole `snapshot()` on the client. This span is active while your callback runs. Each attempt adds a child for each of its steps: `snapshot join`,
-   * `snapshot hold`, `snapshot close`, `snapshot pin`, `snapshot lift` and `snapshot reopen`.
+   * A whole `snapshot()` on the client. This span is active while your callback runs. Each attempt adds a child for
+   * each of its steps: `snapshot join`, `snapshot hold`, `snapshot close`, `snapshot pin`, `snapshot lift` and
+   * `snapshot reopen`.
    */
   snapshot: 'snapshot',
   /** The leader holds a commit back while a snapshot opens. This span lies between `votes` and `decide`. */
@@ -134,13 +160,17 @@ export const spanNames = {
   votes: 'votes',
   /** The leader records the decision, from proposing the log entry until the entry is applied. */
   decide: 'decide',
-  /** A root span. After an inquiry from a participant, a later leader completes a transaction whose original leader or client is gone. */
+  /**
+   * A root span. After an inquiry from a participant, a later leader completes a transaction whose original leader or
+   * client is gone.
+   */
   takeUp: 'take up',
   /** Shows in the transaction's original trace which outcome `take up` has decided. */
   recovered: 'recovered',
   /**
-   * Shows in the transaction's original trace that no participant is waiting for the outcome any more. It exists only if the outcome was resent, was
-   * sent by a later leader, or had a hazard. After a hazard, it has error status and the attribute `verdict.hazard`.
+   * Shows in the transaction's original trace that no participant is waiting for the outcome any more. It exists only
+   * if the outcome was resent, was sent by a later leader, or had a hazard. After a hazard, it has error status and the
+   * attribute `verdict.hazard`.
    */
   settled: 'settled',
   /** The branch waits for the resource to admit it, and begins its local transaction. */
@@ -153,7 +183,10 @@ export const spanNames = {
 export const spanEvents = {
   /** Your code threw an error that is not a refusal. */
   exception: 'exception',
-  /** The message was sent again. In a `submit`, one resend of a prepare is normal if its branch votes more than 25 ms after another branch. */
+  /**
+   * The message was sent again. In a `submit`, one resend of a prepare is normal if its branch votes more than 25 ms
+   * after another branch.
+   */
   resent: 'resent',
   /** A duplicate of the request arrived and was merged with the original. */
   repeated: 'repeated',
@@ -167,34 +200,41 @@ export const coordinatorService = 'coordinator'
 /** Methods that the protocol itself calls. */
 export const methods = {
   /**
-   * A one-phase commit, from the request until the outcome. The resource's work appears as children of the participant's span. An abort is a normal
-   * outcome and does not set error status.
+   * A one-phase commit, from the request until the outcome. The resource's work appears as children of the
+   * participant's span. An abort is a normal outcome and does not set error status.
    */
   alone: 'alone',
   /**
-   * The request to end a read-only branch before another branch commits, until the reply arrives. The resource's work appears as children of the
-   * participant's span.
+   * The request to end a read-only branch before another branch commits, until the reply arrives. The resource's work
+   * appears as children of the participant's span.
    */
   finish: 'finish',
   /**
-   * The commit request, until the client continues. By default that is when the changes are visible; see the option `wait`. If the leader changed in
-   * the meantime, the client's span has a child span from each leader. An abort is a normal outcome and does not set error status.
+   * The commit request, until the client continues. By default that is when the changes are visible; see the option
+   * `wait`. If the leader changed in the meantime, the client's span has a child span from each leader. An abort is a
+   * normal outcome and does not set error status.
    */
   commit: 'commit',
   /** An owner's request to abort a transaction whose branch list is already final (sealed). */
   abort: 'abort',
-  /** A lookup of a transaction's record. It is made by `look()`, and at the start of a transaction that has an idempotency key. */
+  /**
+   * A lookup of a transaction's record. It is made by `look()`, and at the start of a transaction that has an
+   * idempotency key.
+   */
   look: 'look',
-  /** A root span. A participant with branches in doubt requests their outcomes. The span ends when the inquiry is sent. */
+  /**
+   * A root span. A participant with branches in doubt requests their outcomes. The span ends when the inquiry is sent.
+   */
   inquiry: 'inquiry',
   /**
-   * The request for one vote, until the vote arrives. The resource's work appears as children of the participant's span. If the client has asked for the
-   * vote itself, the participant's span is a child of the client's `coordinator/commit`.
+   * The request for one vote, until the vote arrives. The resource's work appears as children of the participant's
+   * span. If the client has asked for the vote itself, the participant's span is a child of the client's
+   * `coordinator/commit`.
    */
   prepare: 'prepare',
   /**
-   * Delivery of the outcome, until the participant has applied it durably and acknowledged it. This span may end after its parent. A redelivery, or a
-   * delivery caused by an inquiry, is a separate, linked trace.
+   * Delivery of the outcome, until the participant has applied it durably and acknowledged it. This span may end after
+   * its parent. A redelivery, or a delivery caused by an inquiry, is a separate, linked trace.
    */
   outcome: 'outcome',
 } as const

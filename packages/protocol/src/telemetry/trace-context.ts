@@ -18,8 +18,8 @@ const spanIdAt = 36
 const flagsAt = 53
 
 /**
- * The setter: a span as a message field, or nothing without a span. It writes W3C trace context whatever propagators are configured, since the field
- * is also stored in records, which outlive a configuration.
+ * The setter: a span as a message field, or nothing without a span. It writes W3C trace context whatever propagators
+ * are configured, since the field is also stored in records, which outlive a configuration.
  */
 export function traceField(span: SpanContext | undefined): { readonly trace?: TraceContext } {
   if (span === undefined || !isSpanContextValid(span)) return {}

@@ -11,8 +11,8 @@ interface DecodeFailure<Sender> {
 }
 
 /**
- * The last unreadable message of each sender, and why it could not be read. A reply that seems to be missing may have arrived unreadable: then the
- * error reports that, instead of "no reply".
+ * The last unreadable message of each sender, and why it could not be read. A reply that seems to be missing may have
+ * arrived unreadable: then the error reports that, instead of "no reply".
  */
 export class DecodeErrors<Sender> {
   readonly #last = new Map<string, DecodeFailure<Sender>>()
@@ -22,7 +22,8 @@ export class DecodeErrors<Sender> {
     const reason = {
       code: error.code,
       message: cutText(`${name} answered, and the answer cannot be read: ${error.message}`),
-      // Damage on the way may not happen again. A message of another version, or of a faulty program, will be the same again.
+      // Damage on the way may not happen again. A message of another version, or of a faulty program, will be the same
+      // again.
       retryable: error.request === undefined,
       participant: name,
     }
@@ -33,7 +34,10 @@ export class DecodeErrors<Sender> {
     return reason
   }
 
-  /** Why a reply is missing: the unreadable message of one of the requested senders that arrived since then, if there is one. */
+  /**
+   * Why a reply is missing: the unreadable message of one of the requested senders that arrived since then, if there is
+   * one.
+   */
   since(sinceMs: number, isAwaited: (sender: Sender) => boolean): Reason | undefined {
     for (const { sender, atMs, reason } of this.#last.values()) if (atMs >= sinceMs && isAwaited(sender)) return reason
     return undefined

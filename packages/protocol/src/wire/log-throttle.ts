@@ -7,13 +7,16 @@ const others = ''
 const againAfterMs = 600_000
 
 /**
- * Decides which unusable messages are logged: the first of each sender, and one every ten minutes while it goes on. So the sender is named, and the
- * log does not fill the disk.
+ * Decides which unusable messages are logged: the first of each sender, and one every ten minutes while it goes on. So
+ * the sender is named, and the log does not fill the disk.
  */
 export class LogThrottle {
   readonly #senders = new Map<string, { readonly loggedAtMs: number; count: number }>()
 
-  /** Counts one more. Returns how many arrived from this sender since its last log line, or undefined if none is due yet. */
+  /**
+   * Counts one more. Returns how many arrived from this sender since its last log line, or undefined if none is due
+   * yet.
+   */
   count(sender: string | undefined, nowMs: number): number | undefined {
     const key = this.#keyOf(sender, nowMs)
     const entry = this.#senders.get(key)

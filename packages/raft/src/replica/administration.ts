@@ -7,7 +7,10 @@ import { checkIds, isMember, type Membership, type MembershipChange } from '../c
 import { MembershipError, NotLeaderError, type ProposalUncertainError, TransferError } from './errors.ts'
 import { Proposals } from './proposals.ts'
 
-/** How long `add` waits for a new replica to catch up. After that the replica stays a learner, and continues to catch up. */
+/**
+ * How long `add` waits for a new replica to catch up. After that the replica stays a learner, and continues to catch
+ * up.
+ */
 const maxCatchUpMs = 10 * 60_000
 
 export type AdministrationEffect = Effect & { readonly kind: 'changeTaken' | 'changeRefused' | 'transferEnded' }

@@ -1,7 +1,10 @@
 import type { ChangeRefusal, TransferOutcome } from '../core/leader/effect.ts'
 import type { ReplicaId } from '../core/log/entry.ts'
 
-/** This replica is not the leader, so nothing was added to the log. If the leader is known, `leader` contains its id: send the request there. */
+/**
+ * This replica is not the leader, so nothing was added to the log. If the leader is known, `leader` contains its id:
+ * send the request there.
+ */
 export class NotLeaderError extends Error {
   override readonly name = 'NotLeaderError'
   readonly code = 'not-leader'
@@ -19,7 +22,9 @@ export class NotLeaderError extends Error {
   }
 }
 
-/** Too many commands are already waiting, so nothing was added to the log. Retry shortly, with fewer commands at a time. */
+/**
+ * Too many commands are already waiting, so nothing was added to the log. Retry shortly, with fewer commands at a time.
+ */
 export class OverloadedError extends Error {
   override readonly name = 'OverloadedError'
   readonly code = 'overloaded'
@@ -33,8 +38,8 @@ export class OverloadedError extends Error {
 }
 
 /**
- * The replica lost leadership or stopped while the command was in its log but not yet on a majority. The command may still be committed. Check the
- * result with the next leader.
+ * The replica lost leadership or stopped while the command was in its log but not yet on a majority. The command may
+ * still be committed. Check the result with the next leader.
  */
 export class ProposalUncertainError extends Error {
   override readonly name = 'ProposalUncertainError'
@@ -95,7 +100,10 @@ const membershipRefusals: Readonly<Record<MembershipRefusal, { readonly text: st
     tooMany: { text: 'the group already has the maximum number of replicas (16). Remove one first.', retryable: false },
   }
 
-/** The membership of the group was not changed. The message explains why and what to do. `retryable` is true if the same change may succeed later. */
+/**
+ * The membership of the group was not changed. The message explains why and what to do. `retryable` is true if the same
+ * change may succeed later.
+ */
 export class MembershipError extends Error {
   override readonly name = 'MembershipError'
   readonly code = 'membership-change-refused'
@@ -119,7 +127,10 @@ const transferFailures: Readonly<Record<TransferFailure, string>> = {
   timedOut: 'the replica that should take over did not do so in time. Try again, or name another.',
 }
 
-/** No other replica took over, so this replica is still the leader. Start the replica that should take over, or choose another. */
+/**
+ * No other replica took over, so this replica is still the leader. Start the replica that should take over, or choose
+ * another.
+ */
 export class TransferError extends Error {
   override readonly name = 'TransferError'
   readonly code = 'transfer-failed'

@@ -47,11 +47,13 @@ export interface ReplicaOptions<Result> {
   /** The state machine to which the log's commands are applied. */
   readonly machine: StateMachine<Result>
   /**
-   * The clock, random number source and message bus. Use `systemClock`, `systemRandom` and `connectNats` from `verdict/runtime`, or their simulated
-   * counterparts.
+   * The clock, random number source and message bus. Use `systemClock`, `systemRandom` and `connectNats` from
+   * `verdict/runtime`, or their simulated counterparts.
    */
   readonly world: World
-  /** Returns the NATS subject for messages from one replica to another. Each id must be a separate token of the subject. */
+  /**
+   * Returns the NATS subject for messages from one replica to another. Each id must be a separate token of the subject.
+   */
   readonly subject: (from: ReplicaId, to: ReplicaId) => string
   /**
    * Overrides for any of the `RaftSettings`.
@@ -59,19 +61,20 @@ export interface ReplicaOptions<Result> {
    */
   readonly settings?: Partial<RaftSettings>
   /**
-   * Avoids copying commands and values. Enable it only if the state machine and its callers never modify bytes that they have received or passed in.
+   * Avoids copying commands and values. Enable it only if the state machine and its callers never modify bytes that
+   * they have received or passed in.
    * @default false
    */
   readonly sharesMemory?: boolean
   /**
-   * Return true once all replicas run 0.2.0 or later. The function is called until it returns true. From then on an idle leader sends 2 heartbeats per
-   * second instead of 20, which uses much less CPU.
+   * Return true once all replicas run 0.2.0 or later. The function is called until it returns true. From then on an
+   * idle leader sends 2 heartbeats per second instead of 20, which uses much less CPU.
    * @default never
    */
   readonly mayRest?: (space: Pick<StateSpace, 'get'>) => boolean
   /**
-   * Receives every `RaftEvent` in order, such as `becameLeader`, `lostLeadership`, `followerSilent`, `membershipChanged` and `failed`. If it throws,
-   * the replica stops.
+   * Receives every `RaftEvent` in order, such as `becameLeader`, `lostLeadership`, `followerSilent`,
+   * `membershipChanged` and `failed`. If it throws, the replica stops.
    * @default no events
    */
   readonly onEvent?: (event: RaftEvent) => void
@@ -112,52 +115,63 @@ export interface RaftStatus {
 /** A running replica of a group. */
 export interface Replica<Result> {
   /**
-   * Proposes a command. Resolves with the state machine's result once a majority has the command on disk and this replica has applied it.
-   * @throws NotLeaderError (certainly not proposed), OverloadedError (not proposed, try again), CommandTooLargeError, whatever the machine's
-   * `checkCommand` throws, ProposalUncertainError (it may be committed later), all by rejection.
+   * Proposes a command. Resolves with the state machine's result once a majority has the command on disk and this
+   * replica has applied it.
+   * @throws NotLeaderError (certainly not proposed), OverloadedError (not proposed, try again), CommandTooLargeError,
+   *   whatever the machine's `checkCommand` throws, ProposalUncertainError (it may be committed later), all by
+   *   rejection.
    */
   propose(command: Uint8Array): Promise<Result>
   /**
-   * Resolves once this replica has applied everything that was committed before the call, and has confirmed that it was still the leader after the call
-   * began. A read of `space` immediately afterwards is linearizable.
+   * Resolves once this replica has applied everything that was committed before the call, and has confirmed that it was
+   * still the leader after the call began. A read of `space` immediately afterwards is linearizable.
    * @throws NotLeaderError, OverloadedError, by rejection.
    */
   confirmLeadership(): Promise<void>
-  /** Read access (`get` and `list`) to the state that this replica has applied. On a follower, the state may be stale. */
+  /**
+   * Read access (`get` and `list`) to the state that this replica has applied. On a follower, the state may be stale.
+   */
   readonly space: Pick<StateSpace, 'get' | 'list'>
   /**
-   * Returns the role, term, leader and log indexes. On a leader, it also returns how much of the log each follower has on disk, and how long ago each
-   * follower last replied.
+   * Returns the role, term, leader and log indexes. On a leader, it also returns how much of the log each follower has
+   * on disk, and how long ago each follower last replied.
    */
   status(): RaftStatus
-  /** Returns the voters and learners according to the latest membership entry in this replica's log, even if that entry is not committed yet. */
+  /**
+   * Returns the voters and learners according to the latest membership entry in this replica's log, even if that entry
+   * is not committed yet.
+   */
   membership(): Membership
   /**
-   * Adds a replica as a learner, waits until it has caught up, and promotes it to voter. Start the new replica first, on a store created with
-   * `members: []`. If it does not reply within `silentFollowerMs`, the call rejects with a `MembershipError` (`silent`). In that case, start the
-   * replica and call again.
-   * @throws ConfigurationError (it cannot be an id), NotLeaderError, MembershipError, ProposalUncertainError (check the membership), by rejection.
+   * Adds a replica as a learner, waits until it has caught up, and promotes it to voter. Start the new replica first,
+   * on a store created with `members: []`. If it does not reply within `silentFollowerMs`, the call rejects with a
+   * `MembershipError` (`silent`). In that case, start the replica and call again.
+   * @throws ConfigurationError (it cannot be an id), NotLeaderError, MembershipError, ProposalUncertainError (check the
+   *   membership), by rejection.
    */
   addReplica(id: ReplicaId): Promise<Membership>
   /**
-   * Permanently removes a replica, which may be the leader itself. Its id must never be reused. A replica that is offline during its removal is not
-   * notified, so stop it yourself.
+   * Permanently removes a replica, which may be the leader itself. Its id must never be reused. A replica that is
+   * offline during its removal is not notified, so stop it yourself.
    * @throws as `addReplica`
    */
   removeReplica(id: ReplicaId): Promise<Membership>
   /**
-   * Performs a single step of a membership change: `{ kind, replica }`, where `kind` is `addLearner`, `promote` or `remove`. It does not wait for a
-   * lagging learner to catch up.
+   * Performs a single step of a membership change: `{ kind, replica }`, where `kind` is `addLearner`, `promote` or
+   * `remove`. It does not wait for a lagging learner to catch up.
    * @throws as `addReplica`
    */
   changeMembership(change: MembershipChange): Promise<Membership>
   /**
-   * Transfers leadership to the given voter, or by default to any voter that has the whole log. During the transfer, this replica completes pending
-   * proposals and accepts no new ones.
+   * Transfers leadership to the given voter, or by default to any voter that has the whole log. During the transfer,
+   * this replica completes pending proposals and accepts no new ones.
    * @throws NotLeaderError, TransferError (this replica leads on), by rejection.
    */
   transferLeadership(to?: ReplicaId): Promise<void>
-  /** Rejects new proposals, completes pending ones, hands over leadership and closes the store. It is safe to call more than once. */
+  /**
+   * Rejects new proposals, completes pending ones, hands over leadership and closes the store. It is safe to call more
+   * than once.
+   */
   stop(): Promise<void>
 }
 

@@ -42,7 +42,10 @@ export class StateImageSender {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #listener: StateImageListener
   #stateImages: readonly StateImage[] = []
-  /** The state image that is being written, which includes at least the entries up to `index`, and the followers that wait for it. */
+  /**
+   * The state image that is being written, which includes at least the entries up to `index`, and the followers that
+   * wait for it.
+   */
   #writing: { readonly index: LogIndex; readonly followers: Map<ReplicaId, ReadStateImage> } | undefined
   #notBeforeMs = Number.NEGATIVE_INFINITY
 

@@ -2,7 +2,10 @@ import { type LogIndex, plus } from '../core/log/entry.ts'
 import type { StoredBase, StoredStaged } from './record.ts'
 import type { EngineWriter, StorageEngine } from './storage-engine.ts'
 
-/** Data that a state image has replaced. It is deleted in small parts along with other writes, so that no write takes long. */
+/**
+ * Data that a state image has replaced. It is deleted in small parts along with other writes, so that no write takes
+ * long.
+ */
 export class ObsoleteData {
   readonly #engine: StorageEngine
   /** Generations of the space that are not used any more. */
@@ -34,7 +37,10 @@ export class ObsoleteData {
     this.#entriesUpTo = upTo
   }
 
-  /** Deletes up to `limit` keys of each kind. Keys may be deleted twice, because reads can still show those whose deletion is in progress. */
+  /**
+   * Deletes up to `limit` keys of each kind. Keys may be deleted twice, because reads can still show those whose
+   * deletion is in progress.
+   */
   remove(writer: EngineWriter, limit: number): void {
     const generation = this.#generations[0]
     if (generation !== undefined) {

@@ -3,13 +3,18 @@ import type { PlacedMembership } from '../core/log/membership.ts'
 import type { SpaceValues, StagedChunk, StagedStateImage, StateImageHeader } from '../core/log/state-image.ts'
 import type { LogSizes } from './log-sizes.ts'
 
-/** The group and replica that a store belongs to. It is written when the store is created, and checked each time the store is opened. */
+/**
+ * The group and replica that a store belongs to. It is written when the store is created, and checked each time the
+ * store is opened.
+ */
 export interface StoreIdentity {
   /** The name of the group. It must be unique, even compared with earlier groups that this one replaces. */
   readonly group: string
   /** The id of the replica that owns the store: 1 to 64 printable characters, excluding spaces, `.`, `*` and `>`. */
   readonly replica: ReplicaId
-  /** The initial members of the group, which must be an odd number. Pass an empty list for a replica that joins later. */
+  /**
+   * The initial members of the group, which must be an odd number. Pass an empty list for a replica that joins later.
+   */
   readonly members: readonly ReplicaId[]
   /**
    * The consensus algorithm, `raft` or `paxos`. It cannot be changed later. A Paxos group cannot change its members.
@@ -27,7 +32,9 @@ export interface StoredState {
   readonly membership: PlacedMembership
 }
 
-/** The position directly before the log's first entry. The log was compacted up to here, or replaced by a state image. */
+/**
+ * The position directly before the log's first entry. The log was compacted up to here, or replaced by a state image.
+ */
 export interface LogBase {
   readonly index: LogIndex
   readonly term: Term
@@ -50,8 +57,8 @@ export interface StoreBatch extends StoredState {
 export const maxCompactedPerWrite = 1024
 
 /**
- * The interface of a replica's store, which holds the log, the term, the vote and the state machine's data. Only one replica can have it open at a
- * time, and only the replica and group for which it was created.
+ * The interface of a replica's store, which holds the log, the term, the vote and the state machine's data. Only one
+ * replica can have it open at a time, and only the replica and group for which it was created.
  */
 export interface LogStore {
   /** The replica that the store belongs to. A store without it is accepted for any replica. */

@@ -19,7 +19,10 @@ export interface Observed {
   readonly silentFollowers: () => number
 }
 
-/** The metrics of one replica. The meter is requested when the replica is created, because one that is requested before an SDK is set up records nothing. */
+/**
+ * The metrics of one replica. The meter is requested when the replica is created, because one that is requested before
+ * an SDK is set up records nothing.
+ */
 export class ReplicaMetrics {
   readonly #attributes: Attributes
   readonly #flushes: Histogram

@@ -4,8 +4,8 @@
  */
 export const spanNames = {
   /**
-   * A root span for one batch of log entries, shared by many transactions. It lasts from sending the batch until a majority and this replica's own disk
-   * have it. It is created only if a recorded span is waiting for the batch.
+   * A root span for one batch of log entries, shared by many transactions. It lasts from sending the batch until a
+   * majority and this replica's own disk have it. It is created only if a recorded span is waiting for the batch.
    */
   append: 'append',
   /** The write to the leader's own disk. */

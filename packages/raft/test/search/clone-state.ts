@@ -1,6 +1,7 @@
 /**
- * Copies plain objects, arrays, maps and sets, several times faster than `structuredClone`. An object that occurs twice is copied once. Byte arrays are
- * shared, because no core changes them, but a `Buffer` becomes a `Uint8Array`, as with `structuredClone`.
+ * Copies plain objects, arrays, maps and sets, several times faster than `structuredClone`. An object that occurs twice
+ * is copied once. Byte arrays are shared, because no core changes them, but a `Buffer` becomes a `Uint8Array`, as with
+ * `structuredClone`.
  */
 export function cloneState<State>(state: State): State {
   return cloneValue(state, new Map()) as State

@@ -65,8 +65,8 @@ const voters = ['n1', 'n2', 'n3'] as ReplicaId[]
 const silenceMs = 1_000_000
 
 /**
- * Visits every state of three replicas, nearest first: some may start an election, a leader takes commands, and messages arrive in any order or never.
- * Disks flush at once, and no replica dies.
+ * Visits every state of three replicas, nearest first: some may start an election, a leader takes commands, and
+ * messages arrive in any order or never. Disks flush at once, and no replica dies.
  * @throws Error when there are more states than the bounds allow
  */
 export function searchStates(consensus: Consensus, bounds: Bounds): Found {
@@ -132,7 +132,10 @@ function* successors(steps: Steps, world: World): Iterable<World> {
   }
 }
 
-/** Returns the world after an event at one replica, whose disk flushes at once. Pre-votes change no state, and arrive at once. */
+/**
+ * Returns the world after an event at one replica, whose disk flushes at once. Pre-votes change no state, and arrive at
+ * once.
+ */
 function after(steps: Steps, world: World, first: Turn, step: string): World {
   const replicas = [...world.replicas]
   const inFlight = [...world.inFlight]
@@ -148,7 +151,8 @@ function after(steps: Steps, world: World, first: Turn, step: string): World {
       else if (!inFlight.includes(envelope)) inFlight.push(envelope)
     }
   }
-  // A message of an older term than its receiver's changes nothing, but for the refusal that its sender may get. That is always lost.
+  // A message of an older term than its receiver's changes nothing, but for the refusal that its sender may get. That
+  // is always lost.
   const isCurrent = ({ to, message }: Envelope): boolean =>
     message.term >= (replicas[voters.indexOf(to)]?.state.hardState.term ?? 0)
   return { ...world, replicas, inFlight: inFlight.filter(isCurrent), before: world, step }
@@ -204,8 +208,8 @@ function intern<Item>(table: Map<string, Item>, value: unknown, createItem: (num
 }
 
 /**
- * Lets so much time pass that a replica waits for no leader and for no proposer. It then grants every pre-vote that it could grant at some time, so the search
- * includes elections that interrupt a takeover.
+ * Lets so much time pass that a replica waits for no leader and for no proposer. It then grants every pre-vote that it
+ * could grant at some time, so the search includes elections that interrupt a takeover.
  */
 function expireTimers(state: RaftState): void {
   Object.assign(state, { electionElapsedMs: 0, sinceLeaderMs: silenceMs, writes: 0, promising: undefined })

@@ -1,4 +1,5 @@
-// Random histories rarely leave exactly a majority in which several replicas lack compacted entries, so these tests create that state.
+// Random histories rarely leave exactly a majority in which several replicas lack compacted entries, so these tests
+// create that state.
 import { describe, expect, test } from 'vitest'
 import { majorityOf } from '../../src/core/leader/quorum.ts'
 import { drawHistoryConfig } from './fault-rates.ts'
@@ -7,7 +8,10 @@ import { commitsWithin, propose, servingLeader } from './slow-takeover.ts'
 
 const seeds = 10
 const timeoutMs = 500
-/** As long as the histories with broken links allow. On Paxos, each round that a lagging replica begins ends without a winner. */
+/**
+ * As long as the histories with broken links allow. On Paxos, each round that a lagging replica begins ends without a
+ * winner.
+ */
 const withinMs = 60 * timeoutMs
 const settings = { retainedEntries: 1, entriesInMemory: 1, applyFlushEntries: 1 }
 

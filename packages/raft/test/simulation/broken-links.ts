@@ -13,8 +13,8 @@ const noticeTimeouts = 3
 const electionTimeouts = 60
 
 /**
- * Breaks links for good, and stops replicas. As long as one replica reaches a majority that has no better logs, or still has what
- * this replica lacks, there must be a leader.
+ * Breaks links for good, and stops replicas. As long as one replica reaches a majority that has no better logs, or
+ * still has what this replica lacks, there must be a leader.
  * @throws Error when there is none.
  */
 export async function checkBrokenLinks(group: Group): Promise<void> {
@@ -51,7 +51,10 @@ function breakLinks({ simulation, members }: Group, random: SeededRandom): Reado
   return broken
 }
 
-/** Stops the leader, and leaves the others connected by way of one alone, which lacks the last entries. Returns the broken directions. */
+/**
+ * Stops the leader, and leaves the others connected by way of one alone, which lacks the last entries. Returns the
+ * broken directions.
+ */
 async function leaveHub(
   { simulation, members, running, config }: Group,
   random: SeededRandom,
@@ -75,7 +78,10 @@ function isLed({ running }: Group): boolean {
   return running.some(({ replica }) => replica?.state.role.kind === 'leader' && replica.state.role.ready)
 }
 
-/** Whether a majority is connected with this replica in both directions, and supports it or has the entries that it lacks. */
+/**
+ * Whether a majority is connected with this replica in both directions, and supports it or has the entries that it
+ * lacks.
+ */
 function canLead(
   { id, replica }: Member,
   { running, consensus }: Group,

@@ -9,8 +9,8 @@ const key = 'stopped'
 const stopTimeouts = 6
 
 /**
- * Stops all replicas directly after a reply to a client, in some histories the leader before the others, and restores the group from the store of
- * any one of them. It must have what the client wrote.
+ * Stops all replicas directly after a reply to a client, in some histories the leader before the others, and restores
+ * the group from the store of any one of them. It must have what the client wrote.
  * @throws Error when it does not
  */
 export async function restoreAfterStop(group: Group): Promise<void> {

@@ -179,7 +179,10 @@ export class Faults {
     this.#group.simulation.plan(1, () => this.#wire.world.bus.publish(`raft.${process.name}.${process.name}`, probe))
   }
 
-  /** Pauses a process. Half of the time it is disconnected when it continues, so that an old leader does not learn of the new one. */
+  /**
+   * Pauses a process. Half of the time it is disconnected when it continues, so that an old leader does not learn of
+   * the new one.
+   */
   #pause(process: SimulatedProcess): void {
     if (!process.running || process.paused) return
     this.#count('pause')

@@ -7,7 +7,9 @@ function firstSeeds(count: number): number[] {
   return Array.from({ length: count }, (_, index) => 1 + index)
 }
 
-/** The seeds that CI runs. Seed 21 has a thin link, and seed 34 a silent follower. `npm run simulate:raft` runs others. */
+/**
+ * The seeds that CI runs. Seed 21 has a thin link, and seed 34 a silent follower. `npm run simulate:raft` runs others.
+ */
 const seeds = firstSeeds(40)
 
 /** Events that the seeds must reach, because they would prove little otherwise. */

@@ -13,7 +13,9 @@ import { Restarts } from './restarts.ts'
 import { joinOverThinLink } from './slow-follower.ts'
 import { checkSlowTakeover } from './slow-takeover.ts'
 
-/** Duration of the faults, in shortest election time-outs: enough for some elections, and short enough for many seeds. */
+/**
+ * Duration of the faults, in shortest election time-outs: enough for some elections, and short enough for many seeds.
+ */
 const faultyTimeouts = 30
 /** Upper limit until everything is decided and replicated afterwards, in shortest election time-outs. */
 const recoveryTimeouts = 120
@@ -30,11 +32,15 @@ export interface History {
   readonly traceHash: string
 }
 
-/** From this seed on, each even one has spare followers. The seeds that tests and mutants name are lower, and keep their histories. */
+/**
+ * From this seed on, each even one has spare followers. The seeds that tests and mutants name are lower, and keep their
+ * histories.
+ */
 export const firstSeedWithSpares = 1_000_000
 
 /**
- * Runs one history of a group, which its seed determines: first faults, then a time without, in which everything is decided.
+ * Runs one history of a group, which its seed determines: first faults, then a time without, in which everything is
+ * decided.
  * @throws Error when a promise of Raft was broken; its message explains how to repeat the history.
  */
 export async function runHistory(

@@ -160,7 +160,10 @@ const arbitrary = fc
       ),
   )
 
-/** The definition: there is an order of all operations with a reply, and any of the others, that fits their times and the object. */
+/**
+ * The definition: there is an order of all operations with a reply, and any of the others, that fits their times and
+ * the object.
+ */
 function hasOrder(operations: readonly Op[], state: string = register.initial): boolean {
   if (operations.every(({ returnedAt }) => returnedAt === unknown)) return true
   return operations.some((first) => {

@@ -3,7 +3,10 @@ import type { SeededRandom, Simulation } from '@verdict/runtime/simulated'
 /** One direction of a link. */
 export type Way = readonly [from: string, to: string]
 
-/** Breaks the link between two replicas in one or both directions. Both stay connected to all others. Returns the broken directions. */
+/**
+ * Breaks the link between two replicas in one or both directions. Both stay connected to all others. Returns the broken
+ * directions.
+ */
 export function breakLink(network: Simulation['network'], one: string, other: string, random: SeededRandom): Way[] {
   const ways: Way[] = random.pick([
     [[one, other]],
@@ -17,7 +20,10 @@ export function breakLink(network: Simulation['network'], one: string, other: st
   return ways
 }
 
-/** Delivers messages to a replica one after the other, at so many bytes a millisecond. Returns a function that ends this. */
+/**
+ * Delivers messages to a replica one after the other, at so many bytes a millisecond. Returns a function that ends
+ * this.
+ */
 export function makeThin(simulation: Simulation, to: string, bytesPerMs: number): () => void {
   let freeAtMs = 0
   return simulation.network.intercept(({ subject, payload }) => {
@@ -31,12 +37,16 @@ export function makeThin(simulation: Simulation, to: string, bytesPerMs: number)
 /** The directions in which a replica's link is slow. */
 export type Directions = 'in' | 'out' | 'both'
 
-/** The time that a message needs on a slow link in addition to the time of its bytes. It keeps the message behind those that were sent before the limit. */
+/**
+ * The time that a message needs on a slow link in addition to the time of its bytes. It keeps the message behind those
+ * that were sent before the limit.
+ */
 const latencyMs = 0.6
 
 /**
- * Limits the bandwidth of some replicas' links, which lose nothing and keep the order of messages. A replica has one link, which it shares between all its
- * peers. Until `upAtMs`, the links hold all messages. Returns a function that removes the limit.
+ * Limits the bandwidth of some replicas' links, which lose nothing and keep the order of messages. A replica has one
+ * link, which it shares between all its peers. Until `upAtMs`, the links hold all messages. Returns a function that
+ * removes the limit.
  */
 export function limitBandwidth(
   simulation: Simulation,

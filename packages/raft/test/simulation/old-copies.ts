@@ -4,8 +4,8 @@ import type { Group, Member } from './group.ts'
 type Contents = ReadonlyMap<string, Uint8Array>
 
 /**
- * Replicas that run on older copies of their disks, as after a restored backup. Their promises do not count: invariants are checked against
- * the true disk, which returns at the end.
+ * Replicas that run on older copies of their disks, as after a restored backup. Their promises do not count: invariants
+ * are checked against the true disk, which returns at the end.
  */
 export class OldCopies {
   readonly #group: Group
@@ -16,8 +16,8 @@ export class OldCopies {
   }
 
   /**
-   * Starts a replica on a copy, if all others know a higher age, and none joins later that does not. Each running replica must detect the
-   * copy, since none is certain to run later.
+   * Starts a replica on a copy, if all others know a higher age, and none joins later that does not. Each running
+   * replica must detect the copy, since none is certain to run later.
    */
   start(member: Member, copy: Contents): boolean {
     const { members, config, invariants } = this.#group

@@ -11,8 +11,8 @@ interface Chosen {
 }
 
 /**
- * The guarantees of Paxos: a number stands for one proposal in each slot, and once a majority has accepted a proposal, no later one has
- * another value (Paxos Made Simple, section 2.2, P2b).
+ * The guarantees of Paxos: a number stands for one proposal in each slot, and once a majority has accepted a proposal,
+ * no later one has another value (Paxos Made Simple, section 2.2, P2b).
  */
 export class PaxosInvariants extends Invariants {
   readonly #majority: number
@@ -69,7 +69,10 @@ export class PaxosInvariants extends Invariants {
     this.#checkOrigin(id, entry)
   }
 
-  /** What a leader had not applied when it began to serve takes no effect later, unless it was proposed under this number or a higher one. */
+  /**
+   * What a leader had not applied when it began to serve takes no effect later, unless it was proposed under this
+   * number or a higher one.
+   */
   #checkOrigin(id: string, entry: Entry): void {
     const served = this.#served.findLast(({ index }) => index < entry.index)
     const origin = this.#origins.get(commandOf(entry))

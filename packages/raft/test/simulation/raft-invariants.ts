@@ -10,7 +10,9 @@ export class RaftInvariants extends Invariants {
   readonly #positions = new Map<string, string>()
   readonly #matched = new WeakSet<Entry>()
 
-  /** The same term at an index implies the same command there, and the same term before it: by induction, the same log. */
+  /**
+   * The same term at an index implies the same command there, and the same term before it: by induction, the same log.
+   */
   protected override checkLog(id: ReplicaId, { log }: RaftState): void {
     for (let index = log.entries.length - 1; index >= 0; index--) {
       const entry = log.entries[index] as Entry
@@ -45,7 +47,10 @@ export class RaftInvariants extends Invariants {
     } else check(first.term === term, () => `${id} commits term ${term} at ${index}, others ${first.term}`)
   }
 
-  /** A committed entry is on the disks of a majority of the voters. A change of the membership may follow in the same turn. */
+  /**
+   * A committed entry is on the disks of a majority of the voters. A change of the membership may follow in the same
+   * turn.
+   */
   #onMajority(id: ReplicaId, { memberships }: RaftState, index: number, term: number): void {
     const isHeldBy = (voter: ReplicaId): boolean => {
       const flushed = this.flushedOf(voter)

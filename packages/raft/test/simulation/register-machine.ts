@@ -18,7 +18,10 @@ export interface Applied {
   readonly digest: string
 }
 
-/** Number of commands that the space keeps beside the registers. With their padding they exceed one chunk of a state image. */
+/**
+ * Number of commands that the space keeps beside the registers. With their padding they exceed one chunk of a state
+ * image.
+ */
 const recentCommands = 24
 const padding = '.'.repeat(120)
 

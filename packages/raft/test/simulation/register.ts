@@ -8,8 +8,8 @@ export type Call =
   | { readonly kind: 'swap'; readonly key: string; readonly expected: string; readonly value: string }
 
 /**
- * A register that begins empty, with operations to read, write, append, and compare and swap. Each returns the value before it, so that
- * every reply can be checked.
+ * A register that begins empty, with operations to read, write, append, and compare and swap. Each returns the value
+ * before it, so that every reply can be checked.
  */
 export const register: SequentialObject<Call, string> = {
   initial: '',
@@ -31,8 +31,9 @@ export function stateAfter(state: string, call: Call): string {
 }
 
 /**
- * Removes operations without a reply whose value, unlike any other, no client read or expected. The rest is linearizable if the whole is,
- * because all replies are possible without them. Each of them would double the number of orders to try.
+ * Removes operations without a reply whose value, unlike any other, no client read or expected. The rest is
+ * linearizable if the whole is, because all replies are possible without them. Each of them would double the number of
+ * orders to try.
  */
 export function withoutUnseen(
   operations: readonly ObservedOperation<Call, string>[],

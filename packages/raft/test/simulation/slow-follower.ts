@@ -6,8 +6,8 @@ import { makeThin } from './links.ts'
 /** Share of histories that end so, since each takes time. */
 const share = 0.3
 /**
- * Upper limit until the others have compacted the entries that the follower lacks, in shortest election time-outs. In some histories they
- * never do.
+ * Upper limit until the others have compacted the entries that the follower lacks, in shortest election time-outs. In
+ * some histories they never do.
  */
 const forgettingTimeouts = 30
 /** How many times longer a state image may take than its bytes need on the link. */
@@ -16,8 +16,8 @@ const patience = 3
 const leastBytes = 8_192
 
 /**
- * Restarts a follower whose next entries are compacted, while clients write. Its link is so slow that a chunk of the state image takes longer
- * than any usual pause. Returns whether this could be tried.
+ * Restarts a follower whose next entries are compacted, while clients write. Its link is so slow that a chunk of the
+ * state image takes longer than any usual pause. Returns whether this could be tried.
  * @throws SimulationError when the follower does not get the state image
  */
 export async function joinOverThinLink(group: Group): Promise<boolean> {
@@ -56,7 +56,8 @@ export async function joinOverThinLink(group: Group): Promise<boolean> {
     bytesPerMs + (2 * otherBytes) / Math.max(timeoutMs, simulation.nowMs - beganMs),
   )
   follower.process.start()
-  // The leader may have in memory what its disk has forgotten: the follower then gets entries, and needs no state image.
+  // The leader may have in memory what its disk has forgotten: the follower then gets entries, and needs no state
+  // image.
   const isServed = (): boolean => follower.retired || baseOf(follower) > lastIndex || lastIndexOf(follower) > lastIndex
   await simulation.runUntil(isServed, { withinMs: patience * (bytes / bytesPerMs) + 10 * timeoutMs })
   widen()

@@ -9,11 +9,19 @@ import { encodeCommand } from './register-machine.ts'
 
 /** The share of histories that include a slow takeover. */
 const share = 1 / 3
-/** The time for elections, in shortest election timeouts: five rounds of the longest timeout, because a round may end without a winner. */
+/**
+ * The time for elections, in shortest election timeouts: five rounds of the longest timeout, because a round may end
+ * without a winner.
+ */
 const electionTimeouts = 10
-/** How many times longer a takeover may last than its bytes need, because a link is idle during round trips and elections. */
+/**
+ * How many times longer a takeover may last than its bytes need, because a link is idle during round trips and
+ * elections.
+ */
 const patience = 2
-/** The time for the first election, and for catching up once all links are fast again, in shortest election timeouts. */
+/**
+ * The time for the first election, and for catching up once all links are fast again, in shortest election timeouts.
+ */
 const calmTimeouts = 60
 /** An upper limit for what a message adds to the bytes of each command. */
 const entryOverheadBytes = 24
@@ -56,7 +64,10 @@ interface Plan {
   readonly isTailSlow: boolean
   /** Whether the leader is only cut off, so that the broker does not report its failure. */
   readonly isSilent: boolean
-  /** Whether the laggard's clock runs fast until the others miss the leader, so that the laggard is usually the first candidate. */
+  /**
+   * Whether the laggard's clock runs fast until the others miss the leader, so that the laggard is usually the first
+   * candidate.
+   */
   readonly isLaggardFirst: boolean
 }
 
@@ -67,8 +78,9 @@ export interface Takeover {
 }
 
 /**
- * Checks termination on slow links: the leader fails, and a command must be committed again within `limitOf`. This runs in a separate group, because the
- * limits of most histories allow neither a long tail nor a long log. Returns undefined if the seed has no slow takeover.
+ * Checks termination on slow links: the leader fails, and a command must be committed again within `limitOf`. This runs
+ * in a separate group, because the limits of most histories allow neither a long tail nor a long log. Returns undefined
+ * if the seed has no slow takeover.
  * @throws Error when no command is committed in time, or an invariant is broken
  */
 export async function checkSlowTakeover(
@@ -141,8 +153,9 @@ function settingsOf({ pageBytes }: Plan, timeoutMs: number): Partial<RaftSetting
 }
 
 /**
- * The longest acceptable pause, in shortest election timeouts. Beside the elections, it allows for the bytes that may have to cross one slow link: a new leader
- * may collect the tail from each peer and send it to each peer. The laggard's missing entries count only if no majority can do without slow links.
+ * The longest acceptable pause, in shortest election timeouts. Beside the elections, it allows for the bytes that may
+ * have to cross one slow link: a new leader may collect the tail from each peer and send it to each peer. The laggard's
+ * missing entries count only if no majority can do without slow links.
  */
 function limitOf(plan: Plan): number {
   const { size, pageBytes, pageTimeouts, lag, tail } = plan
@@ -158,7 +171,10 @@ function hasFastMajority({ size, links }: Plan): boolean {
   return size - 1 - links.length >= majorityOf(size)
 }
 
-/** Creates the lag and the tail, slows the links, and lets the leader fail. Returns a function that makes the links fast again. */
+/**
+ * Creates the lag and the tail, slows the links, and lets the leader fail. Returns a function that makes the links fast
+ * again.
+ */
 async function failLeader(group: Group, plan: Plan, random: SeededRandom): Promise<() => void> {
   const { simulation, members, config, leader } = group
   const { network } = simulation

@@ -19,7 +19,10 @@ import type { Dialer, ServerConnection } from './server-connection.ts'
 /** How late a beacon may be before an idle process wakes for a tick. */
 const beaconSlackMs = 25
 
-/** How long the server of an earlier connection may take to confirm that it has our last messages, and that we have its last ones. */
+/**
+ * How long the server of an earlier connection may take to confirm that it has our last messages, and that we have its
+ * last ones.
+ */
 const confirmationMs = 1_000
 
 export interface FollowingOptions<Connection extends ServerConnection> {
@@ -34,8 +37,8 @@ export interface FollowingOptions<Connection extends ServerConnection> {
 }
 
 /**
- * A bus that stays at the NATS server of the leader. It carries out the effects of `advanceChoice`. For a second after a move both connections deliver, so
- * a message may arrive twice, as on any bus.
+ * A bus that stays at the NATS server of the leader. It carries out the effects of `advanceChoice`. For a second after
+ * a move both connections deliver, so a message may arrive twice, as on any bus.
  */
 export class FollowingBus<Connection extends ServerConnection = ServerConnection> implements Bus {
   readonly #options: FollowingOptions<Connection>
@@ -106,7 +109,8 @@ export class FollowingBus<Connection extends ServerConnection = ServerConnection
   }
 
   whenRegained(listener: () => void): Subscription {
-    const callback = (): void => listener() // one function for each call, so that the same `listener` can be added twice
+    // One function for each call, so that the same `listener` can be added twice.
+    const callback = (): void => listener()
     this.#whenRegained.add(callback)
     return { unsubscribe: () => void this.#whenRegained.delete(callback) }
   }
@@ -240,7 +244,9 @@ export class FollowingBus<Connection extends ServerConnection = ServerConnection
     connection.abandon()
   }
 
-  /** Waits for one round trip to the server of an earlier connection, but not for a server that has failed meanwhile. */
+  /**
+   * Waits for one round trip to the server of an earlier connection, but not for a server that has failed meanwhile.
+   */
   #confirm(connection: Connection): Promise<unknown> {
     return withTimeLimit(this.#options.clock, confirmationMs, () => connection.flush().catch(() => undefined))
   }

@@ -2,8 +2,9 @@ import type { BusMessage, SubscribeOptions } from '../bus.ts'
 import type { DrainingSubscription, ServerConnection } from './server-connection.ts'
 
 /**
- * How many more members a weighted subscription has in its queue group. NATS picks a member at random, including those on a dead host until it has dropped
- * the route to it. With this weight, one message in 65 is lost there instead of every second one.
+ * How many more members a weighted subscription has in its queue group. NATS picks a member at random, including those
+ * on a dead host until it has dropped the route to it. With this weight, one message in 65 is lost there instead of
+ * every second one.
  */
 const extraMembers = 64
 

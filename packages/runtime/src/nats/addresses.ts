@@ -2,7 +2,10 @@ import { envText } from '../env-text.ts'
 import { looksSecret } from '../secret.ts'
 import { type NatsCredentials, NatsOptionsError } from './options.ts'
 
-/** Returns addresses for messages, without their logins. Invalid ones are not shown, because they may be a part of a login. */
+/**
+ * Returns addresses for messages, without their logins. Invalid ones are not shown, because they may be a part of a
+ * login.
+ */
 export function withoutLogins(servers: string | readonly string[]): string {
   return splitAddresses(servers)
     .map((text) => parseAddress(text)?.address ?? '…')

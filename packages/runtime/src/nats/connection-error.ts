@@ -74,7 +74,10 @@ function explain(cause: unknown, login: string | undefined): string {
   return `${reason}. Check the address, and that a server runs there and accepts this login.`
 }
 
-/** Whether a connection has failed because of the options, the login or TLS. Waiting does not help then, as it does if no server answers. */
+/**
+ * Whether a connection has failed because of the options, the login or TLS. Waiting does not help then, as it does if
+ * no server answers.
+ */
 export function isMisconfigured(error: NatsConnectionError): boolean {
   const { cause } = error
   const lacksTls = cause instanceof Error && /'tls'/.test(cause.message)
@@ -90,7 +93,10 @@ export function isRefusal(error: unknown): error is Error {
   return isRefusedLogin(error) || isAlert(codeOf(error))
 }
 
-/** Whether the server is closing a connection that has missed its pings. That needs no operator, and the loss of the connection is reported anyway. */
+/**
+ * Whether the server is closing a connection that has missed its pings. That needs no operator, and the loss of the
+ * connection is reported anyway.
+ */
 export function isStaleConnection(error: Error): boolean {
   return /^stale connection$/i.test(error.message)
 }

@@ -17,7 +17,10 @@ interface Handles {
   }
 }
 
-/** Sets whether a connection keeps the process alive. It affects the present socket and timer, so repeat it after each reconnection and each ping. */
+/**
+ * Sets whether a connection keeps the process alive. It affects the present socket and timer, so repeat it after each
+ * reconnection and each ping.
+ */
 export function keepAlive(connection: NatsConnection, isNeeded: boolean): void {
   const { protocol } = connection as Handles
   const { socket } = protocol?.transport ?? {}
@@ -36,7 +39,10 @@ export async function closeReason(connection: NatsConnection): Promise<unknown> 
   return await (connection as Handles).protocol?.transport?.closed()
 }
 
-/** When the first certificate of a connection ends, in ms since 1970: the server's or the client's. Undefined without TLS. */
+/**
+ * When the first certificate of a connection ends, in ms since 1970: the server's or the client's. Undefined without
+ * TLS.
+ */
 export function certificateEndsMs(connection: NatsConnection): number | undefined {
   const { socket } = (connection as Handles).protocol?.transport ?? {}
   const certificates = [socket?.getPeerCertificate?.(), socket?.getCertificate?.()]

@@ -9,8 +9,9 @@ import { type Content, pem, readContent } from '../secret.ts'
 import { type Access, files, type NatsCredentials, NatsOptionsError, natsVariables } from './options.ts'
 
 /**
- * Returns TLS options whose certificates and keys are read again for each connection, since files are replaced while a process runs. The
- * client library would pass the bytes of a file unchanged, and TLS finds nothing in those with a byte-order mark or in UTF-16.
+ * Returns TLS options whose certificates and keys are read again for each connection, since files are replaced while a
+ * process runs. The client library would pass the bytes of a file unchanged, and TLS finds nothing in those with a
+ * byte-order mark or in UTF-16.
  */
 export function readingFiles(tls: TlsOptions): TlsOptions {
   const read = { ...tls }
@@ -87,8 +88,8 @@ export function readLogin(credentials: NatsCredentials): Access['options'] {
 }
 
 /**
- * Reads a secret again for each connection, since files are replaced while a process runs. If that fails, the last one is used, because an
- * authenticator that throws would close the connection for good.
+ * Reads a secret again for each connection, since files are replaced while a process runs. If that fails, the last one
+ * is used, because an authenticator that throws would close the connection for good.
  */
 function lasting(make: () => Authenticator): Authenticator {
   let last = make()

@@ -1,4 +1,5 @@
-// The client library tries one address after another, and waits for its whole timeout at a server that is silent. These functions avoid that wait.
+// The client library tries one address after another, and waits for its whole timeout at a server that is silent. These
+// functions avoid that wait.
 import type { NatsConnection } from '@nats-io/transport-node'
 import { clearTimeout, setTimeout } from '../timers.ts'
 import { attemptUntil } from './cancellable-attempt.ts'

@@ -10,8 +10,8 @@ import type { Access } from './options.ts'
 import { ReachProbe } from './reach-probe.ts'
 
 /**
- * Connects like `connectNats`. With a token, the bus then stays at the NATS server of the leader, so that a broken link between two servers does not
- * separate it from the group or from other services.
+ * Connects like `connectNats`. With a token, the bus then stays at the NATS server of the leader, so that a broken link
+ * between two servers does not separate it from the group or from other services.
  * @throws NatsConnectionError
  */
 export async function connectFollowing(options: NatsOptions): Promise<Bus> {
@@ -44,7 +44,8 @@ class TokenBus extends FollowingBus<ConnectedBus> {
       dialer: {
         addresses,
         dial: (address, wanted) => {
-          // A stalled leader makes all processes dial at once, and a second login at its server would only stall it further.
+          // A stalled leader makes all processes dial at once, and a second login at its server would only stall it
+          // further.
           const isUseful = (server: string): boolean =>
             wanted === undefined ? hasBeacons(server) && server !== this.current.server : server === wanted
           return dial({ access, options, signal: closed.signal }, address, isUseful)
@@ -57,7 +58,8 @@ class TokenBus extends FollowingBus<ConnectedBus> {
       },
     })
     this.#closed = closed
-    // A load balancer's address says nothing about single servers, and a server of release 0.5.0 logs a warning for each probe.
+    // A load balancer's address says nothing about single servers, and a server of release 0.5.0 logs a warning for
+    // each probe.
     this.#probe = new ReachProbe(
       addresses,
       () => addresses.length > 1 && hasBeacons(this.current.server),

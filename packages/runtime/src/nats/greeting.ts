@@ -1,5 +1,6 @@
-// A NATS server sends its name as soon as it has accepted a TCP connection, before TLS. Reading that greeting shows cheaply whether an address answers, and
-// which server it leads to. The name is not authenticated, so it is only a hint.
+// A NATS server sends its name as soon as it has accepted a TCP connection, before TLS. Reading that greeting shows
+// cheaply whether an address answers, and which server it leads to. The name is not authenticated, so it is only a
+// hint.
 import { Resolver } from 'node:dns/promises'
 import { connect, isIP } from 'node:net'
 import { clearTimeout, setImmediate, setTimeout } from '../timers.ts'
@@ -35,7 +36,8 @@ export async function readGreeting(address: string, options: GreetingOptions): P
   try {
     const name = await greet(host)
     if (name !== undefined || signal.aborted || isIP(host) !== 0 || host === 'localhost') return name
-    // The client library asks DNS before the hosts file, in which a machine's own name often leads to a loopback address.
+    // The client library asks DNS before the hosts file, in which a machine's own name often leads to a loopback
+    // address.
     const inDns = await resolveInDns(host, signal)
     return inDns === undefined ? undefined : await greet(inDns)
   } finally {

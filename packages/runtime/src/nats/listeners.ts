@@ -4,8 +4,8 @@ import type { DrainingSubscription } from '../following/server-connection.ts'
 import { setImmediate, setTimeout } from '../timers.ts'
 
 /**
- * First delay before a refused subscription is retried, because the server does not report a granted permission. Short, for a permission
- * that was only moved.
+ * First delay before a refused subscription is retried, because the server does not report a granted permission. Short,
+ * for a permission that was only moved.
  */
 const firstRetryMs = 100
 
@@ -31,8 +31,8 @@ export interface ListenerReports {
 }
 
 /**
- * The subscriptions of a connection. After a change of permissions the server ends the forbidden ones, and the client library drops them.
- * This class repeats them until the server accepts them.
+ * The subscriptions of a connection. After a change of permissions the server ends the forbidden ones, and the client
+ * library drops them. This class repeats them until the server accepts them.
  */
 export class Listeners {
   readonly #connection: NatsConnection

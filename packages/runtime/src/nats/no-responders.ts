@@ -18,8 +18,8 @@ interface SentBatch {
 }
 
 /**
- * Senders that want to know that a subject had no subscriber. The server reports that on the reply subject, without naming the message. So
- * each batch has a unique reply subject: the plain one with a counter appended.
+ * Senders that want to know that a subject had no subscriber. The server reports that on the reply subject, without
+ * naming the message. So each batch has a unique reply subject: the plain one with a counter appended.
  */
 export class NoResponders {
   readonly #listen: (filter: string) => () => void

@@ -18,8 +18,9 @@ export interface NatsCredentials {
 /** The addresses of NATS, and the login. Missing settings are taken from the environment: `natsVariables`. */
 export interface NatsAccess {
   /**
-   * The output of `verdict token`, or the addresses of NATS servers as an array or a comma-separated string. The other servers of a cluster are discovered automatically. `tls://`
-   * requires TLS. An address may include a login, as in `nats://user:password@host`. See docs/operate/security.md#logging-in-to-nats.
+   * The output of `verdict token`, or the addresses of NATS servers as an array or a comma-separated string. The other
+   * servers of a cluster are discovered automatically. `tls://` requires TLS. An address may include a login, as in
+   * `nats://user:password@host`. See docs/operate/security.md#logging-in-to-nats.
    * @default VERDICT_NATS_URL
    */
   readonly servers?: string | readonly string[] | undefined
@@ -29,8 +30,8 @@ export interface NatsAccess {
    */
   readonly credentials?: NatsCredentials | undefined
   /**
-   * TLS files. `caFile` is the certificate of the authority that signed the server's certificate. Set `certFile` and `keyFile` if the server requires a
-   * client certificate.
+   * TLS files. `caFile` is the certificate of the authority that signed the server's certificate. Set `certFile` and
+   * `keyFile` if the server requires a client certificate.
    * @default the environment's
    */
   readonly tls?: TlsOptions | undefined
@@ -53,8 +54,8 @@ export const natsVariables = {
 } as const
 
 /**
- * Parses settings that were given as texts. Certificates and keys are a file's path or its content. White space, quotes and the end of a
- * line around a value are removed; from passwords and tokens only the end of a line.
+ * Parses settings that were given as texts. Certificates and keys are a file's path or its content. White space, quotes
+ * and the end of a line around a value are removed; from passwords and tokens only the end of a line.
  */
 export function natsAccess(settings: NatsSettings): NatsAccess {
   const clean = (name: string, value: string): string =>
@@ -88,7 +89,10 @@ export interface Access {
   readonly addresses: readonly string[]
   /** The login that is used at the moment, for messages; undefined without one. */
   readonly loginName: string | undefined
-  /** The same before a server has accepted the login. A user name without a password is left out, because it may be a token. */
+  /**
+   * The same before a server has accepted the login. A user name without a password is left out, because it may be a
+   * token.
+   */
   readonly attemptedLogin: string | undefined
   /** Whether it comes from the output of `verdict token`. */
   readonly isToken: boolean

@@ -25,7 +25,10 @@ interface Need {
 /** Least time between two checks while a permission is missing, because the server logs each refusal. */
 const recheckMs = 1_000
 
-/** Interval of the checks after `lacking` has reported something, so that a granted permission is noticed even if `lacking` is seldom called. */
+/**
+ * Interval of the checks after `lacking` has reported something, so that a granted permission is noticed even if
+ * `lacking` is seldom called.
+ */
 const watchMs = 5_000
 
 /** Replaces wildcards when a permission is tested. No name is equal to it, so the subject has no other user. */
@@ -36,11 +39,14 @@ const noRespondersHeaders = headers(503, 'Unheard')
 
 type RefusedUse =
   /**
-   * NATS does not allow this user to subscribe to a subject that `serve` or `connect` needs. Grant the permissions that the message lists:
-   * docs/operate/security.md#missing-permissions.
+   * NATS does not allow this user to subscribe to a subject that `serve` or `connect` needs. Grant the permissions that
+   * the message lists: docs/operate/security.md#missing-permissions.
    */
   | 'may-not-listen'
-  /** NATS does not allow this user to publish to a subject that `serve` or `connect` needs. Grant the permissions that the message lists. */
+  /**
+   * NATS does not allow this user to publish to a subject that `serve` or `connect` needs. Grant the permissions that
+   * the message lists.
+   */
   | 'may-not-publish'
 
 const tokenRemedy =
@@ -83,7 +89,10 @@ export class NatsPermissionError extends Error {
   }
 }
 
-/** Whether NATS has refused a subject to a token. The error may come from another copy of Verdict, so its class is not checked. */
+/**
+ * Whether NATS has refused a subject to a token. The error may come from another copy of Verdict, so its class is not
+ * checked.
+ */
 export function isTokenRefusal(error: Error): boolean {
   return 'isToken' in error && error.isToken === true
 }
@@ -95,8 +104,8 @@ export interface PermissionReports {
 }
 
 /**
- * Checks all permissions that the roles of this connection need. Otherwise the server reports a missing one only when its subject is used,
- * perhaps a week later.
+ * Checks all permissions that the roles of this connection need. Otherwise the server reports a missing one only when
+ * its subject is used, perhaps a week later.
  */
 export class PermissionCheck {
   readonly #connection: NatsConnection
@@ -129,7 +138,10 @@ export class PermissionCheck {
     this.#reports = reports
   }
 
-  /** Checks all permissions, and reports the missing ones together, so that one change of the server's configuration is enough. */
+  /**
+   * Checks all permissions, and reports the missing ones together, so that one change of the server's configuration is
+   * enough.
+   */
   async check(): Promise<void> {
     // Servers before 2.2 close the connection after a message with headers.
     if (this.#refused !== undefined || !this.#connection.info?.headers) return
@@ -161,7 +173,10 @@ export class PermissionCheck {
     return true
   }
 
-  /** Returns the error for a refusal, and remembers it. For a subscription it names the subject that has to be permitted. */
+  /**
+   * Returns the error for a refusal, and remembers it. For a subscription it names the subject that has to be
+   * permitted.
+   */
   refusal(act: Act, subject: string, cause?: unknown): NatsPermissionError {
     const need = this.#needFor(act, subject)
     if (act === 'publish' && need !== undefined && !this.#missing.includes(need))
@@ -176,7 +191,8 @@ export class PermissionCheck {
   }
 
   /**
-   * Returns the missing permissions without which a role cannot work, as an error message, as far as they are known. Starts another check.
+   * Returns the missing permissions without which a role cannot work, as an error message, as far as they are known.
+   * Starts another check.
    * @param refusedSubjects subjects that the server does not let us subscribe to at the moment
    */
   lacking(refusedSubjects: readonly string[]): string | undefined {
@@ -207,8 +223,8 @@ export class PermissionCheck {
   #try(need: Need): void {
     const subject = testSubject(need)
     if (need.act === 'publish') this.#connection.publish(subject, Empty, { headers: noRespondersHeaders })
-    // Without a wildcard the subject may be in use, and this test would count as a subscriber. Its role subscribes to it from the start
-    // anyway.
+    // Without a wildcard the subject may be in use, and this test would count as a subscriber. Its role subscribes to
+    // it from the start anyway.
     else if (subject !== need.subject) this.#connection.subscribe(subject, { callback: () => {} }).unsubscribe()
   }
 }

@@ -16,7 +16,10 @@ interface Result {
   readonly failures: number
 }
 
-/** Finds out which servers this process can reach. It sends nothing to those that it is not connected to, so a broken link would otherwise go unnoticed. */
+/**
+ * Finds out which servers this process can reach. It sends nothing to those that it is not connected to, so a broken
+ * link would otherwise go unnoticed.
+ */
 export class ReachProbe {
   readonly #results = new Map<string, Result>()
   readonly #timer: ReturnType<typeof setInterval>

@@ -1,9 +1,15 @@
 import { setImmediate } from '../timers.ts'
 
-/** Most messages that handlers get in one turn of the event loop, so that timers and the disk get their turn under any load. */
+/**
+ * Most messages that handlers get in one turn of the event loop, so that timers and the disk get their turn under any
+ * load.
+ */
 const maxMessagesPerTurn = 256
 
-/** Most messages that wait for later turns. Beyond it the process is too slow for its load, and older messages matter more. */
+/**
+ * Most messages that wait for later turns. Beyond it the process is too slow for its load, and older messages matter
+ * more.
+ */
 const maxWaitingMessages = 65_536
 
 /** Most bytes that wait: far below the memory of any process that runs a role. */
@@ -14,24 +20,35 @@ interface Waiting {
   readonly deliver: () => void
 }
 
-/** Passes incoming messages to their handlers in order. The number in each turn is limited, and so are the number and bytes that wait. */
+/**
+ * Passes incoming messages to their handlers in order. The number in each turn is limited, and so are the number and
+ * bytes that wait.
+ */
 export class ReceiveQueue {
   readonly #fail: (error: unknown) => void
   readonly #onShed: () => void
   #waiting: Waiting[] = []
   #next = 0
   #waitingBytes = 0
-  /** It is reset only when a message has to wait, so it may include earlier turns. That saves a callback in every turn. */
+  /**
+   * It is reset only when a message has to wait, so it may include earlier turns. That saves a callback in every turn.
+   */
   #deliveredThisTurn = 0
   #turnPlanned = false
 
-  /** @param onShed called for each message that is dropped because too many wait @param fail receives the errors of handlers */
+  /**
+   * @param onShed called for each message that is dropped because too many wait
+   * @param fail receives the errors of handlers
+   */
   constructor(onShed: () => void, fail: (error: unknown) => void) {
     this.#onShed = onShed
     this.#fail = fail
   }
 
-  /** Delivers a message now if this turn allows it and none waits, otherwise later in order. If the queue is full, the new message is dropped. */
+  /**
+   * Delivers a message now if this turn allows it and none waits, otherwise later in order. If the queue is full, the
+   * new message is dropped.
+   */
   accept(bytes: number, deliver: () => void): void {
     if (this.#deliveredThisTurn < maxMessagesPerTurn) {
       // No message waits then, because each turn delivers waiting messages first.

@@ -1,17 +1,23 @@
-// A serverless platform freezes a process between requests. A gateway may drop the connection meanwhile without notifying either side, and the regular pings
-// would need half a minute to notice that.
+// A serverless platform freezes a process between requests. A gateway may drop the connection meanwhile without
+// notifying either side, and the regular pings would need half a minute to notice that.
 import type { NatsConnection } from '@nats-io/transport-node'
 import { clearInterval, nowMs, setInterval, setTimeout, wallMs } from '../timers.ts'
 
-/** How often the clocks are read. If the monotonic clock stops during a freeze, the freeze is noticed up to this long after its end. */
+/**
+ * How often the clocks are read. If the monotonic clock stops during a freeze, the freeze is noticed up to this long
+ * after its end.
+ */
 const tickMs = 1_000
 
-/** The process counts as frozen if it did not run for this long between two ticks. Scheduling delays on a busy machine are shorter. */
+/**
+ * The process counts as frozen if it did not run for this long between two ticks. Scheduling delays on a busy machine
+ * are shorter.
+ */
 const frozenMs = 3_000
 
 /**
- * The server has `silentSteps` times `stepMs` to show that it is there. The wait has several steps because the event loop reads the socket between them, so
- * a blocked event loop cannot make a reply look late.
+ * The server has `silentSteps` times `stepMs` to show that it is there. The wait has several steps because the event
+ * loop reads the socket between them, so a blocked event loop cannot make a reply look late.
  */
 const stepMs = 200
 const silentSteps = 5
@@ -24,8 +30,9 @@ export interface Clocks {
 }
 
 /**
- * Whether the process was frozen between two readings. Both clocks advance during SIGSTOP and in a frozen container, but only the wall clock does if a
- * virtual machine was paused. CPU time is subtracted, because a process that only computed for a long time has no reason to doubt its connection.
+ * Whether the process was frozen between two readings. Both clocks advance during SIGSTOP and in a frozen container,
+ * but only the wall clock does if a virtual machine was paused. CPU time is subtracted, because a process that only
+ * computed for a long time has no reason to doubt its connection.
  */
 export function wasFrozen(before: Clocks, after: Clocks): boolean {
   const elapsedMs = Math.max(after.monotonicMs - before.monotonicMs, after.wallMs - before.wallMs)
@@ -66,8 +73,9 @@ export function checkAfterFreeze(connection: NatsConnection, isConnected: () => 
 type Pingable = Pick<NatsConnection, 'flush' | 'stats' | 'reconnect'>
 
 /**
- * Sends a ping, and replaces the connection if the server stays silent. Incoming messages extend the wait, because the reply may be queued behind them.
- * They do not end the wait, because they may have arrived before the connection was dropped.
+ * Sends a ping, and replaces the connection if the server stays silent. Incoming messages extend the wait, because the
+ * reply may be queued behind them. They do not end the wait, because they may have arrived before the connection was
+ * dropped.
  */
 export function reconnectIfSilent(connection: Pingable): void {
   let isWaiting = true

@@ -11,7 +11,10 @@ import { assertPublish } from '../subject-syntax.ts'
 import type { Endpoint, SimulatedNetwork } from './network.ts'
 import type { Timeline } from './timeline.ts'
 
-/** The bus of one run of a process. Like the NATS client, it calls a handler in the asynchronous context of its subscription. */
+/**
+ * The bus of one run of a process. Like the NATS client, it calls a handler in the asynchronous context of its
+ * subscription.
+ */
 export class SimulatedBus implements Bus {
   readonly #network: SimulatedNetwork
   readonly #timeline: Timeline

@@ -12,8 +12,8 @@ export interface Disk {
   /** Returns durable entries whose keys begin with `prefix`, sorted by key. */
   list(prefix?: string): readonly (readonly [key: string, value: Uint8Array])[]
   /**
-   * Makes changes durable, all or none, after those of earlier calls. Resolves when they are. If the process dies before, they may have
-   * been written or not.
+   * Makes changes durable, all or none, after those of earlier calls. Resolves when they are. If the process dies
+   * before, they may have been written or not.
    */
   commit(changes: DiskChanges): Promise<void>
 }
@@ -87,8 +87,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Simulates a power cut, or the death of the writing process. Of the commits that are being flushed, the first ones may be durable, in
-   * order. All others are lost.
+   * Simulates a power cut, or the death of the writing process. Of the commits that are being flushed, the first ones
+   * may be durable, in order. All others are lost.
    */
   crash(): void {
     const landed = this.#random.integer(0, this.#underWay.length)

@@ -4,7 +4,10 @@ import { syncBuiltinESMExports } from 'node:module'
 /** Restores what was replaced. */
 type Restore = () => void
 
-/** Makes the real clock, timers and randomness throw, so that a simulation cannot depend on them unnoticed. Returns a function that restores them. */
+/**
+ * Makes the real clock, timers and randomness throw, so that a simulation cannot depend on them unnoticed. Returns a
+ * function that restores them.
+ */
 export function forbidTheRealWorld(): Restore {
   const restores: Restore[] = []
   const forbid = (holder: object, names: readonly string[], instead: string): void => {

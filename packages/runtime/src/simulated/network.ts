@@ -77,7 +77,10 @@ interface Route {
   readonly queues: readonly (readonly Interest[])[]
 }
 
-/** Replaces the single broker with several servers, in this project's own simulator. The network still applies its faults, and reports to its observers. */
+/**
+ * Replaces the single broker with several servers, in this project's own simulator. The network still applies its
+ * faults, and reports to its observers.
+ */
 export interface Topology {
   /** Returns the bus of a run that starts, or undefined if the process needs none. */
   connect(endpoint: Endpoint, clock: Clock): Bus | undefined
@@ -143,7 +146,10 @@ export class SimulatedNetwork {
     this.#arrivalObservers.push(observer)
   }
 
-  /** Lets a test decide about single messages. The first result other than 'pass' counts. Returns a function that ends this. */
+  /**
+   * Lets a test decide about single messages. The first result other than 'pass' counts. Returns a function that ends
+   * this.
+   */
   intercept(interceptor: (message: DepartingMessage) => Fate): () => void {
     this.#interceptors.push(interceptor)
     return () => {
@@ -270,7 +276,9 @@ export class SimulatedNetwork {
     }
   }
 
-  /** Messages between two processes keep their order, as on one connection, unless the conditions let this one overtake. */
+  /**
+   * Messages between two processes keep their order, as on one connection, unless the conditions let this one overtake.
+   */
   #orderedDelayMs(from: string, to: string): number {
     const delayMs = this.drawDelayMs()
     if (this.#random.chance(this.conditions.reorderProbability)) return delayMs

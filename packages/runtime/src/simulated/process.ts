@@ -109,8 +109,8 @@ export class SimulatedProcess {
   }
 
   /**
-   * Cuts the machine's power. The broker does not notice until the process starts again: messages are lost without a report, and a queue
-   * group may still choose the dead process. Does nothing if it is dead.
+   * Cuts the machine's power. The broker does not notice until the process starts again: messages are lost without a
+   * report, and a queue group may still choose the dead process. Does nothing if it is dead.
    */
   powerCut(): void {
     this.#end('power-cut')
@@ -139,7 +139,10 @@ export class SimulatedProcess {
     this.#around.timeline.release(held)
   }
 
-  /** Sets the local milliseconds for each virtual one, in this run and later ones. @throws RangeError unless it is above 0. */
+  /**
+   * Sets the local milliseconds for each virtual one, in this run and later ones.
+   * @throws RangeError unless it is above 0.
+   */
   setClockRate(rate: number): void {
     if (!(rate > 0)) throw new RangeError(`A clock cannot run at ${rate}: expected a number above 0.`)
     this.#clockRate = rate

@@ -1,8 +1,8 @@
 import type { Random } from '../world.ts'
 
 /**
- * Random numbers that a seed determines: the generator sfc32 of Chris Doty-Humphrey (PractRand), initialised by a hash of the seed and a
- * name. Never for secrets.
+ * Random numbers that a seed determines: the generator sfc32 of Chris Doty-Humphrey (PractRand), initialised by a hash
+ * of the seed and a name. Never for secrets.
  */
 export class SeededRandom implements Random {
   readonly #name: string
@@ -19,7 +19,10 @@ export class SeededRandom implements Random {
     for (let round = 0; round < 12; round++) this.#next()
   }
 
-  /** Returns a separate generator for `name`. It depends only on the seed and the names, so that one role's numbers never affect another's. */
+  /**
+   * Returns a separate generator for `name`. It depends only on the seed and the names, so that one role's numbers
+   * never affect another's.
+   */
   fork(name: string): SeededRandom {
     return new SeededRandom(0, `${this.#name}/${name}`)
   }

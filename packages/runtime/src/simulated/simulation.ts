@@ -33,7 +33,10 @@ export class SimulationError extends Error {
   }
 }
 
-/** A simulation with virtual time, one seed, and processes that may fail in all ways. Only one at a time can run in a real process. */
+/**
+ * A simulation with virtual time, one seed, and processes that may fail in all ways. Only one at a time can run in a
+ * real process.
+ */
 export class Simulation {
   readonly seed: number
   /** For the test's own choices. Its numbers do not affect those of the processes. */
@@ -143,7 +146,10 @@ export class Simulation {
     }
   }
 
-  /** Runs one event in each turn of the real event loop, so that promises settle in between. Resolves with whether the condition holds. */
+  /**
+   * Runs one event in each turn of the real event loop, so that promises settle in between. Resolves with whether the
+   * condition holds.
+   */
   #turns(untilMs: number, condition: () => boolean): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const turn = (): void => {

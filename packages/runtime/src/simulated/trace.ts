@@ -33,14 +33,19 @@ export interface TraceOptions {
   readonly describe?: (payload: Uint8Array, subject: string) => string
   /** Called with each line at once, to print a whole run. */
   readonly print?: (line: string) => void
-  /** Number of lines retained for an error's text. Default: 2000, which is some megabytes with the protocol's largest payloads. */
+  /**
+   * Number of lines retained for an error's text. Default: 2000, which is some megabytes with the protocol's largest
+   * payloads.
+   */
   readonly keep?: number
 }
 
 /** Most texts with a cached hash. Subjects repeat, and few runs have more. */
 const maxHashedTexts = 10_000
 
-/** Records the events of a simulation, one line each, and a hash over all of them. The same seed gives the same hash. */
+/**
+ * Records the events of a simulation, one line each, and a hash over all of them. The same seed gives the same hash.
+ */
 export class Trace {
   readonly #options: TraceOptions
   readonly #keep: number

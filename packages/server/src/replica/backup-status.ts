@@ -5,7 +5,10 @@ import type { BackupReport } from '@verdict/protocol/internal'
 export interface BackupStatus {
   /** The name of the server. */
   readonly server: string
-  /** `ok`, `pending` before the first backup, `failed`, `overdue`, `off` without `--backups`, or `unknown` if the server runs release 0.5. */
+  /**
+   * `ok`, `pending` before the first backup, `failed`, `overdue`, `off` without `--backups`, or `unknown` if the server
+   * runs release 0.5.
+   */
   readonly state: 'ok' | 'pending' | 'failed' | 'overdue' | 'off' | 'unknown'
   /** The age of the server's newest complete backup; null if none is known. */
   readonly ageMs: number | null

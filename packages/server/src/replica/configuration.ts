@@ -45,7 +45,9 @@ const sizeUnits = ['', 'k', 'm', 'g', 't']
 /** A smaller store has no room to complete transactions that have begun. */
 const minStoreSize = 64 * 1024 * 1024
 
-/** A size: bytes in the file, or a text such as `32 GiB`. Each unit is 1024 times the one before, with or without an i. */
+/**
+ * A size: bytes in the file, or a text such as `32 GiB`. Each unit is 1024 times the one before, with or without an i.
+ */
 const size = z
   .union([z.number(), z.string().transform(bytesIn)])
   .pipe(
@@ -92,7 +94,10 @@ const schema: z.ZodType<Configuration> = z.strictObject({
     .default('info'),
 })
 
-/** Names of a setting in the environment and on the command line. A secret has no option, since other users of the machine can read command lines. */
+/**
+ * Names of a setting in the environment and on the command line. A secret has no option, since other users of the
+ * machine can read command lines.
+ */
 export interface Setting {
   readonly variable: string
   readonly flag?: string
@@ -194,8 +199,8 @@ const ofOthers = ['VERDICT_ALLOW', 'VERDICT_OWNER', 'VERDICT_SECRET', ...Object.
 const secrets: ReadonlySet<string> = new Set<keyof Configuration>(['natsPassword', 'natsToken'])
 
 /**
- * Variables that Kubernetes sets in every pod for each Service of the namespace, for example `verdict-coordinator`. Only the value distinguishes such a
- * `VERDICT_HTTP_PORT` from the setting.
+ * Variables that Kubernetes sets in every pod for each Service of the namespace, for example `verdict-coordinator`.
+ * Only the value distinguishes such a `VERDICT_HTTP_PORT` from the setting.
  */
 const serviceLinks = {
   names: /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/,
@@ -212,7 +217,8 @@ export class ConfigurationError extends Error {
 export type ConfigurationOptions = { readonly [Key in keyof Configuration]?: string } & { readonly config?: string }
 
 /**
- * Reads the configuration. The command line comes before the environment, then the file that `--config` or `VERDICT_CONFIG` names, then the defaults.
+ * Reads the configuration. The command line comes before the environment, then the file that `--config` or
+ * `VERDICT_CONFIG` names, then the defaults.
  * @throws ConfigurationError
  */
 export function readConfiguration(
@@ -256,7 +262,9 @@ export function withFileOf(
   return { ...Object.fromEntries(fromFile), ...environment }
 }
 
-/** A process has one login. If the command line has one, all others are ignored, except for the password of its user. */
+/**
+ * A process has one login. If the command line has one, all others are ignored, except for the password of its user.
+ */
 function withoutLogin(settings: object, options: ConfigurationOptions): object {
   const logins: readonly string[] = ['natsUser', 'natsToken', 'natsNkey', 'natsCreds'] satisfies (keyof Configuration)[]
   if (!logins.some((key) => Object.hasOwn(options, key))) return settings

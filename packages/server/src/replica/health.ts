@@ -15,7 +15,9 @@ const maxApplyLag = 10_000
 /** A disk has stalled once a write has taken this long. A disk that is only busy takes much less. */
 const maxWriteMs = 5_000
 
-/** For how long the disk of a replica has stalled. Undefined if it works. A server also writes while its group is idle. */
+/**
+ * For how long the disk of a replica has stalled. Undefined if it works. A server also writes while its group is idle.
+ */
 export function stalledMsOf({ writingMs = 0, server }: StatusReport): number | undefined {
   const longestMs = Math.max(writingMs, server?.writingMs ?? 0)
   return longestMs < maxWriteMs ? undefined : longestMs
@@ -57,14 +59,14 @@ export function serveHealth(observe: () => ProcessState): Server {
 
 /**
  * Answers a request to a health endpoint.
- * `/livez` fails if the process should be restarted: it succeeds as long as the process runs, and does not depend on a leader, which a restart would
- * not bring back.
- * `/readyz` succeeds if the replica takes part: it has a vote, knows a leader, has applied what was committed a second ago, and has a working disk and its NATS
- * permissions. Rolling updates and node drains wait for it before they stop the next replica: one without a vote or without the log cannot replace
- * another.
- * `?verbose` lists all checks, and the servers that this one does not hear. They do not fail it, because the other servers would then be unready too.
- * It also shows the age of the last good backup. A failed backup changes neither the code nor the short body `ok`, for which scripts wait.
- * `/status` returns the replica's status as JSON.
+ * `/livez` fails if the process should be restarted: it succeeds as long as the process runs, and does not depend on a
+ * leader, which a restart would not bring back.
+ * `/readyz` succeeds if the replica takes part: it has a vote, knows a leader, has applied what was committed a second
+ * ago, and has a working disk and its NATS permissions. Rolling updates and node drains wait for it before they stop
+ * the next replica: one without a vote or without the log cannot replace another.
+ * `?verbose` lists all checks, and the servers that this one does not hear. They do not fail it, because the other
+ * servers would then be unready too. It also shows the age of the last good backup. A failed backup changes neither the
+ * code nor the short body `ok`, for which scripts wait. `/status` returns the replica's status as JSON.
  */
 export function answer(method: string | undefined, url: string, state: ProcessState): Answer {
   const [path, query] = url.split('?', 2)
@@ -140,8 +142,8 @@ function describeSilentPeers({ server }: StatusReport): string | undefined {
 }
 
 /**
- * A replica that was replaced still has itself as a member in its store. If it is started again, it gets no replies, like a replica whose group has
- * no majority.
+ * A replica that was replaced still has itself as a member in its store. If it is started again, it gets no replies,
+ * like a replica whose group has no majority.
  */
 function describeLeaderless(report: StatusReport, trouble: string | undefined): string {
   const { replica, term, voters = [] } = report

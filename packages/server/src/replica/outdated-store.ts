@@ -2,8 +2,9 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { flushNames } from '@verdict/runtime'
 
-// A lone replica has no peer that could tell it that its store is an old copy, but a participant can (rule R15). The finding has to outlive the process:
-// after a restart the epoch would catch up, and the replica would abort transactions that it has committed.
+// A lone replica has no peer that could tell it that its store is an old copy, but a participant can (rule R15). The
+// finding has to outlive the process: after a restart the epoch would catch up, and the replica would abort
+// transactions that it has committed.
 
 const markFile = 'outdated.txt'
 

@@ -12,14 +12,17 @@ const randomLetters = 6
 
 const maxIdLength = 32
 
-/** Characters of a name that fit into an id. A longer name keeps its end, because that is where the names of related replicas differ. */
+/**
+ * Characters of a name that fit into an id. A longer name keeps its end, because that is where the names of related
+ * replicas differ.
+ */
 export const maxNameLength: number = maxIdLength - 2 - randomLetters
 
 const joinedPattern = new RegExp(`^(.+)-[${digits}][${letters}]{${randomLetters}}$`)
 
 /**
- * Makes the id of a replica that joins a group: its name and a random part for each store. So the replica keeps its name when its disk is replaced,
- * and an empty store never uses the id of one that has voted.
+ * Makes the id of a replica that joins a group: its name and a random part for each store. So the replica keeps its
+ * name when its disk is replaced, and an empty store never uses the id of one that has voted.
  */
 export function newReplicaId(name: string, random: Random): string {
   const [first = 0, ...others] = random.bytes(1 + randomLetters)
@@ -27,7 +30,10 @@ export function newReplicaId(name: string, random: Random): string {
   return `${name.slice(-maxNameLength)}-${digits.charAt(first % digits.length)}${rest.join('')}`
 }
 
-/** Returns the name in the id of an added replica, which may be cut, or the whole id of a replica that the group began with. */
+/**
+ * Returns the name in the id of an added replica, which may be cut, or the whole id of a replica that the group began
+ * with.
+ */
 export function nameOf(id: string): string {
   return joinedPattern.exec(id)?.[1] ?? id
 }

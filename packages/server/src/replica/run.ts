@@ -58,8 +58,8 @@ export function stopOnSignal(context: ReplicaContext, stop: () => Promise<void>,
 }
 
 /**
- * Exits once telemetry and log are written. If the reader of stdout is gone, `process.exit` would repeat the write of remaining log lines for ever;
- * flushing before detects that.
+ * Exits once telemetry and log are written. If the reader of stdout is gone, `process.exit` would repeat the write of
+ * remaining log lines for ever; flushing before detects that.
  */
 async function end({ log, telemetry }: ReplicaContext, code: number): Promise<void> {
   await telemetry.stop()

@@ -17,7 +17,10 @@ const saveMs = 30 * 60_000
 /** A server that has started has this long to make up for a backup that it has missed, or to make its first. */
 const startMs = 5 * 60_000
 
-/** A supervisor that signals all processes of a server may reach NATS or a backup this much earlier than the server. Only then is their end reported. */
+/**
+ * A supervisor that signals all processes of a server may reach NATS or a backup this much earlier than the server.
+ * Only then is their end reported.
+ */
 export const signalDelayMs = 500
 
 export interface BackupSchedule {
@@ -32,7 +35,10 @@ export interface BackupSource extends StoreLocation {
   readonly state: () => ProcessState
 }
 
-/** Saves the group on a schedule. The names of the folders are the only stored state, so a restart neither skips nor repeats a backup, nor resets its age. */
+/**
+ * Saves the group on a schedule. The names of the folders are the only stored state, so a restart neither skips nor
+ * repeats a backup, nor resets its age.
+ */
 export class ScheduledBackups {
   readonly #schedule: BackupSchedule
   readonly #source: BackupSource
@@ -69,7 +75,10 @@ export class ScheduledBackups {
     }
   }
 
-  /** Infinite without a backup. The distance counts, so that a backup that a wrong clock has dated in the future does not stop the schedule. */
+  /**
+   * Infinite without a backup. The distance counts, so that a backup that a wrong clock has dated in the future does
+   * not stop the schedule.
+   */
   get #ageMs(): number {
     return this.#savedAtMs.reduce((least, atMs) => Math.min(least, Math.abs(Date.now() - atMs)), Infinity)
   }
@@ -132,7 +141,9 @@ export class ScheduledBackups {
   }
 }
 
-/** The error of a child process begins with its whole command line, which would leave no room for the cause in a report. */
+/**
+ * The error of a child process begins with its whole command line, which would leave no room for the cause in a report.
+ */
 function describeFailure(error: unknown): string {
   const { killed, signal, stderr }: Partial<Record<'killed' | 'signal' | 'stderr', unknown>> = Object(error)
   if (killed === true) return `Copying the store took longer than ${saveMs / 60_000} minutes.`

@@ -24,8 +24,8 @@ export function ensurePrivateFolder(folder: string): void {
 }
 
 /**
- * Removes the folders of earlier servers with the same route address, which remain if all their processes were killed at once. Call it only when NATS listens on
- * that address, because this shows that those servers have ended.
+ * Removes the folders of earlier servers with the same route address, which remain if all their processes were killed
+ * at once. Call it only when NATS listens on that address, because this shows that those servers have ended.
  */
 export function removeAbandonedFolders(current: string, routeAddress: string): void {
   const parent = dirname(current)

@@ -149,7 +149,8 @@ function networkConfiguration({ self, peers }: NatsServerOptions, listen: string
 const harmlessLines = [
   // NATS recommends an account for its own monitoring, which a server does not use.
   /System Account/,
-  // A reload removes the default account for that monitoring. A server that starts later keeps asking for a separate route for it, which no message needs.
+  // A reload removes the default account for that monitoring. A server that starts later keeps asking for a separate
+  // route for it, which no message needs.
   /Account fetch failed: will only fetch valid account keys/,
   /Unable to lookup account "\$SYS"/,
   // Services and load balancers probe the ports, and hang up before TLS.

@@ -7,7 +7,10 @@ import { type Card, cardSchema } from './core/card.ts'
 /** A peer counts as heard for this long after its last card. */
 const heardMs = 3_000
 
-/** A service counts as running for this long after its last message. A participant with a prepared branch inquires at least every 15 s. */
+/**
+ * A service counts as running for this long after its last message. A participant with a prepared branch inquires at
+ * least every 15 s.
+ */
 const wantedMs = 20_000
 
 /** Cards that are kept. A group has at most seven servers, and each restart leaves one card behind for a moment. */
@@ -74,7 +77,10 @@ export class PeerWatch {
     this.#world.bus.publish(cardSubject(this.#namespace, this.#groupName), Buffer.from(JSON.stringify(card)))
   }
 
-  /** Listens only while the volume knows of no group, because another subscriber would hide from clients that their group has no leader. */
+  /**
+   * Listens only while the volume knows of no group, because another subscriber would hide from clients that their
+   * group has no leader.
+   */
   listenForServices(isNeeded: boolean): void {
     if (isNeeded === this.#listeners.length > 0) return
     for (const listener of this.#listeners) listener.unsubscribe()

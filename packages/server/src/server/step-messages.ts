@@ -7,7 +7,8 @@ const manual = 'docs/operate/runbooks/server-stopped.md'
 /** Says what has stopped a server, and what the operator has to do. */
 export function describeProblem(problem: Problem, { name, group, replica = name }: Card, data: string): string {
   const restore = (from: string): string => `verdict group restore ${name} --from ${from} --folder ${data} --yes`
-  // Each store has its own id. With a fixed name, `mv` would put the store inside that of an earlier restore, which would then be restored instead.
+  // Each store has its own id. With a fixed name, `mv` would put the store inside that of an earlier restore, which
+  // would then be restored instead.
   const aside = `${data}/${replica}-old`
   const fromOwnStore = `mv ${data}/${name} ${aside} && ${restore(aside)}`
   switch (problem.code) {

@@ -32,7 +32,10 @@ export function isServerVolume(folder: string): boolean {
 /** What a volume contains. */
 export type VolumeContent = Pick<Card, 'group' | 'replica' | 'voters' | 'learners' | 'restoreEpoch' | 'counts'>
 
-/** The folder of a server. It has the layout of `verdict group add`, so a group of `verdict replica` processes can switch to servers. */
+/**
+ * The folder of a server. It has the layout of `verdict group add`, so a group of `verdict replica` processes can
+ * switch to servers.
+ */
 export class Volume {
   readonly location: StoreLocation
   readonly #data: string
@@ -99,7 +102,10 @@ export class Volume {
     return existsSync(this.location.manifest)
   }
 
-  /** Whether a crash has left a new store without its manifest, which is written last. A store with a log is never taken for that. */
+  /**
+   * Whether a crash has left a new store without its manifest, which is written last. A store with a log is never taken
+   * for that.
+   */
   async isUnfinished(): Promise<boolean> {
     const path = this.location.dataFolder
     const identity = this.hasManifest ? undefined : await identifyLmdbStore(path)

@@ -21,8 +21,9 @@ export interface NewReplica {
 }
 
 /**
- * Adds a replica to a group, and makes its store on this machine (rule R15). The store is moved into place only after the group has added the
- * replica. Its id has a random part, so that an empty store never uses the id of a replica that has voted.
+ * Adds a replica to a group, and makes its store on this machine (rule R15). The store is moved into place only after
+ * the group has added the replica. Its id has a random part, so that an empty store never uses the id of a replica that
+ * has voted.
  * @throws CommandError
  */
 export async function joinGroup(
@@ -45,7 +46,10 @@ export async function joinGroup(
   return { replica, ...location }
 }
 
-/** Adds the replica to the group. Each attempt has a new id, so after a missing reply the operator has to check this one. */
+/**
+ * Adds the replica to the group. Each attempt has a new id, so after a missing reply the operator has to check this
+ * one.
+ */
 async function requestAdd(client: GroupClient, wanted: WantedChange): Promise<AcceptedChange> {
   try {
     return await reconfigure(client, wanted)

@@ -6,8 +6,9 @@ import { flushNames } from '@verdict/runtime'
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /**
- * Runs `use`, then removes the staging folder, also if a signal interrupts the command: a copy of a group may have gigabytes. `use` moves out of it
- * what is to stay. Its `AbortSignal` is aborted before the folder is removed, so that it can stop its child processes.
+ * Runs `use`, then removes the staging folder, also if a signal interrupts the command: a copy of a group may have
+ * gigabytes. `use` moves out of it what is to stay. Its `AbortSignal` is aborted before the folder is removed, so that
+ * it can stop its child processes.
  */
 export async function withStagingFolder<T>(draft: string, use: (ended: AbortSignal) => Promise<T>): Promise<T> {
   const ended = new AbortController()
@@ -28,10 +29,14 @@ export async function withStagingFolder<T>(draft: string, use: (ended: AbortSign
   }
 }
 
-/** Moves a staging folder to its target, which may be an empty folder. Flushes the directory entries, so that they survive a power failure. */
+/**
+ * Moves a staging folder to its target, which may be an empty folder. Flushes the directory entries, so that they
+ * survive a power failure.
+ */
 export async function moveIntoPlace(target: string, draft: string): Promise<void> {
   await rmdir(target).catch(ignoreMissing)
-  // A rename on another thread could overlap with the removal after a signal, which would then empty the folder under its final name.
+  // A rename on another thread could overlap with the removal after a signal, which would then empty the folder under
+  // its final name.
   renameSync(draft, target)
   for (const entry of await readdir(target, { withFileTypes: true }))
     if (entry.isDirectory()) await flushNames(join(target, entry.name))

@@ -12,7 +12,10 @@ import { withStagingFolder } from './staging-folder.ts'
 export interface StoreLocation {
   /** The manifest of the group, which may exist already. */
   readonly manifest: string
-  /** The store: a folder beside the manifest with the name of the replica. It may be empty, a mounted disk, or a link to one. */
+  /**
+   * The store: a folder beside the manifest with the name of the replica. It may be empty, a mounted disk, or a link to
+   * one.
+   */
   readonly dataFolder: string
 }
 
@@ -73,8 +76,8 @@ async function makeDraft(dataFolder: string): Promise<string> {
 }
 
 /**
- * Moves the store into place, and then writes the manifest. So a process that waits for the manifest finds the store. If one of them fails, neither
- * exists.
+ * Moves the store into place, and then writes the manifest. So a process that waits for the manifest finds the store.
+ * If one of them fails, neither exists.
  */
 export async function installStore(
   draft: string,
@@ -99,7 +102,10 @@ export async function installStore(
   }
 }
 
-/** Gives files that root makes the owner of the folder around them: a service that does not run as root has to open them. */
+/**
+ * Gives files that root makes the owner of the folder around them: a service that does not run as root has to open
+ * them.
+ */
 async function copyOwner(folder: string, path: string): Promise<void> {
   if (process.getuid?.() !== 0) return
   const { uid, gid } = await stat(folder)

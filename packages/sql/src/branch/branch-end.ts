@@ -3,7 +3,10 @@ import { destroyAfter, within } from '../connection/deadline.ts'
 
 export const endTimeoutMs = 30_000 // if server and standby take longer, recovery finds the result later
 
-/** How long after its budget the server ends a branch, in case the instance is paused or its host has vanished. Usually the participant ends it in time. */
+/**
+ * How long after its budget the server ends a branch, in case the instance is paused or its host has vanished. Usually
+ * the participant ends it in time.
+ */
 export const silenceGraceMs = 1_000
 
 export interface Refused {
@@ -25,8 +28,8 @@ export interface EndingSession {
 }
 
 /**
- * The end of a branch, which comes once, and within a time limit. First its session is closed to the operation. When the end has its result, the connection
- * goes back, and only then may another branch use it.
+ * The end of a branch, which comes once, and within a time limit. First its session is closed to the operation. When
+ * the end has its result, the connection goes back, and only then may another branch use it.
  */
 export class BranchEnd {
   readonly #session: EndingSession

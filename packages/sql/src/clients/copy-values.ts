@@ -2,8 +2,8 @@
 const maxDepth = 4
 
 /**
- * Copies the values of a statement, because it may have to wait for its turn while the caller reuses them for the next one. Objects of other classes than
- * `Object`, `Array` and `Date` stay as they are.
+ * Copies the values of a statement, because it may have to wait for its turn while the caller reuses them for the next
+ * one. Objects of other classes than `Object`, `Array` and `Date` stay as they are.
  */
 export function copyValues<T>(value: T, depth = 0): T {
   if (typeof value !== 'object' || value === null || depth === maxDepth) return value

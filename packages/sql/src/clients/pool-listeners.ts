@@ -1,6 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 
-/** Returns the listeners of the service's pool for an event. Each takes the client, and the error with which the client was released. */
+/**
+ * Returns the listeners of the service's pool for an event. Each takes the client, and the error with which the client
+ * was released.
+ */
 export type ListenersOf = (event: 'acquire' | 'release') => readonly ((client: object, error: unknown) => unknown)[]
 
 /** One event for one client, while its listeners run. */
@@ -14,7 +17,10 @@ export interface ListenerCall {
 
 const running = new AsyncLocalStorage<ListenerCall>()
 
-/** Calls the `acquire` and `release` listeners of the service's pool for the clients of a branch. Many services choose the tenant there. */
+/**
+ * Calls the `acquire` and `release` listeners of the service's pool for the clients of a branch. Many services choose
+ * the tenant there.
+ */
 export class PoolListeners {
   readonly #listenersOf: ListenersOf
   /** The clients for which `acquire` was emitted, each with the guests that it still has to emit `release` for. */
@@ -34,7 +40,10 @@ export class PoolListeners {
     return call !== undefined && call.client === client && !call.isDone ? call : undefined
   }
 
-  /** Sends a listener's statement as part of its call. A listener that does not await the statement may have returned before the statement gets its turn. */
+  /**
+   * Sends a listener's statement as part of its call. A listener that does not await the statement may have returned
+   * before the statement gets its turn.
+   */
   sendFor<T>(call: ListenerCall, send: () => Promise<T>): Promise<T> {
     const resumed: ListenerCall = { ...call, isDone: false }
     const reply = running.run(resumed, send)
@@ -53,8 +62,10 @@ export class PoolListeners {
   }
 
   /**
-   * Calls the listeners at once, and resolves when their statements have replies. It never rejects, because the branch knows which statements have failed.
-   * @param host the holder whose guest the client is. The listeners then run when the host is released, because they may reset a setting that it needs.
+   * Calls the listeners at once, and resolves when their statements have replies. It never rejects, because the branch
+   * knows which statements have failed.
+   * @param host the holder whose guest the client is. The listeners then run when the host is released, because they
+   *   may reset a setting that it needs.
    */
   async release(client: object, error: unknown, host: object | undefined): Promise<void> {
     const guests = this.#acquired.get(client)

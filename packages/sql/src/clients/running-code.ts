@@ -2,17 +2,23 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { sharedValue } from '@verdict/protocol/internal'
 import { timers } from '@verdict/runtime'
 
-// Finds out which client of a branch the running code works for. The asynchronous context alone is not enough: after `await pool.connect()` the code that
-// has the client is in the same context as the code that runs in parallel to it. So there are two sources of evidence: the reply that has resumed the code,
-// and the callback of a library's transaction that surrounds it.
+// Finds out which client of a branch the running code works for. The asynchronous context alone is not enough: after
+// `await pool.connect()` the code that has the client is in the same context as the code that runs in parallel to it.
+// So there are two sources of evidence: the reply that has resumed the code, and the callback of a library's
+// transaction that surrounds it.
 
 /** One checkout of a client, as far as it identifies code. */
 export interface CodeOwner {
   /** The checkouts that held the session when this one was let in. Its code is their code, too. */
   readonly hosts: readonly CodeOwner[]
-  /** Whether a callback surrounds all of its transaction, so that code outside the callback is known not to belong to it. */
+  /**
+   * Whether a callback surrounds all of its transaction, so that code outside the callback is known not to belong to
+   * it.
+   */
   hasCallback: boolean
-  /** Whether its transaction has only just begun. A callback that starts later belongs to a part of that transaction. */
+  /**
+   * Whether its transaction has only just begun. A callback that starts later belongs to a part of that transaction.
+   */
   isAtBegin: boolean
 }
 
@@ -21,8 +27,8 @@ const resumed = sharedValue<{ by?: CodeOwner | undefined }>('resumed code', () =
 const surroundedBy = sharedValue('client of callback', () => new AsyncLocalStorage<CodeOwner>())
 
 /**
- * Delivers a reply in a separate event loop callback. Node runs all promise reactions and ticks between two immediates, and nothing else. So all code
- * that runs until `after` was resumed by this reply.
+ * Delivers a reply in a separate event loop callback. Node runs all promise reactions and ticks between two immediates,
+ * and nothing else. So all code that runs until `after` was resumed by this reply.
  */
 export function deliverReply(owner: CodeOwner, deliver: () => void, after: () => void): void {
   timers.setImmediate(() => {
@@ -36,8 +42,8 @@ export function deliverReply(owner: CodeOwner, deliver: () => void, after: () =>
 }
 
 /**
- * Runs the callback of a library's transaction, which the library calls when its BEGIN has a reply. The callback then counts as the code of that client,
- * even after it has waited for a timer or for another service.
+ * Runs the callback of a library's transaction, which the library calls when its BEGIN has a reply. The callback then
+ * counts as the code of that client, even after it has waited for a timer or for another service.
  */
 export function inTransactionCallback<T>(callback: () => T): T {
   const owner = resumed.by
@@ -56,7 +62,8 @@ export function ownersOfRunningCode(): readonly CodeOwner[] {
 
 /**
  * Collects the evidence on whether the running code works for a checkout.
- * @returns a function that evaluates it, with undefined for "unknown". It is called later, because the callback of the transaction may not have started yet.
+ * @returns a function that evaluates it, with undefined for "unknown". It is called later, because the callback of the
+ *   transaction may not have started yet.
  */
 export function examineRunningCode(owner: CodeOwner): () => boolean | undefined {
   const surrounding = surroundedBy.getStore()

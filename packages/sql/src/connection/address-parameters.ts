@@ -1,4 +1,5 @@
-// The rule for the parameters of a database's address, for every driver: each one is honoured, or known to be harmless, or reported by name.
+// The rule for the parameters of a database's address, for every driver: each one is honoured, or known to be harmless,
+// or reported by name.
 import { ResourceUnfitError } from '@verdict/participant'
 import { warnOnce } from '@verdict/protocol/internal'
 
@@ -24,8 +25,9 @@ export interface AddressParameter {
 }
 
 /**
- * The fate of a parameter that a driver's table does not have. One whose name is about TLS or authentication, such as a misspelled `sslmode`, is refused,
- * unless its value only gives up protection, as in `encrypt=false` and `trustServerCertificate=true`.
+ * The fate of a parameter that a driver's table does not have. One whose name is about TLS or authentication, such as a
+ * misspelled `sslmode`, is refused, unless its value only gives up protection, as in `encrypt=false` and
+ * `trustServerCertificate=true`.
  */
 export function fateOfUnknown(name: string, value = ''): 'ignored' | 'refused' {
   const isNegated = /trust|insecure|skip|disable|invalid|allow|^no/i.test(name)
@@ -35,7 +37,8 @@ export function fateOfUnknown(name: string, value = ''): 'ignored' | 'refused' {
 }
 
 /**
- * Applies the rule, and returns the warnings: at most one for ignored parameters, and one for those that only the user's pool ignores.
+ * Applies the rule, and returns the warnings: at most one for ignored parameters, and one for those that only the
+ * user's pool ignores.
  * @param subject the address, as the start of a sentence, such as "The PostgreSQL URL"
  * @throws ResourceUnfitError if a parameter is refused
  */

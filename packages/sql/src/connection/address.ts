@@ -12,7 +12,10 @@ export interface Endpoint {
   readonly stream: unknown
 }
 
-/** The names of a connection's server and database: by the configured host, and by the address of its socket. A server has many names. */
+/**
+ * The names of a connection's server and database: by the configured host, and by the address of its socket. A server
+ * has many names.
+ */
 export function endpointsOf({ host = 'localhost', port, database, stream }: Endpoint): readonly string[] {
   const { remoteAddress, remotePort } = Object(stream) as { remoteAddress?: string; remotePort?: number }
   const configured = `${machineOf(host)}:${port}/${database}`
@@ -31,8 +34,8 @@ function machineOf(host: string): string {
 export const urlEncoding = 'percent-encode it (%23 for #, %2F for /, %3F for ?, %40 for @, %25 for %)'
 
 /**
- * Whether the URL of a database cannot be read. A `/`, `?` or `#` in a password ends the host part of the URL: the rest would name another host, and parts of
- * the password would appear in errors.
+ * Whether the URL of a database cannot be read. A `/`, `?` or `#` in a password ends the host part of the URL: the rest
+ * would name another host, and parts of the password would appear in errors.
  */
 export function isBrokenUrl(url: string): boolean {
   const [, address = ''] = /^[a-z]+:\/\/(.*)$/is.exec(url) ?? []
@@ -52,7 +55,10 @@ export function isUrl(host: string | undefined): boolean {
   return host !== undefined && (/:\/\/|@|%[2-4]/.test(host) || looksSecret(host))
 }
 
-/** The message of a connection error. If a host has several addresses, each may have an error, and the outer one has no message. */
+/**
+ * The message of a connection error. If a host has several addresses, each may have an error, and the outer one has no
+ * message.
+ */
 export function connectionMessage(error: unknown): string {
   const texts = errorsWithin(error).map((one) => messageOf(one))
   return [...new Set(texts)].filter((text) => text !== '').join(', ') || String(error)

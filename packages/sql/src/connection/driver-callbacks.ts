@@ -7,7 +7,10 @@ interface DriverClass {
   readonly prototype?: object
 }
 
-/** The methods that take a callback, by the module of their class. `query` of a pool and `commit` of a connection call these. */
+/**
+ * The methods that take a callback, by the module of their class. `query` of a pool and `commit` of a connection call
+ * these.
+ */
 const methodsWithCallbacks = {
   'pg/lib/client.js': ['connect', 'query', 'end'],
   'pg-pool/index.js': ['connect', 'end'],
@@ -20,9 +23,10 @@ const methodsWithCallbacks = {
 const replaced = new WeakMap<object, Set<string>>()
 
 /**
- * Makes all loaded copies of `pg` and `mysql2` run callbacks in the asynchronous context of the caller. By themselves the drivers use the context of the code
- * that opened the socket or released the connection, so a callback would leave its transaction, or enter that of another request. Both drivers are
- * changed, because a service on one kind of database may read from the other kind.
+ * Makes all loaded copies of `pg` and `mysql2` run callbacks in the asynchronous context of the caller. By themselves
+ * the drivers use the context of the code that opened the socket or released the connection, so a callback would leave
+ * its transaction, or enter that of another request. Both drivers are changed, because a service on one kind of
+ * database may read from the other kind.
  *
  * @param imported classes that the caller has imported, which are not found otherwise if they are bundled
  */
@@ -51,7 +55,10 @@ function bindMethod(start: object | undefined, name: string): void {
   })
 }
 
-/** Wraps the callback among the arguments of a driver's method. A pool of `mysql2` passes on a command that contains the callback. */
+/**
+ * Wraps the callback among the arguments of a driver's method. A pool of `mysql2` passes on a command that contains the
+ * callback.
+ */
 export function wrapCallback(args: readonly unknown[], wrap: (callback: Callback) => Callback): readonly unknown[] {
   const at = args.findLastIndex((one) => typeof one === 'function')
   if (at >= 0) return args.with(at, wrap(args[at] as Callback))

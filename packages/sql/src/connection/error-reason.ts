@@ -14,10 +14,11 @@ export function lockReason(code: string, message: string, error: Error): Reason 
 }
 
 /**
- * The reason for an error of the database or of the branch's session, or for one that has it as its cause. Undefined for others. The text that a library adds
- * is left out, since it may quote values.
+ * The reason for an error of the database or of the branch's session, or for one that has it as its cause. Undefined
+ * for others. The text that a library adds is left out, since it may quote values.
  *
- * @param reasonOf the reason for an error of the database. Undefined for any other error, and for one that only repeats its cause.
+ * @param reasonOf the reason for an error of the database. Undefined for any other error, and for one that only repeats
+ *   its cause.
  */
 export function findReason(error: unknown, reasonOf: (error: Error) => Reason | undefined): Reason | undefined {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {

@@ -10,7 +10,10 @@ const checkTimeoutMs = 5_000 // as for connecting
 const otherStore =
   "The address now leads to another store than the one that this instance started on: it has moved to a copy, or Verdict's tables were emptied or replaced. The instance does not use that store, because it cannot tell there which transactions have committed. Point the address back, or see docs/operate/runbooks/other-store.md. Restart all instances of the service if the change was intended."
 
-/** Keeps an instance on the store that it started on. In another store, a missing row or prepared branch would be taken for proof of an outcome (rule R9). */
+/**
+ * Keeps an instance on the store that it started on. In another store, a missing row or prepared branch would be taken
+ * for proof of an outcome (rule R9).
+ */
 export class OwnStore {
   readonly place: string
   #isUnderTest = false
@@ -19,7 +22,10 @@ export class OwnStore {
     this.place = place
   }
 
-  /** Ends the check if the group is one of `startInProcess`, because test suites empty or recreate the database while the service keeps running. */
+  /**
+   * Ends the check if the group is one of `startInProcess`, because test suites empty or recreate the database while
+   * the service keeps running.
+   */
   noteGroup(group: GroupId): void {
     this.#isUnderTest ||= isTestGroup(group)
   }

@@ -15,7 +15,10 @@ type StoreMethods = Required<DeferredCallStore> &
   ScheduleStore &
   Pick<Resource<object>, 'raiseFloor' | 'floors' | 'forget'>
 
-/** The request that implements a method of the resource contract. The contract documents its further parameters and its result. */
+/**
+ * The request that implements a method of the resource contract. The contract documents its further parameters and its
+ * result.
+ */
 export type StoreRequest<Connection, Method extends keyof StoreMethods> = StoreMethods[Method] extends (
   ...args: infer Args
 ) => Promise<infer T>
@@ -28,7 +31,10 @@ export interface StartedResource<Connection extends PooledConnection> {
   readonly sessions: SessionPools<Connection>
 }
 
-/** Returns a function that turns a request into a method of a resource. Each request uses one session at a time, so the others remain for ending branches. */
+/**
+ * Returns a function that turns a request into a method of a resource. Each request uses one session at a time, so the
+ * others remain for ending branches.
+ */
 export function requestsBy<Connection extends PooledConnection>(
   started: () => StartedResource<Connection>,
 ): <Args extends readonly unknown[], T>(

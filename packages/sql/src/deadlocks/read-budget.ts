@@ -1,6 +1,9 @@
 import { timers } from '@verdict/runtime'
 
-/** The part of the time in which the server may be listing its locks. A list can be slow, for example if each branch locks many partitions. */
+/**
+ * The part of the time in which the server may be listing its locks. A list can be slow, for example if each branch
+ * locks many partitions.
+ */
 const maxShare = 0.25
 
 /** The share of this much idle time is saved up, so that the few reads that confirm a deadlock need no pause. */

@@ -25,8 +25,8 @@ export interface FloorStatements<Connection> {
 }
 
 /**
- * One step through the rows at or below the floor (rule R12), in the order of the primary key. The rows of an epoch were written next to each other, so their
- * deletion leaves whole pages.
+ * One step through the rows at or below the floor (rule R12), in the order of the primary key. The rows of an epoch
+ * were written next to each other, so their deletion leaves whole pages.
  */
 export async function collectPassed<Connection>(
   connection: Connection,

@@ -1,4 +1,5 @@
-// The methods of a resource that end prepared branches, read the journal and clean it up. Each database supplies the statements.
+// The methods of a resource that end prepared branches, read the journal and clean it up. Each database supplies the
+// statements.
 import type { BranchKey, HeldRow, Resource, Row } from '@verdict/participant'
 import type { Digest, Outcome, TransactionId } from '@verdict/protocol'
 import type { PooledConnection } from '../connection/pool.ts'
@@ -50,7 +51,10 @@ export function journalMethods<Connection extends PooledConnection, Scope>(
   }
 }
 
-/** The result of an abort, given that of its tombstone. If another opening of the id came in between, the retry finds it. Below the floor no row is needed. */
+/**
+ * The result of an abort, given that of its tombstone. If another opening of the id came in between, the retry finds
+ * it. Below the floor no row is needed.
+ */
 export function afterTombstone(result: TombstoneResult): FinishResult {
   return result === 'exists' ? 'busy' : result === 'expired' ? 'done' : result
 }

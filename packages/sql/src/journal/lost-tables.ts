@@ -2,8 +2,9 @@ import { type GroupId, groupOf, type StoreFinding, type TransactionId } from '@v
 import { testGroupPrefix, warnOnce } from '@verdict/protocol/internal'
 import type { Connector, PooledConnection } from '../connection/pool.ts'
 
-// A schema tool may drop Verdict's tables, because the service's schema does not mention them. An empty journal that replaces them would be taken for proof
-// that a transaction has not committed (rule R9). So a journal that is created again gets a new identity, and instances that started before cannot use it.
+// A schema tool may drop Verdict's tables, because the service's schema does not mention them. An empty journal that
+// replaces them would be taken for proof that a transaction has not committed (rule R9). So a journal that is created
+// again gets a new identity, and instances that started before cannot use it.
 
 /** What is lost with each table, by the last word of its name. */
 const consequences: Readonly<Record<string, string>> = {
@@ -64,8 +65,8 @@ export function onJournal<Connection extends PooledConnection>(
 }
 
 /**
- * The identity that the journal must have when a session writes the row of a transaction. Undefined for transactions of `startInProcess`, because test
- * suites empty or recreate all tables between tests while the service keeps running.
+ * The identity that the journal must have when a session writes the row of a transaction. Undefined for transactions of
+ * `startInProcess`, because test suites empty or recreate all tables between tests while the service keeps running.
  */
 export function expectedJournal(connection: object, id: TransactionId): string | undefined {
   return isTestGroup(groupOf(id)) ? undefined : journals.get(connection)

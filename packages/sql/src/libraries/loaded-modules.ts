@@ -3,8 +3,8 @@ import { createRequire } from 'node:module'
 import { basename, dirname, join } from 'node:path'
 
 /**
- * The exports of all loaded copies of a CommonJS module. The service or its library may have another copy of a package than Verdict, also under an alias. A
- * bundled copy is not found.
+ * The exports of all loaded copies of a CommonJS module. The service or its library may have another copy of a package
+ * than Verdict, also under an alias. A bundled copy is not found.
  *
  * @param file the path of the module below `node_modules`, as in `pg/lib/client.js`. The package must not have a scope.
  */

@@ -17,7 +17,8 @@ export function behindProxy<Pool extends object>(pool: Pool): Pool {
 
 /** The object on which a replaced method calls the original one. If it was called on a Proxy, the traps still apply. */
 export function receiverOf(receiver: unknown, pool: object): object {
-  const isRealPool = types.isProxy(pool) && receiver instanceof EventEmitter // only that has a subclass's private fields
+  // Only that has a subclass's private fields.
+  const isRealPool = types.isProxy(pool) && receiver instanceof EventEmitter
   return isRealPool || types.isProxy(receiver) ? (receiver as object) : pool
 }
 

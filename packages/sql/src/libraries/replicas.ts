@@ -2,8 +2,9 @@
 const maxReplicas = 256
 
 /**
- * Lists the replicas of a library that exposes only a function to pick one at random. While that function runs, `Math.random` steps through its range,
- * so the result does not depend on chance. The calls are synchronous, so no other code sees those numbers.
+ * Lists the replicas of a library that exposes only a function to pick one at random. While that function runs,
+ * `Math.random` steps through its range, so the result does not depend on chance. The calls are synchronous, so no
+ * other code sees those numbers.
  *
  * A custom function may hide a replica. `checkOutsideQuery` then warns when a transaction reads from it.
  */
@@ -11,7 +12,8 @@ export function findReplicas<Replica>(pick: () => Replica): readonly Replica[] {
   const { random } = Math
   const replicas = new Set<Replica>()
   for (let step = 0; step < maxReplicas; step += 1) {
-    const numbers = [(step + 0.5) / maxReplicas] // only the first is fixed, because a custom function may draw until it finds a healthy replica
+    // Only the first is fixed, because a custom function may draw until it finds a healthy replica.
+    const numbers = [(step + 0.5) / maxReplicas]
     Reflect.set(Math, 'random', () => numbers.pop() ?? random())
     try {
       replicas.add(pick())

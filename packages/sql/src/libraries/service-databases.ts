@@ -53,7 +53,10 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
     this.#kind = kind
   }
 
-  /** Joins the first argument of `postgres` or `mysql` if it is the database object of a known library. Returns undefined if it has to be the options. */
+  /**
+   * Joins the first argument of `postgres` or `mysql` if it is the database object of a known library. Returns
+   * undefined if it has to be the options.
+   */
   joinUnlessOptions(argument: unknown): JoinedDatabase<Source, Branch> | undefined {
     if (!isObject(argument)) return undefined
     const joined = this.#join(argument)
@@ -80,7 +83,8 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
   }
 
   /**
-   * Checks an object that no library has, before it is taken for options: these may all be missing, and another database would be used.
+   * Checks an object that no library has, before it is taken for options: these may all be missing, and another
+   * database would be used.
    * @throws ResourceUnfitError if it is another database object, or has one in it
    */
   #refuseOthers(object: object): void {
@@ -92,7 +96,8 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
     )
     const [name] = databases
     // With an address it is an unknown option, and the resource does not miss it.
-    if (name === undefined || databases.includes('pool') || this.#kind.isAddressed(object)) return // `pool` is an option, too
+    // `pool` is an option, too.
+    if (name === undefined || databases.includes('pool') || this.#kind.isAddressed(object)) return
     throw new ResourceUnfitError(
       `${resource} was given an object that has the database in its property ${name}. Pass that property instead, as in ${resource}(${name}).`,
     )

@@ -22,8 +22,9 @@ export function allowLocksOf(runner: LockingRunner): void {
 }
 
 /**
- * Lets queries of TypeORM take pessimistic locks in a branch, which is a transaction that TypeORM does not know. The runner claims to have a transaction
- * only during TypeORM's check, because `save` and nested transactions read the same flag to decide whether they begin one.
+ * Lets queries of TypeORM take pessimistic locks in a branch, which is a transaction that TypeORM does not know. The
+ * runner claims to have a transaction only during TypeORM's check, because `save` and nested transactions read the same
+ * flag to decide whether they begin one.
  */
 export function allowLocksInBranches(prototype: SelectBuilder): void {
   const { executeEntitiesAndRawResults: execute } = prototype

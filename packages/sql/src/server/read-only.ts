@@ -1,4 +1,5 @@
-// Verdict writes only where the service's own pool could. An operator makes a database read-only before its address moves, so later writes would be lost.
+// Verdict writes only where the service's own pool could. An operator makes a database read-only before its address
+// moves, so later writes would be lost.
 import { ResourceRefusal } from '@verdict/participant'
 import { type Reason, reasonCodes } from '@verdict/protocol'
 import { reason } from '../connection/error-reason.ts'

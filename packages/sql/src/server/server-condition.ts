@@ -40,7 +40,9 @@ export async function examineOn<Connection extends { end(): Promise<void> }>(
 
 const readTimeoutMs = 5_000 // as for connecting
 
-/** Runs `read` on a session that was opened for it, and ends the session. It fails if the server does not reply soon. */
+/**
+ * Runs `read` on a session that was opened for it, and ends the session. It fails if the server does not reply soon.
+ */
 export async function readOnce<Connection extends PooledConnection, T>(
   connection: Connection,
   read: (connection: Connection) => Promise<T>,
@@ -71,7 +73,10 @@ export function countByGroup(branches: readonly OldBranch[]): readonly OldBranch
   return [...groups.values()]
 }
 
-/** The findings for what keeps a server from being used, and for what makes its votes weak. A weakness that the participant allows is only a warning. */
+/**
+ * The findings for what keeps a server from being used, and for what makes its votes weak. A weakness that the
+ * participant allows is only a warning.
+ */
 export function findingsOfSettings(
   obstacle: Fault | undefined,
   weaknesses: readonly Fault[],

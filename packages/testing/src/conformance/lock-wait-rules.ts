@@ -70,7 +70,10 @@ export const lockWaitRules: readonly Rule[] = [
   }),
 ]
 
-/** Makes a rule that runs on a store in which the keys `a` and `b` exist, because some stores lock a missing key differently. */
+/**
+ * Makes a rule that runs on a store in which the keys `a` and `b` exist, because some stores lock a missing key
+ * differently.
+ */
 function rule(
   sentence: string,
   check: <Session extends object>(

@@ -50,7 +50,8 @@ export const lookRules: readonly Rule[] = [
         const look = async (): Promise<void> => {
           while (!isDone) {
             states.add((await resource.look(note.id)).state)
-            await new Promise(timers.setImmediate) // an embedded store replies at once, and needs time for its other work
+            // An embedded store replies at once, and needs time for its other work.
+            await new Promise(timers.setImmediate)
           }
         }
         const looking = Promise.allSettled([look(), look(), look()])

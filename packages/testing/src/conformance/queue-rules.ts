@@ -14,7 +14,10 @@ const hourMs = 3_600_000
 /** The limit of each poll. */
 const limit = 10
 
-/** The size of a backlog. It is far more than a poll counts, so a store that reads only the first rows of its table misses the other calls. */
+/**
+ * The size of a backlog. It is far more than a poll counts, so a store that reads only the first rows of its table
+ * misses the other calls.
+ */
 const backlog = 500
 
 type Terms = Pick<NewCall, 'operation' | 'at' | 'leaseMs'>
@@ -218,7 +221,10 @@ export const queueRules: readonly Rule[] = [
   ),
 ]
 
-/** Keeps several calls open while new ones are stored, claimed and failed. No handler uses the database, so any conflict comes from the store itself. */
+/**
+ * Keeps several calls open while new ones are stored, claimed and failed. No handler uses the database, so any conflict
+ * comes from the store itself.
+ */
 async function runConcurrently<Session extends object>(
   fixture: StoreFixture<Session>,
   resource: Resource<Session>,

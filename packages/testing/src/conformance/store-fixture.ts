@@ -30,8 +30,8 @@ const digestLength = 26
 export class StoreFixture<Session extends object> {
   readonly store: StoreUnderTest<Session>
   /**
-   * The group of the branch keys of `aged`. Each fixture has its own, since several stores may share one server, where names of prepared branches
-   * must differ.
+   * The group of the branch keys of `aged`. Each fixture has its own, since several stores may share one server, where
+   * names of prepared branches must differ.
    */
   readonly group: GroupId
   readonly #incarnation = makeIncarnation(randomBytes(8))

@@ -68,7 +68,8 @@ function checkState(point: CrashPoint, seen: Observation, baseline: Baseline): F
     const text = seen.runs[0]?.statements[point.statement - 1]?.text ?? ''
     return faults.swallowed(subject, point.when, text, found)
   }
-  // Writes outside the transaction show after an abort. If nothing was left then, an earlier run has changed something in memory. No deferred call aborts.
+  // Writes outside the transaction show after an abort. If nothing was left then, an earlier run has changed something
+  // in memory. No deferred call aborts.
   if (seen.runs.length > 1 && point.kind !== 'deferred') return faults.memory(subject, found)
   if (isSame) return faults.varies(subject, found)
   return faults.notOnce(subject, point.when, found)

@@ -8,7 +8,10 @@ export class Mailbox<M> {
     for (const look of this.#waiting) look()
   }
 
-  /** Takes the first matching message as soon as it arrives. Undefined if there was none in time, or `signal` was aborted. */
+  /**
+   * Takes the first matching message as soon as it arrives. Undefined if there was none in time, or `signal` was
+   * aborted.
+   */
   take<T extends M>(
     fits: (message: M) => message is T,
     withinMs: number,

@@ -16,7 +16,10 @@ export interface Observation {
   readonly state: unknown
   /** Result that the caller got; undefined if it got none. */
   readonly called: CallOutcome | undefined
-  /** Result and state of a second run that was committed on the same initial data, or of the second of two concurrent runs. */
+  /**
+   * Result and state of a second run that was committed on the same initial data, or of the second of two concurrent
+   * runs.
+   */
   readonly again: { readonly called: CallOutcome; readonly state: unknown } | undefined
   /** Whether another run timed out waiting for a lock at the end. */
   readonly isLocked: boolean

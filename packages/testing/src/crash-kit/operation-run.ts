@@ -31,7 +31,9 @@ export function newRun(session: readonly string[]): OperationRun {
   return { session, statements: [], calls: [], network: new Set(), end: undefined }
 }
 
-/** Returns the first statement that the run did not wait for. Undefined after a failure, which aborts the branch anyway. */
+/**
+ * Returns the first statement that the run did not wait for. Undefined after a failure, which aborts the branch anyway.
+ */
 export function unawaited({ statements, end }: OperationRun): Statement | undefined {
   if (end === undefined || end.failed) return undefined
   return end.pending[0] ?? statements.find(({ isLate }) => isLate)

@@ -40,7 +40,10 @@ type Example = Omit<WholeExample, 'define' | 'reset' | 'state'>
 
 const injectedRefusal = { code: 'crash-kit', message: 'The crash kit has refused this call.', retryable: false }
 
-/** How a scripted transaction delivers the example to the participant: as a direct call, or as a deferred call that runs after the commit. */
+/**
+ * How a scripted transaction delivers the example to the participant: as a direct call, or as a deferred call that runs
+ * after the commit.
+ */
 export type CallKind = 'call' | 'deferred call' | 'passed call'
 
 /** A scripted client and a scripted group, which the tested participant talks to. */
@@ -69,7 +72,10 @@ export class ScriptedPeers {
     bus.subscribe(of.vote(decidingGroup, '*'), ({ payload }) => this.#groupInbox.push(decodePacket(payload).message))
   }
 
-  /** Begins a new transaction. With `isLone` it has no other participant, and no group. `refusing` is a called service that refuses its calls. */
+  /**
+   * Begins a new transaction. With `isLone` it has no other participant, and no group. `refusing` is a called service
+   * that refuses its calls.
+   */
   begin(isLone = false, callKind: CallKind = 'call', refusing?: string): ScriptedTransaction {
     const { standIns, metadata, caller, call } = this.#example
     const via = caller && {

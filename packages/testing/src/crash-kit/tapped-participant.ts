@@ -180,7 +180,10 @@ function tapOperation(operation: AnyOperation, probe: Probe): AnyOperation {
   }
 }
 
-/** Returns `target` with some members replaced. All other members come from `target`, including those that its type does not declare. */
+/**
+ * Returns `target` with some members replaced. All other members come from `target`, including those that its type does
+ * not declare.
+ */
 export function overrideMembers<T extends object>(target: T, members: Partial<T>): T {
   return new Proxy(target, {
     get(_, name) {
@@ -193,7 +196,8 @@ export function overrideMembers<T extends object>(target: T, members: Partial<T>
 
 const running = new AsyncLocalStorage<OperationRun>()
 
-// Node publishes these events for new connections and requests. The asynchronous context identifies which run began them.
+// Node publishes these events for new connections and requests. The asynchronous context identifies which run began
+// them.
 subscribe('net.client.socket', () => running.getStore()?.network.add('a separate connection'))
 subscribe('http.client.request.start', recordRequest)
 subscribe('undici:request:create', recordRequest)

@@ -24,7 +24,9 @@ export function interceptCheckouts(pool: object, around: Around): Disposable | u
   return intercept('pool' in pool ? Object(pool.pool) : pool, 'getConnection', around)
 }
 
-/** Sends a statement through the wrappers of a pool. Resolves with undefined if it fails, because they may refuse it. */
+/**
+ * Sends a statement through the wrappers of a pool. Resolves with undefined if it fails, because they may refuse it.
+ */
 export async function send(pool: object, method: string, call: readonly unknown[]): Promise<unknown> {
   try {
     return await Reflect.apply(Reflect.get(pool, method), pool, call)

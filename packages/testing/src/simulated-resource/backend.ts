@@ -102,7 +102,10 @@ export class Backend {
     })
   }
 
-  /** Adds to a number (0 when there is none) and returns the sum; fails like a check constraint when that is below `min`. */
+  /**
+   * Adds to a number (0 when there is none) and returns the sum; fails like a check constraint when that is below
+   * `min`.
+   */
   add(key: string, delta: number, min: number): Promise<number> {
     return this.#statement(async (transaction) => {
       this.#checkWritable()
@@ -166,7 +169,10 @@ export class Backend {
     return this.server.locks.held().some((held) => held.key === callLock(participant, key))
   }
 
-  /** Inserts a row into the journal. The unique key makes it wait for concurrent inserts of the same row, also by prepared transactions. */
+  /**
+   * Inserts a row into the journal. The unique key makes it wait for concurrent inserts of the same row, also by
+   * prepared transactions.
+   */
   insertRow(row: JournalRow, lockTimeoutMs: number): Promise<void> {
     return this.#statement(async (transaction) => {
       this.#lockTimeoutMs = lockTimeoutMs
@@ -198,7 +204,10 @@ export class Backend {
     this.#transaction = undefined
   }
 
-  /** Makes the running statement and all later ones fail, and releases the locks, as a cancel request does in PostgreSQL. */
+  /**
+   * Makes the running statement and all later ones fail, and releases the locks, as a cancel request does in
+   * PostgreSQL.
+   */
   cancel(): void {
     if (this.#transaction === undefined) return
     this.#transaction.failed = true

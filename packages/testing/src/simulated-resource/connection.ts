@@ -16,12 +16,15 @@ export interface ConnectionOptions {
 
 type Statement<T> = (backend: Backend) => Promise<T> | T
 
-/** What happens to a request: it never arrives, it arrives after the connection broke, its reply is lost, or it is answered. */
+/**
+ * What happens to a request: it never arrives, it arrives after the connection broke, its reply is lost, or it is
+ * answered.
+ */
 type Delivery = 'lost' | 'late' | 'unanswered' | 'answered'
 
 /**
- * An unreliable connection between an instance and the database. Once it breaks, it stays broken. The session at the server notices later, and
- * completes its current statement.
+ * An unreliable connection between an instance and the database. Once it breaks, it stays broken. The session at the
+ * server notices later, and completes its current statement.
  */
 export class Connection {
   readonly #options: ConnectionOptions
@@ -143,8 +146,9 @@ export class Connection {
   }
 
   /**
-   * Runs an event at the server after a delay. Node's timers of different durations can fire out of order when the event loop has stalled, so each
-   * timer first runs the events that were due before its own. Otherwise the session could end before a statement that it must complete.
+   * Runs an event at the server after a delay. Node's timers of different durations can fire out of order when the
+   * event loop has stalled, so each timer first runs the events that were due before its own. Otherwise the session
+   * could end before a statement that it must complete.
    */
   #plan(nowMs: number, delayMs: number, run: () => void): void {
     const planned = this.#planned

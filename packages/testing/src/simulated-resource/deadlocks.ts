@@ -11,8 +11,8 @@ export interface SessionPoolPorts {
 }
 
 /**
- * The sessions of an instance's branches, and their lock waits. As in a connection pool, a branch gets the session that was released last, so the name of a
- * session soon stands for another transaction.
+ * The sessions of an instance's branches, and their lock waits. As in a connection pool, a branch gets the session that
+ * was released last, so the name of a session soon stands for another transaction.
  */
 export class SessionPool implements LockWaitSource {
   readonly #ports: SessionPoolPorts

@@ -11,7 +11,10 @@ export interface DatabaseFaults {
   readonly delayRequest: number
   /** The request runs, then the connection breaks before the reply. */
   readonly loseAnswer: number
-  /** The connection breaks during PREPARE TRANSACTION, which still takes effect: at once or, in half of the cases, later. */
+  /**
+   * The connection breaks during PREPARE TRANSACTION, which still takes effect: at once or, in half of the cases,
+   * later.
+   */
   readonly uncertainPrepare: number
   /** The same during the COMMIT of a one-phase commit. */
   readonly uncertainCommit: number

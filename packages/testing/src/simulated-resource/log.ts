@@ -3,8 +3,8 @@ import { soon } from './faults.ts'
 import type { LogRecord } from './tables.ts'
 
 /**
- * The write-ahead log, which survives a crash of the database. Records become durable in order. One flush covers all that were written during the
- * flush before.
+ * The write-ahead log, which survives a crash of the database. Records become durable in order. One flush covers all
+ * that were written during the flush before.
  */
 export class WriteAheadLog {
   readonly #clock: Clock

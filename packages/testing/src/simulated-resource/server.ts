@@ -52,8 +52,8 @@ export interface ServerOptions {
 }
 
 /**
- * The database between two crashes: the tables that its log results in, and the locks of prepared transactions. Promises of a crashed server never
- * settle.
+ * The database between two crashes: the tables that its log results in, and the locks of prepared transactions.
+ * Promises of a crashed server never settle.
  */
 export class Server {
   readonly tables: Tables = new Tables()

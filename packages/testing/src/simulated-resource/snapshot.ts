@@ -4,7 +4,10 @@ import type { Clock, Timer } from '@verdict/runtime'
 import { SimulatedSqlError, sqlStates } from './sql-error.ts'
 import type { SimulatedValue, Tables } from './tables.ts'
 
-/** The gate of one participant: a lock that one-phase commits share, and that a snapshot holds alone. Requests are granted in order. */
+/**
+ * The gate of one participant: a lock that one-phase commits share, and that a snapshot holds alone. Requests are
+ * granted in order.
+ */
 export class Gate {
   /** The holders, followed by the requests that wait. */
   readonly #requests = new Map<object, { readonly isShared: boolean; readonly grant?: () => void }>()
@@ -28,7 +31,10 @@ export class Gate {
   }
 }
 
-/** The state of a snapshot in a session of the server. The server's clock opens the gate, so it opens even if the instance hangs. */
+/**
+ * The state of a snapshot in a session of the server. The server's clock opens the gate, so it opens even if the
+ * instance hangs.
+ */
 export class SessionSnapshot {
   /** The values at the pin. */
   values: ReadonlyMap<string, SimulatedValue> | undefined

@@ -3,7 +3,10 @@ import type { Backend } from './backend.ts'
 import type { Connection } from './connection.ts'
 import type { SimulatedValue } from './tables.ts'
 
-/** The simulated table as one branch sees it. Every method except `peek` locks its row until the branch ends. In a snapshot only `peek` and `get` can read, and neither locks. */
+/**
+ * The simulated table as one branch sees it. Every method except `peek` locks its row until the branch ends. In a
+ * snapshot only `peek` and `get` can read, and neither locks.
+ */
 export interface SimulatedTable {
   /** Reads a value without a lock: another transaction may change it before it is used. */
   peek(key: string): Promise<SimulatedValue | undefined>
@@ -17,7 +20,10 @@ export interface SimulatedTable {
    * @throws SimulatedSqlError `23514` if the sum is below `min`; the branch can then only be rolled back.
    */
   add(key: string, delta: number, options?: { readonly min?: number }): Promise<number>
-  /** Sends a notification with the commit, and writes no row. As in PostgreSQL, a branch with a notification cannot be prepared. */
+  /**
+   * Sends a notification with the commit, and writes no row. As in PostgreSQL, a branch with a notification cannot be
+   * prepared.
+   */
   notify(text: string): Promise<void>
 }
 
@@ -26,7 +32,10 @@ export interface SimulatedSession {
   readonly table: SimulatedTable
 }
 
-/** Returns the table for one branch. `check` throws once the branch has ended, `onWrite` is called before a statement that changes a value. */
+/**
+ * Returns the table for one branch. `check` throws once the branch has ended, `onWrite` is called before a statement
+ * that changes a value.
+ */
 export function tableOn(
   connection: Connection,
   work: SessionWork,

@@ -13,7 +13,10 @@ import type { Clock, World } from '@verdict/runtime'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Context, call, open, start } from './services.ts'
 
-/** Runs a transaction in which `orders` calls `stock`, and returns the services that the client and the instances report as failing. */
+/**
+ * Runs a transaction in which `orders` calls `stock`, and returns the services that the client and the instances report
+ * as failing.
+ */
 async function blamed(
   inStock: (context: Context) => unknown,
   { afterwards = (): void => undefined, budgetMs = 30_000 } = {},
@@ -64,7 +67,9 @@ test('a nested call that hangs does not count against the service that waits for
   expect(byInstances).not.toContain('orders')
 })
 
-/** Returns the reason of a transaction that never returns, and whose budget timer fires only after `work` has failed. */
+/**
+ * Returns the reason of a transaction that never returns, and whose budget timer fires only after `work` has failed.
+ */
 async function reasonOfLateTimer(world: World, work: (tx: Transaction) => Promise<unknown>): Promise<Reason> {
   const failed = Promise.withResolvers<void>()
   const after: Clock['after'] = (delayMs, callback) =>

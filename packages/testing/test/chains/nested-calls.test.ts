@@ -152,7 +152,8 @@ describe('a chain of calls', () => {
     const hang = vi.fn(({ signal }: Context) => new Promise((resolve) => signal.addEventListener('abort', resolve)))
     const transaction = client.transaction((tx) => call(tx, 'orders', writeThen('stock', hang)), { budgetMs })
     await vi.waitFor(() => expect(hang).toHaveBeenCalled())
-    // Each call has a timer with the same deadline. If the last call's timer fires first, the reason names only that call: see health.integration.test.ts.
+    // Each call has a timer with the same deadline. If the last call's timer fires first, the reason names only that
+    // call: see health.integration.test.ts.
     clock.skip(budgetMs)
     expect(await reasonOf(transaction)).toMatchObject({
       code: 'budget-spent',

@@ -13,7 +13,8 @@ import { onTestFinished } from 'vitest'
 import { memoryDatabase, memoryResource, type SimulatedSession, startInProcess } from '../../src/index.ts'
 import type { AmbientStore } from '../ambient-store.ts'
 
-// Services whose only operation, `run`, executes a function of the test. So a test shows a whole chain of calls in one place.
+// Services whose only operation, `run`, executes a function of the test. So a test shows a whole chain of calls in one
+// place.
 
 export type Context = SimulatedSession & DeferredCallContext & CallContext
 

@@ -14,7 +14,10 @@ import { memoryResource, type SimulatedSession, type SimulatedTable, startInProc
 
 // The compiler checks most of this file: each `@ts-expect-error` fails the type check if its line compiles.
 
-/** The ledger and the stock call each other, so one of them needs an interface: the type of each would otherwise depend on itself. */
+/**
+ * The ledger and the stock call each other, so one of them needs an interface: the type of each would otherwise depend
+ * on itself.
+ */
 interface StockApi {
   price(sku: string): number
 }

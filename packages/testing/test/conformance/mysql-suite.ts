@@ -29,12 +29,14 @@ async function value(name: string, text: string, key: string): Promise<string | 
   return (await query<{ value: string }>(name, text, [key]))[0]?.value
 }
 
-/** How long after the end of its session MariaDB lets another session end a transaction, as in `prepared-branches.ts`. */
+/**
+ * How long after the end of its session MariaDB lets another session end a transaction, as in `prepared-branches.ts`.
+ */
 const detachMs = 250
 
 /**
- * Rolls back the branches that a rule has left prepared. MariaDB answers XAER_NOTA until it has noticed that the session of a branch is closed. That session
- * holds a lock with the name of the branch.
+ * Rolls back the branches that a rule has left prepared. MariaDB answers XAER_NOTA until it has noticed that the
+ * session of a branch is closed. That session holds a lock with the name of the branch.
  */
 async function rollBackPrepared(): Promise<void> {
   const names = (await query<{ data: string }>('', 'xa recover')).map(({ data }) => String(data))
@@ -123,7 +125,10 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
   },
 }
 
-/** MySQL shows its lock waits in the performance schema. That slows every start of the server, so it is on only for these rules. */
+/**
+ * MySQL shows its lock waits in the performance schema. That slows every start of the server, so it is on only for
+ * these rules.
+ */
 function describeLockWaits(): void {
   describe('and the performance schema', () => {
     const tested = { ...harness, lacks: [] }

@@ -129,7 +129,8 @@ const harness: Omit<ResourceHarness<PostgresSession>, 'lacks'> = {
         return instance()
       },
       async setDefaultIsolation(level) {
-        // With statistics of a small table, as after autovacuum, the planner prefers sequential scans, which lock the whole table for SERIALIZABLE.
+        // With statistics of a small table, as after autovacuum, the planner prefers sequential scans, which lock the
+        // whole table for SERIALIZABLE.
         await query('vacuum analyze verdict.call')
         await query(`alter database ${database} set default_transaction_isolation = '${level}'`)
       },

@@ -57,7 +57,10 @@ export function lacksOf({ lacks }: TestedResource): readonly Capability[] {
   return Object.keys(lacks) as Capability[]
 }
 
-/** Runs the rules on a resource. Those about deferred calls and lock waits pass trivially without the feature, so the table's entries for them are tested too. */
+/**
+ * Runs the rules on a resource. Those about deferred calls and lock waits pass trivially without the feature, so the
+ * table's entries for them are tested too.
+ */
 export function describeTested<Session extends object>(
   name: keyof typeof testedResources,
   harness: Omit<ResourceHarness<Session>, 'lacks'>,
@@ -69,7 +72,8 @@ export function describeTested<Session extends object>(
   const title = `${name} keeps ${keepsCalls ? '' : 'no '}calls after the commit, as listed in the table of resources`
   const check: Rule['check'] = async ({ facts }) => assert.equal(facts.calls !== undefined, keepsCalls)
   runner.test(title, () => checkRule({ sentence: title, check }, tested))
-  if (name === 'mysql') return // it shows its lock waits only with the performance schema, which its suite turns on for these rules
+  // It shows its lock waits only with the performance schema, which its suite turns on for these rules.
+  if (name === 'mysql') return
   const sentence = `${name} has lockWaits unless the table of resources says otherwise`
   const checkWaits: Rule['check'] = async ({ facts }) =>
     assert.equal(facts.lockWaits === undefined, tested.lacks.includes('lockWaits'))

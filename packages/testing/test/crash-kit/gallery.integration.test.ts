@@ -7,7 +7,10 @@ import { type Debiting, onAnotherConnection, rightly, tryBank } from './bank.ts'
 interface Wrong {
   readonly title: string
   readonly message: string
-  /** Set for an operation that never returns, because the kit waits for the whole budget. The default is enough for a busy machine. */
+  /**
+   * Set for an operation that never returns, because the kit waits for the whole budget. The default is enough for a
+   * busy machine.
+   */
   readonly budgetMs?: number
   readonly make: () => Debiting
 }

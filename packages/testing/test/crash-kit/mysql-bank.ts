@@ -10,7 +10,10 @@ type Debiting = (cents: number, context: MysqlSession) => Promise<unknown>
 const update = "update account set cents = cents - ? where id = 'anna'"
 const insert = 'insert into entry (cents) values (?)'
 
-/** The crash kit with a service on a server. Its operation is called after the commit, which has the fewest crash points. */
+/**
+ * The crash kit with a service on a server. Its operation is called after the commit, which has the fewest crash
+ * points.
+ */
 export function describeCrashKit(name: string, urlOf: () => string): void {
   describe(`the crash kit with ${name}`, () => {
     let pool: Pool

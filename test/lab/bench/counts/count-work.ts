@@ -85,7 +85,10 @@ export async function countWork(
   return passes
 }
 
-/** The counts of a pass by names such as `leader kB`. The messages are those of the meter that slows the transfers least. */
+/**
+ * The counts of a pass by names such as `leader kB`. The messages are those of the meter that slows the transfers
+ * least.
+ */
 export function tableOf({ meter, messages, roles }: Pass): Counts {
   const table: Counts = meter === 'bytes' ? { 'NATS messages': messages } : {}
   for (const role of Object.keys(roles).toSorted())

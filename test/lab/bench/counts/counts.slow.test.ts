@@ -9,7 +9,10 @@ const advice =
 const maxGrowth = 1.25
 /** A count near zero changes by more than a quarter by chance. */
 const minAllowance = 0.5
-/** Heartbeats and polls depend on time. At a fixed pace, each transfer gets the same share of them on every machine that keeps up. */
+/**
+ * Heartbeats and polls depend on time. At a fixed pace, each transfer gets the same share of them on every machine that
+ * keeps up.
+ */
 const paceMs = 30
 
 test('no count of the work of a transfer grows by a quarter over the recorded table', async () => {

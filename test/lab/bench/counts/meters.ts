@@ -5,11 +5,17 @@ import { GCProfiler, getHeapStatistics } from 'node:v8'
 /** Amounts of work by their names. */
 export type Counts = Record<string, number>
 
-/** Each meter starts to count in this process, and returns a function that stops it. They run one at a time, because counting objects allocates. */
+/**
+ * Each meter starts to count in this process, and returns a function that stops it. They run one at a time, because
+ * counting objects allocates.
+ */
 export const meters = { bytes: countBytes, objects: countObjects, files: countBytesByFile } as const
 export type Meter = keyof typeof meters
 
-/** Allocation is the growth of the JavaScript heap plus what was collected meanwhile. The contents of buffers are outside that heap. */
+/**
+ * Allocation is the growth of the JavaScript heap plus what was collected meanwhile. The contents of buffers are
+ * outside that heap.
+ */
 function countBytes(): () => Counts {
   const collections = new GCProfiler()
   collections.start()

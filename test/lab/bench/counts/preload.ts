@@ -1,4 +1,7 @@
-/** Loaded into each counted process. A connection to its socket names a meter, which runs until the connection ends, and then receives the counts. */
+/**
+ * Loaded into each counted process. A connection to its socket names a meter, which runs until the connection ends, and
+ * then receives the counts.
+ */
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { type Meter, meters } from './meters.ts'

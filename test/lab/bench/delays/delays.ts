@@ -11,7 +11,10 @@ const maxDelayMs = 20
 const checkedTransfers = 40
 /** A follower may handle many transfers in one batch, so its count can be far below the number of transfers. */
 const minDelayed = 4
-/** The processes that flush, and that send on connections which they have opened, for every transfer. The order is that of the library's counters. */
+/**
+ * The processes that flush, and that send on connections which they have opened, for every transfer. The order is that
+ * of the library's counters.
+ */
 const delayed = [
   { time: 'flushMs', what: 'flushes', names: /^(postgres|coordinator)-/ },
   { time: 'roundTripMs', what: 'sends', names: /^(client|bank-|coordinator-)/ },

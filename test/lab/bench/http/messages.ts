@@ -20,7 +20,10 @@ interface Messages {
   readonly kinds: Readonly<Record<string, number>>
 }
 
-/** Prints the NATS messages of one order with one in flight. The row `servers` is not offered, because no token may subscribe to all subjects. */
+/**
+ * Prints the NATS messages of one order with one in flight. The row `servers` is not offered, because no token may
+ * subscribe to all subjects.
+ */
 export async function benchMessages(options: MessageOptions): Promise<void> {
   const counted: Messages[] = []
   for (const row of chooseRows(options, ['before', 'verdict', 'single'], ['verdict']))

@@ -83,7 +83,8 @@ function isDocumented({ release, finding, detail = '', program: { setup } }: Reg
 
 /** Without this check, a release on which the test cannot run would make every program pass. */
 async function runControl(runner: Runner, { library, start, from }: Comparison): Promise<Traits> {
-  const setup = setupOf(`${runner.server} ${library}`, from, runner.server === 'postgres') // which often saves a restart
+  // Which often saves a restart.
+  const setup = setupOf(`${runner.server} ${library}`, from, runner.server === 'postgres')
   const { finding, detail, traits } = await runner.check({ library, start, program: { ...control, setup } })
   if (finding === 'equal' && traits !== undefined) return traits
   throw new Error(`A single update fails on ${runner.version} with ${library} (${start}): ${detail ?? finding}`)

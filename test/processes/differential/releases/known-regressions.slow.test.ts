@@ -1,5 +1,6 @@
-// 0.6.0 broke programs of 0.5.0, so it shows whether the seeds find real regressions. If a change to the generator moves
-// one out of its range, find new seeds with `npm run differential -- --against 0.5.0 --candidate 0.6.0 --library pg`.
+// 0.6.0 broke programs of 0.5.0, so it shows whether the seeds find real regressions. If a change to the generator
+// moves one out of its range, find new seeds with
+// `npm run differential -- --against 0.5.0 --candidate 0.6.0 --library pg`.
 
 import { afterAll, expect, test } from 'vitest'
 import { compareWithReleases } from './comparison.ts'

@@ -59,7 +59,10 @@ export async function diagnose(
   return diagnosis
 }
 
-/** Tells the causes of regressions apart. The start of a refusal names its transaction and location, so only its end counts. */
+/**
+ * Tells the causes of regressions apart. The start of a refusal names its transaction and location, so only its end
+ * counts.
+ */
 export function kindOf({ finding, detail = '' }: Regression): string {
   return finding === 'refused' ? detail.replaceAll(/«.*?»|\S*\d\S*|https:\S*/g, '').slice(-kindLength) : finding
 }

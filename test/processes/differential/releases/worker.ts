@@ -22,7 +22,9 @@ export interface Reply extends CheckResult {
 const server = await startServer(process.argv[2] as ServerName)
 let current: { readonly key: unknown; readonly subject: Subject } | undefined
 
-/** On a busy machine, a racer can hold its lock for longer than the usual timeout. That race is repeated with this one. */
+/**
+ * On a busy machine, a racer can hold its lock for longer than the usual timeout. That race is repeated with this one.
+ */
 const longLockWaitMs = 5_000
 
 async function check(request: Request): Promise<Reply> {

@@ -12,7 +12,9 @@ import { NatsCluster } from './nats-cluster.ts'
 const banks = ['north', 'south'] as const
 const accounts = 100
 
-/** Three replicas, two banks with two instances each, and a cluster of NATS: every process that an operator restarts. */
+/**
+ * Three replicas, two banks with two instances each, and a cluster of NATS: every process that an operator restarts.
+ */
 export class System implements AsyncDisposable {
   readonly nats: NatsCluster
   readonly #cluster: Cluster

@@ -4,10 +4,15 @@ import type { Bank } from './bank.ts'
 
 /** The longest time that a caller has something else to do between two calls. */
 const thoughtMs = 700
-/** The longest pause before a one-shot transfer. Without it, these callers would use all the processor time that there is. */
+/**
+ * The longest pause before a one-shot transfer. Without it, these callers would use all the processor time that there
+ * is.
+ */
 const oneShotPauseMs = 400
 
-/** Moves one cent out of an account of the northern bank, and into one of the same number there or in the other bank. */
+/**
+ * Moves one cent out of an account of the northern bank, and into one of the same number there or in the other bank.
+ */
 interface Transfer {
   readonly name: string
   readonly account: number
@@ -39,8 +44,8 @@ const oneShot =
   }
 
 /**
- * All ways to run a transfer, each with the defaults of the SDK, and how many callers do so: most at a time are in the middle of their calls, which
- * is where a restart may hurt.
+ * All ways to run a transfer, each with the defaults of the SDK, and how many callers do so: most at a time are in the
+ * middle of their calls, which is where a restart may hurt.
  */
 const kinds: Readonly<Record<string, { readonly run: Run; readonly callers: number }>> = {
   interactive: { run: interactive('south', false), callers: 2 },

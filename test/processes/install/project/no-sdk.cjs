@@ -1,4 +1,5 @@
-// A service whose variables ask for telemetry. With the argument `start` it calls startTelemetry. It prints its log and its warnings.
+// A service whose variables ask for telemetry. With the argument `start` it calls startTelemetry. It prints its log and
+// its warnings.
 const { defineParticipant } = require('verdict')
 const { createLog, startTelemetry } = require('verdict/telemetry')
 const { memoryResource, startInProcess } = require('verdict/testing')

@@ -1,4 +1,5 @@
-// Sends requests to a route inside transactions, with each HTTP client. The first transaction commits, and the second aborts.
+// Sends requests to a route inside transactions, with each HTTP client. The first transaction commits, and the second
+// aborts.
 const events = require('node:events')
 const http = require('node:http')
 const { text } = require('node:stream/consumers')

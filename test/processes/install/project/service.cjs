@@ -1,4 +1,5 @@
-// `startService` loads the entries that it needs by itself. No database listens at the address, so the second start fails after that.
+// `startService` loads the entries that it needs by itself. No database listens at the address, so the second start
+// fails after that.
 const { startService } = require('verdict')
 const { startInProcess } = require('verdict/testing')
 

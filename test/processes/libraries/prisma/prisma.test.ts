@@ -13,7 +13,8 @@ import { clientOn, create, declined, installed, type Prisma, useBank } from './b
 import { testHazards } from './hazards.ts'
 import { testStart } from './start.ts'
 
-// test/compatibility/dependencies/prisma.test.ts runs the hazards at full size, on the oldest and the newest version of Prisma.
+// test/compatibility/dependencies/prisma.test.ts runs the hazards at full size, on the oldest and the newest version of
+// Prisma.
 
 const bank = useBank()
 

@@ -4,7 +4,8 @@ import { postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import { DataTypes, Sequelize } from 'sequelize'
 
-// Functions that do not await their last `save()`. Run by careless.test.ts, since a rejection that nothing handles ends a process.
+// Functions that do not await their last `save()`. Run by careless.test.ts, since a rejection that nothing handles ends
+// a process.
 
 const url = process.argv[2]
 if (url === undefined) throw new Error('expected the URL of a database')

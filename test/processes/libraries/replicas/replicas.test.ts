@@ -50,7 +50,9 @@ async function prisma({ primary, replica }: Servers): Promise<Replicated> {
   }
 }
 
-/** Sends a statement in `outside`, which must cause no warning, and then twice in an operation. Returns the warnings. */
+/**
+ * Sends a statement in `outside`, which must cause no warning, and then twice in an operation. Returns the warnings.
+ */
 async function warningsOf(database: object, statement: () => PromiseLike<unknown>): Promise<readonly string[]> {
   const warnings = collectWarnings()
   const send = async (): Promise<void> => void (await statement())

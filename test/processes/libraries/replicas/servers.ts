@@ -7,7 +7,10 @@ import { type MysqlPrograms, startMysql } from '../../../../infra/servers/mysql.
 import { postgresPrograms, startPostgres, unprivilegedAccount } from '../../../../infra/servers/postgres.ts'
 import { query } from '../../../../infra/servers/query.ts'
 
-/** The URLs of a database and its replica. The replica has stopped applying changes, so its only account keeps `staleCents`. */
+/**
+ * The URLs of a database and its replica. The replica has stopped applying changes, so its only account keeps
+ * `staleCents`.
+ */
 export interface Servers {
   readonly primary: string
   readonly replica: string

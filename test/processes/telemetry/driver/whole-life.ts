@@ -1,4 +1,5 @@
-// A participant on PostgreSQL or MySQL that creates its tables, commits, aborts, makes a deferred call, records a schedule and stops. Prints one span a line.
+// A participant on PostgreSQL or MySQL that creates its tables, commits, aborts, makes a deferred call, records a
+// schedule and stops. Prints one span a line.
 import { startNodeSdk } from '@opentelemetry/sdk-node'
 import { InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace'
 

@@ -14,12 +14,18 @@ const keysByEpoch = new StoredValue<string, [Epoch, ...Branch]>(
   (epoch, id, participant) => `${byEpoch(duePrefix, epoch)}${id}/${participant}`,
 )
 
-/** Whether an operator has forced the rollback of a branch that the group has no outcome for, even if its store was restored (rule R13). */
+/**
+ * Whether an operator has forced the rollback of a branch that the group has no outcome for, even if its store was
+ * restored (rule R13).
+ */
 export function isRollbackForced(space: ReadableSpace, id: TransactionId, participant: ParticipantName): boolean {
   return rollbacks.get(space, id, participant) !== undefined
 }
 
-/** Stores that a branch may be rolled back. It is retained as long as records of the present epoch, so that its participant has that time to inquire. */
+/**
+ * Stores that a branch may be rolled back. It is retained as long as records of the present epoch, so that its
+ * participant has that time to inquire.
+ */
 export function forceRollback(
   space: StateSpace,
   id: TransactionId,

@@ -8,9 +8,9 @@ const allParticipants = '*'
 type ParticipantOrAll = ParticipantName | typeof allParticipants
 
 /**
- * The latest epoch of a deleted commit in which the participant had prepared a branch. It had committed that branch by then. If one of that epoch or
- * before returns prepared, its store was restored, even if that looks like a restart (rule R13). The store itself could not hold this epoch, since it
- * would be restored, too.
+ * The latest epoch of a deleted commit in which the participant had prepared a branch. It had committed that branch by
+ * then. If one of that epoch or before returns prepared, its store was restored, even if that looks like a restart
+ * (rule R13). The store itself could not hold this epoch, since it would be restored, too.
  */
 const epochs = new StoredValue<Epoch, [ParticipantOrAll]>((participant) => `forgotten-commits/${participant}`)
 
@@ -22,7 +22,9 @@ function raise(space: StateSpace, participant: ParticipantOrAll, epoch: Epoch): 
   if (epoch > forgottenUpTo(space, participant)) epochs.put(space, epoch, participant)
 }
 
-/** Starts to keep these epochs. For commits that were deleted before, up to the horizon, the participants are unknown. */
+/**
+ * Starts to keep these epochs. For commits that were deleted before, up to the horizon, the participants are unknown.
+ */
 export function startForgottenCommits(space: StateSpace, horizon: Epoch): void {
   raise(space, allParticipants, horizon)
 }
@@ -34,8 +36,9 @@ export function noteForgotten(space: StateSpace, { id, outcome, branches }: Deci
 }
 
 /**
- * Whether an abort must be retained beyond the horizon: a participant without a vote may hold a branch, and has committed others before. Without the
- * record the answer would be that the branch may have committed, and it would stay prepared until an operator looks at it.
+ * Whether an abort must be retained beyond the horizon: a participant without a vote may hold a branch, and has
+ * committed others before. Without the record the answer would be that the branch may have committed, and it would stay
+ * prepared until an operator looks at it.
  */
 export function isStillAwaited(space: ReadableSpace, { outcome, settled, branches }: DecisionRecord): boolean {
   if (outcome !== 'aborted' || settled) return false

@@ -8,7 +8,9 @@ import {
   type Resolution,
 } from '@verdict/protocol'
 
-/** Whether a branch with this vote receives the outcome. Branches that have ended with their own vote do not (rule R8). */
+/**
+ * Whether a branch with this vote receives the outcome. Branches that have ended with their own vote do not (rule R8).
+ */
 export function receivesOutcome(
   { outcome }: Pick<Decision, 'outcome'>,
   vote: Decision['branches'][number]['vote'],
@@ -17,17 +19,17 @@ export function receivesOutcome(
 }
 
 /**
- * Whether a branch that receives the outcome is known to have been opened: its participant has sent a token. A one-shot has none until it has voted,
- * and its participant may not even exist.
+ * Whether a branch that receives the outcome is known to have been opened: its participant has sent a token. A one-shot
+ * has none until it has voted, and its participant may not even exist.
  */
 export function isHolder(decision: Pick<Decision, 'outcome'>, { vote, token }: Decision['branches'][number]): boolean {
   return token !== undefined && receivesOutcome(decision, vote)
 }
 
 /**
- * The hazards of a record after an operator has repaired a participant's branch (rule R16): its open ones are resolved. If it has none and has not
- * acknowledged, `never-acknowledged` is added as resolved. Undefined when there is nothing to resolve. With `kinds` no other hazards are resolved,
- * however late the command arrives.
+ * The hazards of a record after an operator has repaired a participant's branch (rule R16): its open ones are resolved.
+ * If it has none and has not acknowledged, `never-acknowledged` is added as resolved. Undefined when there is nothing
+ * to resolve. With `kinds` no other hazards are resolved, however late the command arrives.
  */
 export function resolvedHazards(
   record: DecisionRecord,

@@ -8,7 +8,10 @@ const prefix = 'store/'
 
 const stores = new StoredValue<RememberedStore, [ParticipantName]>((participant) => `${prefix}${participant}`)
 
-/** Only moves in format 4 or later count. A service may still run on a store that was marked as left before, and an upgrade must not stop it. */
+/**
+ * Only moves in format 4 or later count. A service may still run on a store that was marked as left before, and an
+ * upgrade must not stop it.
+ */
 const leftStores = new StoredValue<readonly KnownStore[], [ParticipantName]>((participant) => `left/${participant}`)
 
 const stopMarks = new StoredValue<true, [ParticipantName]>((participant) => `stopped/${participant}`)
@@ -32,7 +35,10 @@ export function hasLeftStore(space: ReadableSpace, participant: ParticipantName,
   return leftStoresOf(space, participant).some((left) => left.mark === mark)
 }
 
-/** The remembered store, if the participant may not use the one with this fingerprint: it has left that store, or has not left the remembered one. */
+/**
+ * The remembered store, if the participant may not use the one with this fingerprint: it has left that store, or has
+ * not left the remembered one.
+ */
 export function otherStoreOf(
   space: ReadableSpace,
   participant: ParticipantName,
@@ -43,7 +49,10 @@ export function otherStoreOf(
   return remembered?.mark === mark || remembered?.left !== undefined ? undefined : remembered
 }
 
-/** Remembers a store, unless the group refuses it. The mark that the last one was left stays until another store replaces it. */
+/**
+ * Remembers a store, unless the group refuses it. The mark that the last one was left stays until another store
+ * replaces it.
+ */
 export function rememberStore(space: StateSpace, participant: ParticipantName, { mark, text }: KnownStore): void {
   const remembered = storeOf(space, participant)
   if (remembered?.mark === mark || otherStoreOf(space, participant, mark) !== undefined) return
@@ -79,7 +88,10 @@ function addLeftStore(space: StateSpace, participant: ParticipantName, { mark, t
   leftStores.put(space, [...leftStoresOf(space, participant), { mark, text }].slice(-maxLeftStores), participant)
 }
 
-/** Whether the last instance of a participant has stopped as planned. No decision may depend on this, because replicas of earlier releases lack the mark. */
+/**
+ * Whether the last instance of a participant has stopped as planned. No decision may depend on this, because replicas
+ * of earlier releases lack the mark.
+ */
 export function isMarkedStopped(space: ReadableSpace, participant: ParticipantName): boolean {
   return stopMarks.get(space, participant) !== undefined
 }

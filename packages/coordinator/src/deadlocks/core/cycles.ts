@@ -5,7 +5,8 @@ export interface Edge<Node> {
 }
 
 /**
- * Finds cycles until the graph has none, by depth-first search. After each cycle, `remove` chooses one of its nodes, which then counts as gone.
+ * Finds cycles until the graph has none, by depth-first search. After each cycle, `remove` chooses one of its nodes,
+ * which then counts as gone.
  * @param remove receives the edges of a cycle, in order
  */
 export function breakCycles<Node, E extends Edge<Node>>(

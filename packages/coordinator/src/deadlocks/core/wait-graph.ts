@@ -12,9 +12,10 @@ import { breakCycles } from './cycles.ts'
 
 // The wait-for graph of a leader. It takes reports and returns effects, and does no I/O.
 //
-// Reports describe different moments, so a cycle in the graph may never have existed. The leader therefore numbers *rounds*. Each fact has the round in
-// which the leader first saw it, and the last round that its instance had received before it looked again. A cycle is a deadlock if all its facts were
-// seen before some round began and again after it: then all its waits existed at the same moment, and none of them can end.
+// Reports describe different moments, so a cycle in the graph may never have existed. The leader therefore numbers
+// *rounds*. Each fact has the round in which the leader first saw it, and the last round that its instance had received
+// before it looked again. A cycle is a deadlock if all its facts were seen before some round began and again after it:
+// then all its waits existed at the same moment, and none of them can end.
 
 /** An instance repeats its report at least four times in this time. After it, its waits are dropped. */
 export const reportLifetimeMs = 1_000
@@ -27,10 +28,16 @@ const minSearchMs = 25
 /** The pause doubles up to this limit. */
 const maxSearchMs = 400
 
-/** Every instance receives each search, so searches for new sessions are at least this far apart, however many instances report. */
+/**
+ * Every instance receives each search, so searches for new sessions are at least this far apart, however many instances
+ * report.
+ */
 const searchGapMs = 10
 
-/** Instances whose waits are known, and the blockers of all these waits together. Further reports are dropped, and their branches rely on lock timeouts. */
+/**
+ * Instances whose waits are known, and the blockers of all these waits together. Further reports are dropped, and their
+ * branches rely on lock timeouts.
+ */
 export const maxInstances = 1_024
 export const maxLinks = 16_384
 
@@ -83,7 +90,10 @@ interface WaitEdge {
 export class WaitGraph {
   readonly #group: GroupId
   readonly #reporters = new Map<string, Reporter>()
-  /** When the first attempt of each waiting transaction began. The first estimate stays, so that the order of two transactions does not flip. */
+  /**
+   * When the first attempt of each waiting transaction began. The first estimate stays, so that the order of two
+   * transactions does not flip.
+   */
   #begunAtMs = new Map<TransactionId, number>()
   readonly #victims = new Map<TransactionId, number>()
   #round: number
@@ -126,8 +136,9 @@ export class WaitGraph {
     this.#expire(nowMs)
     const effects: DetectorEffect[] = []
     const suspects: (readonly WaitEdge[])[] = []
-    // Instances report to every group. Of the groups whose transactions form a cycle, the one with the lowest id breaks it. The cycles of lower groups are left
-    // out of the search, because otherwise two leaders could each skip their own cycle in favour of an overlapping one of the other.
+    // Instances report to every group. Of the groups whose transactions form a cycle, the one with the lowest id breaks
+    // it. The cycles of lower groups are left out of the search, because otherwise two leaders could each skip their
+    // own cycle in favour of an overlapping one of the other.
     const edges = this.#edges().filter(({ waiter }) => groupOf(waiter) >= this.#group)
     breakCycles(edges, (cycle) => {
       const victim = this.#victimOf(cycle)
@@ -143,7 +154,9 @@ export class WaitGraph {
     return [...effects, ...this.#queries(suspects, nowMs)]
   }
 
-  /** A participant can name the owners of sessions only for its own waits, because every participant sees the queries. */
+  /**
+   * A participant can name the owners of sessions only for its own waits, because every participant sees the queries.
+   */
   #addOwners(participant: ParticipantName, owners: NonNullable<LockWaitReport['owners']>, round: number): void {
     const bySession = new Map(owners.map(({ session, id }) => [session, id]))
     for (const link of this.#links(participant)) {
@@ -178,7 +191,10 @@ export class WaitGraph {
     )
   }
 
-  /** The wait of the youngest transaction that can still be rolled back. Age counts from the first attempt, so a victim wins eventually. */
+  /**
+   * The wait of the youngest transaction that can still be rolled back. Age counts from the first attempt, so a victim
+   * wins eventually.
+   */
   #victimOf(cycle: readonly WaitEdge[]): WaitEdge {
     const rank = ({ waiter, link }: WaitEdge): number =>
       link.wait.token === undefined ? -Infinity : (this.#begunAtMs.get(waiter) ?? 0)
@@ -214,7 +230,10 @@ export class WaitGraph {
     ]
   }
 
-  /** The waits for sessions whose transaction should be looked up now. A database finds a cycle by itself if only one participant has waits. */
+  /**
+   * The waits for sessions whose transaction should be looked up now. A database finds a cycle by itself if only one
+   * participant has waits.
+   */
   #unresolved(nowMs: number): readonly Link[] {
     const waiting = [...this.#reporters.values()].filter(({ links }) => links.size > 0)
     if (new Set(waiting.map(({ participant }) => participant)).size < 2) return []
@@ -225,8 +244,9 @@ export class WaitGraph {
 }
 
 /**
- * Whether a database breaks the cycle by itself, with an error that an operation can catch in a savepoint. It does so if each session waits for the very
- * session of the next wait. That is not the case if a holder is prepared, or holds its lock in one branch and waits in another.
+ * Whether a database breaks the cycle by itself, with an error that an operation can catch in a savepoint. It does so
+ * if each session waits for the very session of the next wait. That is not the case if a holder is prepared, or holds
+ * its lock in one branch and waits in another.
  */
 function isVisibleToStore(cycle: readonly WaitEdge[]): boolean {
   const sessions = cycle.map(({ link }) => link.wait.sessions)

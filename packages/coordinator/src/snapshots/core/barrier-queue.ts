@@ -9,7 +9,10 @@ import {
 import { type Held, type Hold, longestPauseMs, maxBarrierMs } from '@verdict/protocol/internal'
 import { BoundedMap } from '@verdict/runtime/internal'
 
-/** After a barrier, the next one waits this many times as long as it stood. Commits are therefore held for at most a fifth of the time. */
+/**
+ * After a barrier, the next one waits this many times as long as it stood. Commits are therefore held for at most a
+ * fifth of the time.
+ */
 const restFactor = 4
 
 /** A client repeats its request every 300 ms. After this time without one it has died, and loses its place. */
@@ -59,7 +62,10 @@ function endOf({ request, sinceMs }: Barrier): number {
   return sinceMs + request.limitMs
 }
 
-/** Decides which snapshot has the barrier of a group, and for how long. Owners take turns, and each owner's requests are served in order. It does no I/O. */
+/**
+ * Decides which snapshot has the barrier of a group, and for how long. Owners take turns, and each owner's requests are
+ * served in order. It does no I/O.
+ */
 export class BarrierQueue {
   readonly #view: BarrierView
   /** In order of arrival. */
@@ -84,7 +90,10 @@ export class BarrierQueue {
     return this.#barrier?.isDrained === false
   }
 
-  /** When to call `advance` at the latest. Requests that wait for a lagging participant are checked when they are repeated. */
+  /**
+   * When to call `advance` at the latest. Requests that wait for a lagging participant are checked when they are
+   * repeated.
+   */
   wakeAtMs(nowMs: number): number | undefined {
     if (this.#barrier !== undefined) return endOf(this.#barrier)
     return this.#waiting.size > 0 && this.#restsUntilMs > nowMs ? this.#restsUntilMs : undefined
@@ -115,7 +124,10 @@ export class BarrierQueue {
     return this.#waiting.has(id) ? [...effects, this.#queued(request)] : effects
   }
 
-  /** Ends the barrier or the wait of a snapshot. `heldMs` is set only if the barrier with this token has stood until now. */
+  /**
+   * Ends the barrier or the wait of a snapshot. `heldMs` is set only if the barrier with this token has stood until
+   * now.
+   */
   lift(
     id: TransactionId,
     token: Token | undefined,

@@ -3,14 +3,18 @@ import type { ScheduleRow } from '../../core/job-types.ts'
 import { isTooLate, type Period, type Schedule, type ScheduleMove } from './cron.ts'
 import { CronTimes } from './cron-times.ts'
 
-// The times that a schedule has skipped (rule R33). A clock that is ahead moves the row of a schedule into the future. The row cannot be set back afterwards,
-// because a clock that was corrected looks the same as a clock that has fallen behind, and times would run twice. So a second row lists the periods that the
-// first row has skipped. No time in them has run, so it is safe to run one when the clock returns there. The `lastMs` of the second row is the last such time.
+// The times that a schedule has skipped (rule R33). A clock that is ahead moves the row of a schedule into the future.
+// The row cannot be set back afterwards, because a clock that was corrected looks the same as a clock that has fallen
+// behind, and times would run twice. So a second row lists the periods that the first row has skipped. No time in them
+// has run, so it is safe to run one when the clock returns there. The `lastMs` of the second row is the last such time.
 
 /** Limit on the periods in the row. Each downtime adds one, and only those since the clock went wrong are needed. */
 const maxPeriods = 16
 
-/** The name of the second row. An operation's name cannot start with a parenthesis, and the hash keeps the name within the length that stores accept. */
+/**
+ * The name of the second row. An operation's name cannot start with a parenthesis, and the hash keeps the name within
+ * the length that stores accept.
+ */
 export function skippedRowName(operation: string): string {
   return `(skipped ${hash('sha256', operation).slice(0, 16)})`
 }

@@ -1,8 +1,9 @@
 import { Cron } from 'croner'
 
 /**
- * What croner's `nextRun` and `previousRuns` call. Those two read the clock, though they are given a time and then do not use it. A core may not, and a
- * simulation refuses it. The release of croner is fixed, since these methods are not documented.
+ * What croner's `nextRun` and `previousRuns` call. Those two read the clock, though they are given a time and then do
+ * not use it. A core may not, and a simulation refuses it. The release of croner is fixed, since these methods are not
+ * documented.
  */
 interface WithoutClock {
   _nextTarget(after: Date, now: Date): Date | null
@@ -10,8 +11,9 @@ interface WithoutClock {
 }
 
 /**
- * The times of a cron expression with its time zone, as `0 3 * * * UTC`. Where an hour is left out, a fixed time such as `30 2 * * *` comes right after it,
- * if the day is not over then. Where one comes twice, a fixed time comes in the first, and `0 * * * *` in both.
+ * The times of a cron expression with its time zone, as `0 3 * * * UTC`. Where an hour is left out, a fixed time such
+ * as `30 2 * * *` comes right after it, if the day is not over then. Where one comes twice, a fixed time comes in the
+ * first, and `0 * * * *` in both.
  */
 export class CronTimes {
   readonly #cron: WithoutClock

@@ -51,14 +51,15 @@ export interface ScheduleMove {
 export type Period = readonly [afterMs: number, beforeMs: number]
 
 /**
- * How many failed jobs of a schedule are retained. Each may stand for separate work, such as a day to close. The limit gives an operator a week for a job that
- * runs every minute, and a year for an hourly job.
+ * How many failed jobs of a schedule are retained. Each may stand for separate work, such as a day to close. The limit
+ * gives an operator a week for a job that runs every minute, and a year for an hourly job.
  */
 export const maxFailedTimes = 10_000
 
 /**
- * The number of due jobs of a schedule's operation at which the schedule stops adding runs. A schedule that is this far behind does not catch up while more
- * runs arrive. It is more than four days of an hourly schedule, so a short outage skips nothing.
+ * The number of due jobs of a schedule's operation at which the schedule stops adding runs. A schedule that is this far
+ * behind does not catch up while more runs arrive. It is more than four days of an hourly schedule, so a short outage
+ * skips nothing.
  */
 export const maxWaitingRuns = 100
 
@@ -87,7 +88,8 @@ export function planMove(
   const times = isNewText ? parseStoredText(current.text) : new CronTimes(text)
   const newestMs = times?.newest(nowMs) ?? -Infinity
   const isDue = newestMs > lastMs && !isTooLate(missed, newestMs, nowMs)
-  // Each instance writes its own text. Otherwise a text that was withdrawn would stay in the row, and the next start would go by its times.
+  // Each instance writes its own text. Otherwise a text that was withdrawn would stay in the row, and the next start
+  // would go by its times.
   const to = { text, lastMs: Math.max(lastMs, isDue ? newestMs : lastMs, isNewText ? fromMs : lastMs) }
   if (isDue) {
     const hasSkipped = (times?.newest(newestMs - 1) ?? -Infinity) > lastMs
@@ -102,8 +104,9 @@ export function isTooLate(missed: Schedule['missed'], dueMs: number, nowMs: numb
 }
 
 /**
- * Returns the row with the text that applied last. Instances update only the row of the group that they use, so another group may have a later row with
- * another text. A row in the future, such as a paused one, does not show when its text applied.
+ * Returns the row with the text that applied last. Instances update only the row of the group that they use, so another
+ * group may have a later row with another text. A row in the future, such as a paused one, does not show when its text
+ * applied.
  */
 function currentRow(groupRow: ScheduleRow, others: readonly ScheduleRow[], storeMs: number): ScheduleRow {
   let latest = groupRow
@@ -132,7 +135,8 @@ export function pauseMs(schedules: Iterable<Schedule>, nowMs: number): number {
 export const noGroup: GroupId = groupId('memory' as GroupName, makeIncarnation(new Uint8Array(8)))
 
 /**
- * Chooses the group whose schedule rows an instance uses: the first by name, in its last incarnation. All instances therefore choose the same group.
+ * Chooses the group whose schedule rows an instance uses: the first by name, in its last incarnation. All instances
+ * therefore choose the same group.
  * @param groups in the order in which the instance first received a message from them
  */
 export function scheduleGroup(groups: Iterable<GroupId>): GroupId | undefined {
@@ -143,8 +147,8 @@ export function scheduleGroup(groups: Iterable<GroupId>): GroupId | undefined {
 }
 
 /**
- * The key of the job that a schedule creates for one of its times. It is the same at each instance. Like other keys it has an id (of no real transaction) and a
- * dot, but the time follows instead of a number.
+ * The key of the job that a schedule creates for one of its times. It is the same at each instance. Like other keys it
+ * has an id (of no real transaction) and a dot, but the time follows instead of a number.
  */
 export function scheduledKey(group: GroupId, participant: ParticipantName, name: string, dueMs: number): CallKey {
   const { name: groupName, incarnation } = parseGroupId(group)
@@ -159,7 +163,10 @@ export function scheduledKey(group: GroupId, participant: ParticipantName, name:
   return `${id}.${new Date(dueMs).toISOString()}` as CallKey
 }
 
-/** The scheduled time in the key of a job. Undefined for a job that no schedule created, because no number or hash contains a colon. */
+/**
+ * The scheduled time in the key of a job. Undefined for a job that no schedule created, because no number or hash
+ * contains a colon.
+ */
 export function dueTimeOf(key: CallKey): Date | undefined {
   const time = key.slice(key.indexOf('.') + 1)
   return time.includes(':') ? new Date(time) : undefined

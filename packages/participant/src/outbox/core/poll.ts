@@ -21,7 +21,8 @@ export function headsOf({ queues = [] }: DueCalls, runnable: Runnable): readonly
 
 /**
  * Converts what a store has found into the due jobs of each operation.
- * @param running the jobs that this instance is running. One that has outlasted its lease looks interrupted to the store.
+ * @param running the jobs that this instance is running. One that has outlasted its lease looks interrupted to the
+ *   store.
  */
 export function readPoll(found: DueCalls, runnable: Runnable, running: ReadonlySet<CallKey>): Poll {
   const { queues, count, hasInterrupted, isEmpty } = found

@@ -2,7 +2,8 @@ import { maxPassedCalls, type Reason, reasonCodes } from '@verdict/protocol'
 import { backoffMs } from '@verdict/runtime/internal'
 import type { Destination } from '../../core/job-types.ts'
 
-// Decides when an instance forwards the jobs that it stores for other participants, how many at a time, and when it retries after a failure (rule R31).
+// Decides when an instance forwards the jobs that it stores for other participants, how many at a time, and when it
+// retries after a failure (rule R31).
 
 /** A participant that did not reply is probed again after this time. */
 const silentPauseMs = 30_000
@@ -10,7 +11,10 @@ const silentPauseMs = 30_000
 /** A participant that accepted jobs within this time gets more without a probe. */
 const recentMs = 1_000
 
-/** The pause between two polls, once there has been a job for another participant. New jobs are forwarded at once, so a poll only finds leftovers. */
+/**
+ * The pause between two polls, once there has been a job for another participant. New jobs are forwarded at once, so a
+ * poll only finds leftovers.
+ */
 const pollPauseMs = 2_000
 
 /** The pause until then, because most services never store such a job. */
@@ -29,12 +33,18 @@ const reportAgainMs = 600_000
 /** A transaction that takes this long counts as slow, and so does the next one to the same participant. */
 const slowMs = 500
 
-/** The jobs for one participant. Each queue is forwarded by one transaction at a time, so a participant that is down delays no other. */
+/**
+ * The jobs for one participant. Each queue is forwarded by one transaction at a time, so a participant that is down
+ * delays no other.
+ */
 interface DestinationQueue {
   readonly to: Destination
   /** Whether jobs may be waiting for the participant. */
   mayHaveJobs: boolean
-  /** `probing`: checking whether an instance accepts calls. That needs no branch, so any number of queues may probe at once. */
+  /**
+   * `probing`: checking whether an instance accepts calls. That needs no branch, so any number of queues may probe at
+   * once.
+   */
   step: 'idle' | 'probing' | 'forwarding'
   /** Whether an instance has replied since the last transaction. */
   hasReplied: boolean
@@ -57,7 +67,10 @@ interface DestinationQueue {
 /** The state of the relay of one instance. Plain data, changed by this file only. */
 export interface RelayState {
   readonly queues: Map<string, DestinationQueue>
-  /** Transactions at the same time, each to another participant. Slow ones are counted separately, so there may be twice as many in total. */
+  /**
+   * Transactions at the same time, each to another participant. Slow ones are counted separately, so there may be twice
+   * as many in total.
+   */
   readonly atOnce: number
   /** The time of the last event. */
   nowMs: number
@@ -82,7 +95,10 @@ export type RelayEvent =
   /** An instance of the participant has replied that it accepts calls. If none does, the event is `ended`. */
   | { readonly kind: 'replied'; readonly to: Destination }
   | { readonly kind: 'ended'; readonly to: Destination; readonly end: RelayResult }
-  /** `draining`: the instance is stopping. It still forwards the jobs that it stores, because no other instance may run for a long time. */
+  /**
+   * `draining`: the instance is stopping. It still forwards the jobs that it stores, because no other instance may run
+   * for a long time.
+   */
   | { readonly kind: 'timer' | 'draining' | 'stopped' }
   /** For tests: ends all pauses. */
   | { readonly kind: 'pauses-skipped' }
@@ -125,7 +141,10 @@ export function relayWakeAtMs(state: RelayState): number | undefined {
   return times.length === 0 ? undefined : Math.min(...times)
 }
 
-/** Advances the state in place, and returns the effects to perform. The same state, event and time always give the same result. */
+/**
+ * Advances the state in place, and returns the effects to perform. The same state, event and time always give the same
+ * result.
+ */
 export function advanceRelay(state: RelayState, event: RelayEvent, nowMs: number): readonly RelayEffect[] {
   const effects: RelayEffect[] = []
   state.nowMs = nowMs
@@ -223,7 +242,8 @@ function ended(
   const { reason } = end
   queue.notBeforeMs = nowMs + backoffMs(firstPauseMs, queue.failures - 1, longestPauseMs)
   if (!reason.retryable) {
-    // A single job may be the cause. Jobs are therefore forwarded one by one, so that a refused job does not block the others.
+    // A single job may be the cause. Jobs are therefore forwarded one by one, so that a refused job does not block the
+    // others.
     if (queue.limit === 1) queue.skip += 1
     queue.limit = 1
     if (queue.skip <= maxSkipped) queue.notBeforeMs = nowMs + firstPauseMs
@@ -243,7 +263,10 @@ function silent({ called }: Destination): Reason {
   return { code: reasonCodes.unreachable, message, retryable: true }
 }
 
-/** Whether the queue may begin a transaction. Slow transactions have a separate limit, so that participants that hang leave room for the others. */
+/**
+ * Whether the queue may begin a transaction. Slow transactions have a separate limit, so that participants that hang
+ * leave room for the others.
+ */
 function hasRoom({ atOnce, nowMs }: RelayState, open: readonly DestinationQueue[], queue: DestinationQueue): boolean {
   const slow = open.filter(({ wasSlow, beganAtMs }) => wasSlow || nowMs >= beganAtMs + slowMs).length
   return open.length < 2 * atOnce && (queue.wasSlow ? slow : open.length - slow) < atOnce

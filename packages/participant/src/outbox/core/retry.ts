@@ -1,9 +1,13 @@
 import { backoffMs } from '@verdict/runtime/internal'
 import type { AttemptResult, CallState } from '../../core/job-types.ts'
 
-// The retry policy of jobs. `../attempt.ts` stores the result in the job's row, and `../worker.ts` claims the job again when it is due.
+// The retry policy of jobs. `../attempt.ts` stores the result in the job's row, and `../worker.ts` claims the job again
+// when it is due.
 
-/** The default number of attempts of a job. With the pauses between them they take 13 hours, so an operator is back after a night. */
+/**
+ * The default number of attempts of a job. With the pauses between them they take 13 hours, so an operator is back
+ * after a night.
+ */
 export const defaultAttempts = 25
 
 const firstPauseMs = 1_000

@@ -1,31 +1,47 @@
 import type { CallKey } from '@verdict/protocol'
 
-// Decides which jobs an instance runs next, and when it polls (rules R30, R32). Each operation has its own queue, so that it delays only its own jobs.
+// Decides which jobs an instance runs next, and when it polls (rules R30, R32). Each operation has its own queue, so
+// that it delays only its own jobs.
 
 /** The number of due jobs that one poll counts for an operation. */
 export const maxFound = 100
 
-/** How many times longer an instance waits between polls until it has seen a job, because most services never have any. */
+/**
+ * How many times longer an instance waits between polls until it has seen a job, because most services never have any.
+ */
 const unusedFactor = 15
 
-/** The shortest wait for a poll that is made because a job becomes due. It bounds the polls when many jobs become due one after another. */
+/**
+ * The shortest wait for a poll that is made because a job becomes due. It bounds the polls when many jobs become due
+ * one after another.
+ */
 const minPollPauseMs = 200
 
-/** The new jobs of one operation that are remembered until they run. A poll finds further jobs when their lease has ended. */
+/**
+ * The new jobs of one operation that are remembered until they run. A poll finds further jobs when their lease has
+ * ended.
+ */
 const maxFresh = 10_000
 
 /** The share of the slots that is kept free for operations that have no job running. */
 const reservedShare = 1 / 4
 
-/** How long a running suspect keeps the suspects of other operations waiting. This is the default time limit, so only an attempt with a longer one outlasts it. */
+/**
+ * How long a running suspect keeps the suspects of other operations waiting. This is the default time limit, so only an
+ * attempt with a longer one outlasts it.
+ */
 const suspectHoldMs = 30_000
 
-/** How long a stopping instance still starts jobs that have only one attempt. The end of the shutdown would abort a later job, and fail it permanently. */
+/**
+ * How long a stopping instance still starts jobs that have only one attempt. The end of the shutdown would abort a
+ * later job, and fail it permanently.
+ */
 const singleAttemptDrainMs = 1_000
 
 /**
- * A job to claim. `fresh`: this instance has committed it. `due`: the earliest due job. `interrupted`: the earliest job whose last attempt never completed.
- * `suspect`: the same, for a job that was attempted more than once, and so may be what crashes its process.
+ * A job to claim. `fresh`: this instance has committed it. `due`: the earliest due job. `interrupted`: the earliest job
+ * whose last attempt never completed. `suspect`: the same, for a job that was attempted more than once, and so may be
+ * what crashes its process.
  */
 export type Job =
   | { readonly kind: 'fresh'; readonly operation: string; readonly key: CallKey }
@@ -93,7 +109,10 @@ export interface WorkerState {
 }
 
 export type WorkerEvent =
-  /** A transaction with jobs was committed here. `jobs` may run at once, and the first of the others is due in `nextDueInMs`. */
+  /**
+   * A transaction with jobs was committed here. `jobs` may run at once, and the first of the others is due in
+   * `nextDueInMs`.
+   */
   | {
       readonly kind: 'committed'
       readonly jobs: readonly { readonly operation: string; readonly key: CallKey }[]
@@ -103,7 +122,10 @@ export type WorkerEvent =
   /** An attempt has ended. `wasClaimed` is false if there was no such job, or if another instance had it. */
   | { readonly kind: 'ended'; readonly job: Job; readonly wasClaimed: boolean; readonly retryInMs?: number | undefined }
   | { readonly kind: 'timer' }
-  /** The instance is stopping. It still runs the jobs that it commits, because no other instance may run for a long time. */
+  /**
+   * The instance is stopping. It still runs the jobs that it commits, because no other instance may run for a long
+   * time.
+   */
   | { readonly kind: 'draining' }
   | { readonly kind: 'stopped' }
 
@@ -136,12 +158,17 @@ export function idleOperations({ limits, queues }: WorkerState): readonly string
   return [...limits.concurrency.keys()].filter((operation) => !busy.has(operation))
 }
 
-/** When to send the event `timer`. The instance polls even while all slots are taken, so that its metrics stay current. */
+/**
+ * When to send the event `timer`. The instance polls even while all slots are taken, so that its metrics stay current.
+ */
 export function workerWakeAtMs({ isDraining, isPolling, pollAtMs, limits }: WorkerState): number | undefined {
   return isDraining || isPolling || limits.slots === 0 ? undefined : pollAtMs
 }
 
-/** How long the oldest job that was committed here has waited for a slot. A poll does not see the job, because its lease hides it. */
+/**
+ * How long the oldest job that was committed here has waited for a slot. A poll does not see the job, because its lease
+ * hides it.
+ */
 export function freshWaitMs({ queues }: WorkerState, nowMs: number): number {
   return Math.max(0, ...[...queues.values()].map(({ fresh }) => nowMs - (fresh.values().next().value ?? nowMs)))
 }
@@ -151,7 +178,10 @@ export function sharedSlots(slots: number, idleOperations: number): number {
   return Math.max(1, slots - Math.min(idleOperations, Math.ceil(slots * reservedShare)))
 }
 
-/** Advances the state in place, and returns the effects to perform. The same state, event and time always give the same result. */
+/**
+ * Advances the state in place, and returns the effects to perform. The same state, event and time always give the same
+ * result.
+ */
 export function advanceWorker(state: WorkerState, event: WorkerEvent, nowMs: number): readonly WorkerEffect[] {
   if (state.limits.slots === 0) return []
   switch (event.kind) {
@@ -268,7 +298,10 @@ function takeNext(state: WorkerState, nowMs: number): Job | undefined {
   return undefined
 }
 
-/** While new jobs are waiting, polled jobs get half of the operation's slots, so that neither a backlog nor a stream of new jobs starves the other. */
+/**
+ * While new jobs are waiting, polled jobs get half of the operation's slots, so that neither a backlog nor a stream of
+ * new jobs starves the other.
+ */
 function takeFrom(queue: Queue, mayRunSuspect: boolean): Job | undefined {
   const { operation, fresh, due, interrupted, running } = queue
   if (interrupted === 'interrupted' || (interrupted === 'suspect' && mayRunSuspect)) {

@@ -1,4 +1,5 @@
-// postgres.js reads a URL differently from `pg`, which opens Verdict's connections: its modes of TLS are those of libpq, and other parameters are settings of the server.
+// postgres.js reads a URL differently from `pg`, which opens Verdict's connections: its modes of TLS are those of
+// libpq, and other parameters are settings of the server.
 import { checkServerIdentity, TLSSocket } from 'node:tls'
 import { warnOnce } from '@verdict/protocol/internal'
 import type pg from 'pg'

@@ -338,7 +338,10 @@ function readPosition(reader: ByteReader): string {
   return position
 }
 
-/** Sent with every message: the age of the sender's store, and the highest age of the receiver's store that the sender has received. */
+/**
+ * Sent with every message: the age of the sender's store, and the highest age of the receiver's store that the sender
+ * has received.
+ */
 export interface Ages {
   readonly own: number
   readonly seen: number

@@ -100,7 +100,10 @@ export type Effect =
   /** This replica was still the leader after the request, and has applied everything committed before it. */
   | { readonly kind: 'readConfirmed'; readonly read: number }
   | { readonly kind: 'readRefused'; readonly read: number; readonly why: WhyRefused }
-  /** Leadership is lost: proposals and changes of this replica that are not applied yet may still be committed by a later leader. */
+  /**
+   * Leadership is lost: proposals and changes of this replica that are not applied yet may still be committed by a
+   * later leader.
+   */
   | { readonly kind: 'proposalsUncertain' }
   /** The last write is on disk: the store may be closed. */
   | { readonly kind: 'stopped' }

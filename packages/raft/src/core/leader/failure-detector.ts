@@ -8,7 +8,10 @@ import { becomeFollower } from './role.ts'
 import { recordLeaderContactInShutdown } from './shutdown.ts'
 import { drawElectionTimeoutMs, type Follower, membershipOf, type Progress, type RaftState, send } from './state.ts'
 
-/** Whether this replica leads, or has recently received a leader's message (dissertation, section 4.2.3: leader stickiness). */
+/**
+ * Whether this replica leads, or has recently received a leader's message (dissertation, section 4.2.3: leader
+ * stickiness).
+ */
 export function hasLiveLeader(state: RaftState): boolean {
   if (state.role.kind === 'leader') return true
   if (state.role.kind !== 'follower' || state.role.leader === undefined || state.suspicion !== undefined) return false
@@ -44,7 +47,10 @@ export function restartElectionTimer(state: RaftState, chance: number): void {
   state.electionTimeoutMs = drawElectionTimeoutMs(state.settings, chance)
 }
 
-/** Starts a pre-vote soon, because the bus reports no subscriber on the leader's subject. A random delay keeps the followers from starting together. */
+/**
+ * Starts a pre-vote soon, because the bus reports no subscriber on the leader's subject. A random delay keeps the
+ * followers from starting together.
+ */
 export function suspectLeader(state: RaftState, leader: ReplicaId, chance: number): void {
   if (state.role.kind !== 'follower' || state.role.leader !== leader || state.suspicion !== undefined) return
   state.suspicion = { dueMs: state.electionElapsedMs + chance * state.settings.heartbeatMs }
@@ -72,7 +78,10 @@ export function matchIndexOf(state: RaftState, role: Follower): LogIndex {
   return Math.min(role.receivedIndex, state.log.durableIndex) as LogIndex
 }
 
-/** Makes a leader step down when a majority has not replied for the shortest election time-out (dissertation, section 6.2). */
+/**
+ * Makes a leader step down when a majority has not replied for the shortest election time-out (dissertation, section
+ * 6.2).
+ */
 export function checkQuorum(state: RaftState, effects: Effect[]): void {
   if (state.role.kind !== 'leader') return
   const { electionTimeoutMinMs } = state.settings

@@ -2,8 +2,8 @@ import { type Entry, entryBytes, type LogIndex, originOf, plus, type Term } from
 import { invariant } from '../log/invariant.ts'
 
 /**
- * The end of the log, in memory. Entries up to `baseIndex` are applied and on disk, and are read from there for followers that need them.
- * Invariant: baseIndex ≤ durableIndex ≤ handedIndex ≤ lastIndex.
+ * The end of the log, in memory. Entries up to `baseIndex` are applied and on disk, and are read from there for
+ * followers that need them. Invariant: baseIndex ≤ durableIndex ≤ handedIndex ≤ lastIndex.
  */
 export interface LogTail {
   /** Index directly before the first entry in memory. */

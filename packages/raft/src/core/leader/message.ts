@@ -23,8 +23,8 @@ export interface RequestVote {
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   /**
-   * The leader itself requested this election, so replicas that are still in contact with that leader may vote, too (dissertation, section
-   * 4.2.3).
+   * The leader itself requested this election, so replicas that are still in contact with that leader may vote, too
+   * (dissertation, section 4.2.3).
    */
   readonly isTransfer: boolean
 }
@@ -144,7 +144,10 @@ export interface StateImageChunk {
   readonly done: boolean
 }
 
-/** Reports the part of a state image that is on the sender's disk. Once the state image is installed, an `appendReply` follows. */
+/**
+ * Reports the part of a state image that is on the sender's disk. Once the state image is installed, an `appendReply`
+ * follows.
+ */
 export interface StateImageReply {
   readonly kind: 'snapshotReply'
   readonly term: Term

@@ -2,9 +2,10 @@ import type { Entry } from '../log/entry.ts'
 import { bytesOf, within } from './log.ts'
 import type { RaftSettings } from './settings.ts'
 
-// During a Paxos takeover, entries are sent in pages, one at a time. Every later message on the link waits behind a page, so a page has to arrive well within
-// an election timeout. The speed of the link is unknown, so the first page is small, and each later one is sized by how long the previous one took.
-// Latency is left out of that time, because a smaller page would not reduce it.
+// During a Paxos takeover, entries are sent in pages, one at a time. Every later message on the link waits behind a
+// page, so a page has to arrive well within an election timeout. The speed of the link is unknown, so the first page is
+// small, and each later one is sized by how long the previous one took. Latency is left out of that time, because a
+// smaller page would not reduce it.
 
 const firstPageBytes = 16 * 1024
 
@@ -62,7 +63,8 @@ export function adaptPageSize(size: PageSize, { electionTimeoutMinMs, maxAppendB
   size.arrived += 1
   const share = (sample.ms - size.latencyMs) / electionTimeoutMinMs
   const factor = Math.min(maxGrowth, targetShare / share)
-  // Pages of one size cannot distinguish latency from low bandwidth. So a larger page is tried after 2, 4, 8 and so on have arrived.
+  // Pages of one size cannot distinguish latency from low bandwidth. So a larger page is tried after 2, 4, 8 and so on
+  // have arrived.
   const isTrial = size.arrived > 1 && Number.isInteger(Math.log2(size.arrived)) && sample.ms < 2 * electionTimeoutMinMs
   const bytes = Math.max(minPageBytes, Math.floor(size.maxBytes * factor), isTrial ? 2 * sample.bytes : 0)
   size.maxBytes = Math.min(maxAppendBytes, bytes)

@@ -2,7 +2,8 @@ import { lastIndexOf } from './log.ts'
 import type { HeartbeatReply, Rest } from './message.ts'
 import type { Leader, Progress, RaftState } from './state.ts'
 
-// An idle leader announces that it pauses its heartbeats. This only delays the detection of a dead leader; safety does not depend on it.
+// An idle leader announces that it pauses its heartbeats. This only delays the detection of a dead leader; safety does
+// not depend on it.
 
 /** A follower suspects its leader after this many heartbeat intervals without a message. */
 export const missedAfterHeartbeats = 1.5

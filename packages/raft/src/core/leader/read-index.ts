@@ -18,7 +18,10 @@ export function requestRead(
   } else role.reads.push({ read, check: undefined })
 }
 
-/** Starts one leadership check for all requests of this turn. A new leader waits until an entry of its term is committed. */
+/**
+ * Starts one leadership check for all requests of this turn. A new leader waits until an entry of its term is
+ * committed.
+ */
 export function openRound(state: RaftState, effects: Effect[]): void {
   const { role } = state
   if (role.kind !== 'leader' || state.commitIndex < role.noopIndex) return

@@ -3,8 +3,8 @@ import { lastIndexOf } from './log.ts'
 import { majorityOf } from './quorum.ts'
 import type { Leader, Progress, RaftState } from './state.ts'
 
-// With `spareBatchMs`, a follower that no majority needs gets its entries in batches, which saves its messages and flushes. This only delays messages, so
-// safety does not depend on it.
+// With `spareBatchMs`, a follower that no majority needs gets its entries in batches, which saves its messages and
+// flushes. This only delays messages, so safety does not depend on it.
 
 /** A follower that lacks this many entries gets them at once, so that one append and one flush stay small. */
 const maxBatchEntries = 64
@@ -12,9 +12,10 @@ const maxBatchEntries = 64
 const none: ReadonlySet<Progress> = new Set()
 
 /**
- * Returns the followers that get no append in this step. A batch leaves with the first new entry after half of `spareBatchMs`, and without one after the whole
- * time. The followers then race for the same entry, and the ones that acknowledge it first get the next entries at once. So a stalled follower delays a
- * commit by `spareBatchMs` at most, and a slow one becomes a spare.
+ * Returns the followers that get no append in this step. A batch leaves with the first new entry after half of
+ * `spareBatchMs`, and without one after the whole time. The followers then race for the same entry, and the ones that
+ * acknowledge it first get the next entries at once. So a stalled follower delays a commit by `spareBatchMs` at most,
+ * and a slow one becomes a spare.
  */
 export function chooseSpares(state: RaftState, role: Leader): ReadonlySet<Progress> {
   const { spareBatchMs } = state.settings

@@ -77,7 +77,10 @@ export function continueStateImage(state: RaftState, progress: Progress, reply: 
   outgoing.sinceProgressMs = 0
 }
 
-/** Adapts the chunk size to the link. Heartbeats wait behind a chunk, so a chunk must arrive well before the follower suspects its leader. */
+/**
+ * Adapts the chunk size to the link. Heartbeats wait behind a chunk, so a chunk must arrive well before the follower
+ * suspects its leader.
+ */
 function nextChunkBytes({ settings }: RaftState, { maxBytes, chunk }: OutgoingStateImage): number {
   const { electionTimeoutMinMs, maxAppendBytes } = settings
   const elapsedMs = chunk?.elapsedMs ?? 0

@@ -6,7 +6,9 @@ import type { TimeoutNow } from './message.ts'
 import { becomeFollower } from './role.ts'
 import type { Leader, Progress, RaftState, Transfer } from './state.ts'
 
-/** Starts a transfer of the leadership, or refuses it (dissertation, section 3.10). From now on proposals are refused. */
+/**
+ * Starts a transfer of the leadership, or refuses it (dissertation, section 3.10). From now on proposals are refused.
+ */
 export function requestTransfer(
   state: RaftState,
   event: Event & { readonly kind: 'transferRequested' },

@@ -19,8 +19,8 @@ export type Term = number & { readonly __brand: 'Term' }
 export type LogIndex = number & { readonly __brand: 'LogIndex' }
 
 /**
- * An entry of the log. A `noop` entry starts a leader's term (Raft dissertation, section 6.4). A `members` entry contains the membership that applies
- * from that entry on (section 4.1), encoded by `encodeMembership`.
+ * An entry of the log. A `noop` entry starts a leader's term (Raft dissertation, section 6.4). A `members` entry
+ * contains the membership that applies from that entry on (section 4.1), encoded by `encodeMembership`.
  */
 export interface Entry {
   readonly term: Term
@@ -36,7 +36,10 @@ export function originOf({ term, origin }: Entry): Term {
   return origin ?? term
 }
 
-/** The state that a replica must have on disk before it sends any message in a term (Raft paper, figure 2: persistent state). */
+/**
+ * The state that a replica must have on disk before it sends any message in a term (Raft paper, figure 2: persistent
+ * state).
+ */
 export interface HardState {
   readonly term: Term
   readonly votedFor: ReplicaId | undefined

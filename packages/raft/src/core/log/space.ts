@@ -1,8 +1,8 @@
 import type { LogIndex } from './entry.ts'
 
 /**
- * The ordered key-value storage of a state machine, kept in the same store as the log. Reads see all earlier writes. A key has at most 400 printable
- * ASCII characters, and a value has at most 512 KiB.
+ * The ordered key-value storage of a state machine, kept in the same store as the log. Reads see all earlier writes. A
+ * key has at most 400 printable ASCII characters, and a value has at most 512 KiB.
  */
 export interface StateSpace {
   get(key: string): Uint8Array | undefined
@@ -12,7 +12,10 @@ export interface StateSpace {
   list(prefix: string, limit: number, after?: string): readonly (readonly [key: string, value: Uint8Array])[]
 }
 
-/** The state machine that the log replicates. It must be deterministic: the same commands in the same order must produce the same state on every replica. */
+/**
+ * The state machine that the log replicates. It must be deterministic: the same commands in the same order must produce
+ * the same state on every replica.
+ */
 export interface StateMachine<Result> {
   /**
    * Checks a space that another version may have written. It is called at startup, and after a state image is

@@ -62,7 +62,8 @@ export function receiveLeaderHeartbeat(
   if (role === undefined) return
   const { log } = state
   const { matchIndex } = heartbeat
-  // While a state image is being installed, nothing may be committed: the state image would then be older than what is applied.
+  // While a state image is being installed, nothing may be committed: the state image would then be older than what is
+  // applied.
   if (!isInstalling(state) && matchIndex > role.receivedIndex && matchIndex <= lastIndexOf(log))
     role.receivedIndex = matchIndex
   // Pass the last index rather than the durable one. Entries that are being replaced do not count as durable, although

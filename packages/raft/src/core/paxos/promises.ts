@@ -6,11 +6,13 @@ import { adaptPageSize, firstPageSize, takePage } from '../leader/page-size.ts'
 import { leaderOf, type Promising, type RaftState, send } from '../leader/state.ts'
 import { type Entry, type LogIndex, plus, type ReplicaId } from '../log/entry.ts'
 
-// The acceptor's part of phase 1: it promises a number, and sends the entries that it has accepted, one page for each request.
+// The acceptor's part of phase 1: it promises a number, and sends the entries that it has accepted, one page for each
+// request.
 
 /**
- * A `prepare` for an index above this one is a ping. No log is that long, so the reply is an empty page, which echoes the index and therefore the number of the
- * ping. Replicas of 0.3.0 reply in the same way, which is why a ping is not a separate kind of message.
+ * A `prepare` for an index above this one is a ping. No log is that long, so the reply is an empty page, which echoes
+ * the index and therefore the number of the ping. Replicas of 0.3.0 reply in the same way, which is why a ping is not a
+ * separate kind of message.
  */
 export const pingBase: LogIndex = (2 ** 52) as LogIndex
 

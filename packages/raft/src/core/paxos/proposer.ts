@@ -49,8 +49,8 @@ export function receiveRequestPreVote(
 ): void {
   const { role, log, settings, sinceLeaderMs } = state
   const lag = lastIndexOf(log) - request.lastIndex
-  // A proposer learns what it lacks, so a lagging one is supported once the replicas with better logs have had their turn. It may be the only one that reaches
-  // a majority.
+  // A proposer learns what it lacks, so a lagging one is supported once the replicas with better logs have had their
+  // turn. It may be the only one that reaches a majority.
   const hasHadTurn = sinceLeaderMs >= settings.electionTimeoutMaxMs + settings.electionTimeoutMinMs / 2
   const isLagging = lag > maxCandidateLag && !hasHadTurn
   const isRival = request.term === nextTerm(state) && outranks(state, from) && -lag <= maxCandidateLag
@@ -118,12 +118,15 @@ function firstUnknownIndex({ log, commitIndex, hardState }: RaftState): LogIndex
 }
 
 /**
- * Pings the acceptors with each heartbeat interval. That keeps them from starting elections, and their replies show whether a page was lost.
+ * Pings the acceptors with each heartbeat interval. That keeps them from starting elections, and their replies show
+ * whether a page was lost.
  *
- * If no page arrives for an election timeout, the proposer is stalled. It keeps its number and its pages, because a slow page may still arrive, but it pings so
- * rarely that another replica can take over. Next time it waits twice as long, so that some proposer succeeds however slow the links are.
+ * If no page arrives for an election timeout, the proposer is stalled. It keeps its number and its pages, because a
+ * slow page may still arrive, but it pings so rarely that another replica can take over. Next time it waits twice as
+ * long, so that some proposer succeeds however slow the links are.
  *
- * A refusal ends the pings. The acceptor may have compacted what this proposer lacks, and then needs the pre-votes of the others to take over.
+ * A refusal ends the pings. The acceptor may have compacted what this proposer lacks, and then needs the pre-votes of
+ * the others to take over.
  */
 function waitForPages(state: RaftState, role: Preparing, elapsedMs: number, effects: Effect[]): void {
   const { id, settings, hardState } = state
@@ -168,7 +171,8 @@ export function receivePromise(state: RaftState, from: ReplicaId, page: PromiseP
   const request = role.kind === 'preparing' ? role.requests.get(from) : undefined
   if (role.kind !== 'preparing' || request === undefined || role.ballots.get(from) === 'granted') return
   const first = plus(page.prevIndex, 1)
-  // An acceptor replies in order. So if it replies to a ping that was sent after the request, the request or its page is lost, however slow the link is.
+  // An acceptor replies in order. So if it replies to a ping that was sent after the request, the request or its page
+  // is lost, however slow the link is.
   if (first > pingBase + request.pingsBefore) requestPage(state, role, from, request.from, effects)
   if (first !== request.from) return
   for (const entry of page.entries) {
@@ -237,7 +241,8 @@ function startLeading(state: RaftState, { found, elapsedMs }: Preparing, effects
   // because of that silence would collect all pages again, and meet the same silence. So the first replies may be late
   // by as long as the pages took.
   const restMs = Math.min(elapsedMs, maxPatience * settings.electionTimeoutMaxMs)
-  // The first append has only the opening entry, because a follower that has the entries before it accepts them without receiving them again.
+  // The first append has only the opening entry, because a follower that has the entries before it accepts them without
+  // receiving them again.
   for (const peer of state.peers) {
     role.followers.set(peer, {
       ...createProgress(plus(index, -1)),

@@ -4,32 +4,38 @@ import { ByteWriter } from '../log/bytes.ts'
 import { type Entry, type LogIndex, originOf, plus, type Term } from '../log/entry.ts'
 import { invariant } from '../log/invariant.ts'
 
-// Each index of the log is an instance of Paxos. The log has the entry that the replica accepted last there, and the term of the entry is the
-// number of its proposal. The entry keeps the number under which it was first proposed, its origin.
+// Each index of the log is an instance of Paxos. The log has the entry that the replica accepted last there, and the
+// term of the entry is the number of its proposal. The entry keeps the number under which it was first proposed, its
+// origin.
 //
-// A command whose result is uncertain takes no effect once a newer leader serves, unless that leader has it already. Plain Multi-Paxos does not
-// promise this: an entry that one replica accepted long ago may be found and proposed later. So a leader begins with an opening entry that
-// contains the origin of the entry before it. An entry follows another if both have the same origin, or if it is an opening entry that contains
-// the other's origin. A leader proposes again only what follows the entry before it. Why this is enough:
+// A command whose result is uncertain takes no effect once a newer leader serves, unless that leader has it already.
+// Plain Multi-Paxos does not promise this: an entry that one replica accepted long ago may be found and proposed later.
+// So a leader begins with an opening entry that contains the origin of the entry before it. An entry follows another if
+// both have the same origin, or if it is an opening entry that contains the other's origin. A leader proposes again
+// only what follows the entry before it. Why this is enough:
 //
-// 1. In each log that is proposed, every entry follows the one before it. So an index and an origin determine an entry and all before it, as an
-//    index and a term do with Raft (log matching; Raft paper, section 5.3).
-// 2. An acceptor accepts no entry before all earlier ones of the same leader. So if a majority has accepted an entry, the leader's log up to
-//    there is chosen.
-// 3. Each later leader finds that log, and all of it follows. What it drops was never chosen, and cannot be chosen any more: a majority has
-//    promised the higher number.
-// 4. A leader serves once its opening entry is chosen. All later logs then begin with its log up to there, and origins never fall in a log.
+// 1. In each log that is proposed, every entry follows the one before it. So an index and an origin determine an entry
+//    and all before it, as an index and a term do with Raft (log matching; Raft paper, section 5.3).
+// 2. An acceptor accepts no entry before all earlier ones of the same leader. So if a majority has accepted an entry,
+//    the leader's log up to there is chosen.
+// 3. Each later leader finds that log, and all of it follows. What it drops was never chosen, and cannot be chosen any
+//    more: a majority has promised the higher number.
+// 4. A leader serves once its opening entry is chosen. All later logs then begin with its log up to there, and origins
+//    never fall in a log.
 // 5. So an entry of a lower origin that is not in that part cannot be in any later log.
 //
-// A committed entry keeps its number, because `putEntry` does not accept it again. The invariant is that this number is never below the one under
-// which the entry was first chosen: a replica commits an entry only after it has accepted it from the leader that reports the commit, or has copied it,
-// with its number, from a replica that had committed it. `firstUnknownIndex` relies on that. What an acceptor has committed under a number below the
-// proposer's was chosen by that number, so an entry that the proposer has accepted under the number directly before its own cannot differ from it.
+// A committed entry keeps its number, because `putEntry` does not accept it again. The invariant is that this number is
+// never below the one under which the entry was first chosen: a replica commits an entry only after it has accepted it
+// from the leader that reports the commit, or has copied it, with its number, from a replica that had committed it.
+// `firstUnknownIndex` relies on that. What an acceptor has committed under a number below the proposer's was chosen by
+// that number, so an entry that the proposer has accepted under the number directly before its own cannot differ from
+// it.
 //
-// `firstUnknownIndex` and `acceptOwnEntries` also need any two majorities to overlap, whatever their numbers. Paxos must therefore refuse every change of
-// the membership.
+// `firstUnknownIndex` and `acceptOwnEntries` also need any two majorities to overlap, whatever their numbers. Paxos
+// must therefore refuse every change of the membership.
 //
-// An append contains only origins, because a leader proposes all entries under its own number. So it has the format of Raft's.
+// An append contains only origins, because a leader proposes all entries under its own number. So it has the format of
+// Raft's.
 
 /**
  * Accepts an entry. It replaces only the entry at the same index. Later entries stay, because they may be committed.
@@ -51,7 +57,10 @@ export function putEntry(state: RaftState, entry: Entry): void {
   if (write !== undefined && write.lastIndex > before) write.lastIndex = before
 }
 
-/** Removes the entry at `index` and all later ones from the log in memory. They were not committed, and cannot be any more. */
+/**
+ * Removes the entry at `index` and all later ones from the log in memory. They were not committed, and cannot be any
+ * more.
+ */
 export function dropFrom({ log, write }: RaftState, index: LogIndex): void {
   truncateFrom(log, index)
   if (write !== undefined && write.lastIndex >= index) write.lastIndex = plus(index, -1)
@@ -78,7 +87,10 @@ export function follows(entry: Entry, before: Term): boolean {
   return Buffer.compare(entry.command, openingAfter(before)) === 0
 }
 
-/** Returns the entries after `after`, at most up to `upTo`, as long as each follows the one before it. Later entries are left over from other leaders. */
+/**
+ * Returns the entries after `after`, at most up to `upTo`, as long as each follows the one before it. Later entries are
+ * left over from other leaders.
+ */
 export function chainAfter(log: LogTail, after: LogIndex, upTo: LogIndex): readonly Entry[] {
   const entries = log.entries.slice(after - log.baseIndex, upTo - log.baseIndex)
   const end = entries.findIndex((entry) => {
@@ -99,7 +111,10 @@ export function keepEntriesAfter(state: RaftState, before: RaftState['log']): vo
   log.durableIndex = Math.max(log.baseIndex, before.durableIndex) as LogIndex
 }
 
-/** Returns the last index to write. Entries after it were accepted from earlier leaders: they are on disk, or were never acknowledged. */
+/**
+ * Returns the last index to write. Entries after it were accepted from earlier leaders: they are on disk, or were never
+ * acknowledged.
+ */
 export function lastIndexToWrite({ role, log, commitIndex }: RaftState): LogIndex {
   if (role.kind === 'leader') return lastIndexOf(log)
   return role.kind === 'follower' ? role.receivedIndex : commitIndex

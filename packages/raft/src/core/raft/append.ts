@@ -8,7 +8,9 @@ import { type Entry, type LogIndex, plus, type ReplicaId } from '../log/entry.ts
 import { invariant } from '../log/invariant.ts'
 import { adopt, rollBack } from './membership-change.ts'
 
-/** Accepts a leader's entries, or replies with the last position at which the logs may agree (Raft paper, section 5.3). */
+/**
+ * Accepts a leader's entries, or replies with the last position at which the logs may agree (Raft paper, section 5.3).
+ */
 export function receiveAppend(state: RaftState, from: ReplicaId, append: Append, effects: Effect[]): void {
   const role = follow(state, from, append.commitIndex, effects)
   if (role === undefined || isInstalling(state)) return
@@ -41,8 +43,8 @@ export function receiveChunk(state: RaftState, from: ReplicaId, chunk: StateImag
 }
 
 /**
- * Whether an append contradicts entries that this leader sent before, or committed ones. A correct leader only appends to its log (Raft
- * paper, section 5.3), and has every committed entry (section 5.4.3).
+ * Whether an append contradicts entries that this leader sent before, or committed ones. A correct leader only appends
+ * to its log (Raft paper, section 5.3), and has every committed entry (section 5.4.3).
  */
 function contradictsReceived(state: RaftState, { receivedIndex }: Follower, append: Append): boolean {
   const { prevIndex, prevTerm, entries } = append

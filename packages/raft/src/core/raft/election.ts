@@ -44,7 +44,10 @@ function startElection(state: RaftState, isTransfer: boolean, effects: Effect[])
   )
 }
 
-/** Starts an election at once, without pre-votes, at the request of a leader that hands over (dissertation, section 3.10). */
+/**
+ * Starts an election at once, without pre-votes, at the request of a leader that hands over (dissertation, section
+ * 3.10).
+ */
 export function receiveTimeoutNow(state: RaftState, from: ReplicaId, message: TimeoutNow, effects: Effect[]): void {
   if (!isInstalling(state) && isTransferTarget(state, from, message)) startElection(state, true, effects)
 }
@@ -88,7 +91,10 @@ export function receivePreVoteReply(state: RaftState, from: ReplicaId, reply: Pr
   }
 }
 
-/** Grants one vote in each term, to a candidate whose log is at least as complete as this one (Raft paper, sections 5.2 and 5.4.1). */
+/**
+ * Grants one vote in each term, to a candidate whose log is at least as complete as this one (Raft paper, sections 5.2
+ * and 5.4.1).
+ */
 export function receiveRequestVote(state: RaftState, from: ReplicaId, request: RequestVote, effects: Effect[]): void {
   const { term, votedFor } = state.hardState
   const granted =
@@ -113,7 +119,10 @@ function receiveBallot(state: RaftState, role: Candidate, from: ReplicaId, grant
   else if (result === 'won') startLeading(state, effects)
 }
 
-/** Begins the term with an empty entry: entries of earlier terms are committed only together with one of the new term (Raft paper, sections 5.4.2 and 8). */
+/**
+ * Begins the term with an empty entry: entries of earlier terms are committed only together with one of the new term
+ * (Raft paper, sections 5.4.2 and 8).
+ */
 function startLeading(state: RaftState, effects: Effect[]): void {
   const role = createLeader(state, plus(lastIndexOf(state.log), 1))
   trackMembers(state, role)

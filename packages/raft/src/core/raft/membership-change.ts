@@ -56,7 +56,10 @@ function nextMembership(state: RaftState, change: MembershipChange): Membership 
   return changesVoters(change, state) && !hasLiveMajority(state, role, next) ? 'tooFewAlive' : next
 }
 
-/** Whether a learner's log is nearly complete. A voter without the log would delay each commit (dissertation, section 4.2.1). */
+/**
+ * Whether a learner's log is nearly complete. A voter without the log would delay each commit (dissertation, section
+ * 4.2.1).
+ */
 function isCaughtUp({ log, settings }: RaftState, progress: Progress | undefined): boolean {
   if (progress === undefined || progress.mode !== 'replicate') return false
   return lastIndexOf(log) - progress.matchIndex <= settings.maxPromotionLag

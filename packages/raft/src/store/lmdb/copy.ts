@@ -65,8 +65,9 @@ async function copyDirectly(from: string, to: string): Promise<void> {
 }
 
 /**
- * Creates the store of a new single-replica group from a copy of another replica's store. The old and new groups must never run at the same time.
- * Anything that the old group decided after the copy was made is lost. The result lists the entries that may or may not have been committed.
+ * Creates the store of a new single-replica group from a copy of another replica's store. The old and new groups must
+ * never run at the same time. Anything that the old group decided after the copy was made is lost. The result lists the
+ * entries that may or may not have been committed.
  * @throws StoreError when there is nothing to copy, or the copy cannot be read or written.
  */
 export async function succeedLmdbStore({

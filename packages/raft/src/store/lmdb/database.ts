@@ -13,9 +13,9 @@ import { StoreError } from '../../core/log/errors.ts'
 import { damaged } from '../record.ts'
 
 /**
- * All options that decide whether a resolved promise means "on disk". With these, lmdb 3.5.6 writes a batch's pages, calls fdatasync,
- * writes the new root through a descriptor opened with O_DSYNC, and only then resolves the batch's promise, after both device flushes.
- * `noSync`, `noMetaSync`, `useWritemap` and `mapAsync` would each remove a flush.
+ * All options that decide whether a resolved promise means "on disk". With these, lmdb 3.5.6 writes a batch's pages,
+ * calls fdatasync, writes the new root through a descriptor opened with O_DSYNC, and only then resolves the batch's
+ * promise, after both device flushes. `noSync`, `noMetaSync`, `useWritemap` and `mapAsync` would each remove a flush.
  */
 const durability = {
   overlappingSync: false,
@@ -30,8 +30,8 @@ const durability = {
  */
 const initialMapBytes = 64 * 1024 * 1024
 
-// Names in a store's folder. The first is LMDB's own. The lock lies inside the folder, so that a process that reaches the store by another
-// path, through a link or in a container, uses the same lock.
+// Names in a store's folder. The first is LMDB's own. The lock lies inside the folder, so that a process that reaches
+// the store by another path, through a link or in a container, uses the same lock.
 export const dataFile = 'data.mdb'
 
 const ownerFile = 'owner'

@@ -55,7 +55,10 @@ export class RedoLog {
     this.#descriptor = openSync(path, 'r+')
   }
 
-  /** Creates the log. The whole file is written first, because a write that extends a file or allocates blocks is flushed twice. */
+  /**
+   * Creates the log. The whole file is written first, because a write that extends a file or allocates blocks is
+   * flushed twice.
+   */
   static async make(folder: string): Promise<RedoLog> {
     if (freeBytes(folder) < minFreeBytes) throw new Error('the disk has little room')
     const path = join(folder, fileName)
@@ -63,7 +66,8 @@ export class RedoLog {
     await using file = await open(path, 'w')
     const empty = toSectors(Buffer.alloc(0), 0, logBytes / sectorBytes)
     const contents = Buffer.concat([id, Buffer.alloc(pageBytes - saltBytes), empty])
-    // Linux may cache the pages of one write as a unit (a folio). Each commit and its flush would then go through all of them.
+    // Linux may cache the pages of one write as a unit (a folio). Each commit and its flush would then go through all
+    // of them.
     for (let at = 0; at < contents.length; at += pageBytes)
       writeFileSync(file.fd, contents.subarray(at, at + pageBytes))
     await file.sync()

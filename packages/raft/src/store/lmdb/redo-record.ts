@@ -7,7 +7,10 @@ export interface Put {
   readonly value: Buffer
 }
 
-/** Each record begins on a new page, because a power cut can tear everything that shares a page with the record being written. */
+/**
+ * Each record begins on a new page, because a power cut can tear everything that shares a page with the record being
+ * written.
+ */
 export const pageBytes = 4096
 
 /**
@@ -68,7 +71,10 @@ interface Pages {
   readonly damaged: ReadonlySet<number>
 }
 
-/** @param hasSectors false for the log of a store of version 4, where a damaged last commit cannot be distinguished from a torn one */
+/**
+ * @param hasSectors false for the log of a store of version 4, where a damaged last commit cannot be distinguished from
+ *   a torn one
+ */
 export function decodeRedo(log: Buffer, salt: Buffer, hasSectors: boolean): Redo {
   const pages: Pages = hasSectors
     ? { ...fromSectors(log), room: pageRoom }

@@ -1,4 +1,5 @@
-// The server whose replica leads the group publishes a beacon several times a second. All of its content is in the subject.
+// The server whose replica leads the group publishes a beacon several times a second. All of its content is in the
+// subject.
 
 /** The interval of beacons, which is also the length of a tick in the choice of a connection. */
 export const beaconMs = 200
@@ -10,7 +11,9 @@ export interface Beacon {
   readonly server: string
 }
 
-/** Matches all beacons. They are outside every namespace, because the NATS of `verdict server` carries only one group. */
+/**
+ * Matches all beacons. They are outside every namespace, because the NATS of `verdict server` carries only one group.
+ */
 export const beaconFilter = '_leader.*.*'
 
 export function beaconSubject({ term, server }: Beacon): string {
@@ -23,12 +26,16 @@ export function readBeacon(subject: string): Beacon | undefined {
   return server === undefined ? undefined : { term: Number(term), server }
 }
 
-/** Ends the name of a NATS server that permits beacons. A server of release 0.5.0 would refuse the subscription, and both sides would log that. */
+/**
+ * Ends the name of a NATS server that permits beacons. A server of release 0.5.0 would refuse the subscription, and
+ * both sides would log that.
+ */
 const beaconMark = '-b1'
 
 /**
  * Returns the name for the NATS server of a peer.
- * @param run six random hexadecimal digits, because NATS must connect two servers that have the same name by mistake, so that they can find out
+ * @param run six random hexadecimal digits, because NATS must connect two servers that have the same name by mistake,
+ *   so that they can find out
  */
 export function natsNameOf(peer: string, run: string, permitsBeacons: boolean): string {
   return `${peer}-${run}${permitsBeacons ? beaconMark : ''}`

@@ -1,45 +1,57 @@
 // Chooses the connection of a process, so that it stays at the NATS server of the leader. DESIGN.md explains why.
 //
-// Time is counted in ticks of `beaconMs`. The event loop reads the sockets between two ticks, so a process that was blocked sees no silence.
+// Time is counted in ticks of `beaconMs`. The event loop reads the sockets between two ticks, so a process that was
+// blocked sees no silence.
 import { type Beacon, hasBeacons } from './beacon.ts'
 
 /** A connection that has had no beacon for this long does not lead to the leader. */
 export const silentTicks = 3
 
 /**
- * A silent connection is left for one at a follower only if that was better at this many ticks in a row. A beacon that ends a stall of the leader does
- * not arrive on all connections at the same moment.
+ * A silent connection is left for one at a follower only if that was better at this many ticks in a row. A beacon that
+ * ends a stall of the leader does not arrive on all connections at the same moment.
  */
 const confirmationTicks = 2
 
 /** How long the previous connection keeps its subscriptions, so that the other servers learn of the new ones first. */
 export const overlapTicks = 5
 
-/** How long a server that fell silent must be heard before a working connection is left for it. Otherwise each flap of a link would cause a pause. */
+/**
+ * How long a server that fell silent must be heard before a working connection is left for it. Otherwise each flap of a
+ * link would cause a pause.
+ */
 export const probationTicks = 25
 
 /** The pause before an address is dialled again doubles from this. */
 const firstRedialTicks = 3
 
-/** The longest such pause while the process does not hear the leader, and while it hears the leader through another server. */
+/**
+ * The longest such pause while the process does not hear the leader, and while it hears the leader through another
+ * server.
+ */
 const maxRedialTicks = { silent: 25, hearsLeader: 300 } as const
 
 /**
- * While the leader is heard through another server, the processes spread their moves over this time. A hundred logins at once can delay the heartbeats of
- * the new leader until it steps down.
+ * While the leader is heard through another server, the processes spread their moves over this time. A hundred logins
+ * at once can delay the heartbeats of the new leader until it steps down.
  */
 export const spreadTicks = 20
 
-/** A single address may be that of a load balancer, which gives each connection another server. So it has several slots. */
+/**
+ * A single address may be that of a load balancer, which gives each connection another server. So it has several slots.
+ */
 const slotsOfSingleAddress = 3
 
 /**
- * How many attempts of one slot may be under way. After a failure all processes connect at once, and further attempts would only slow those handshakes down.
- * But a load balancer may have passed the first attempt to a silent server.
+ * How many attempts of one slot may be under way. After a failure all processes connect at once, and further attempts
+ * would only slow those handshakes down. But a load balancer may have passed the first attempt to a silent server.
  */
 const maxOpenDials = { direct: 1, balanced: 2 } as const
 
-/** How long queue subscriptions have extra weight after a change of leader. NATS needs up to 20 s to drop the route to a dead host. */
+/**
+ * How long queue subscriptions have extra weight after a change of leader. NATS needs up to 20 s to drop the route to a
+ * dead host.
+ */
 export const weightedTicks = 150
 
 /** A higher rank is better. */
@@ -108,9 +120,15 @@ export type ChoiceEvent =
   | { readonly kind: 'reconnected'; readonly link: LinkId; readonly server: string }
 
 export type ChoiceEffect =
-  /** Opens a connection to the address with this index. If `wanted` is set, a connection to any other server is of no use. */
+  /**
+   * Opens a connection to the address with this index. If `wanted` is set, a connection to any other server is of no
+   * use.
+   */
   | { readonly kind: 'dial'; readonly slot: number; readonly address: number; readonly wanted: string | undefined }
-  /** Subscribes on this connection, and publishes on it from now on. If the previous one `wasSilent`, messages may have been lost. */
+  /**
+   * Subscribes on this connection, and publishes on it from now on. If the previous one `wasSilent`, messages may have
+   * been lost.
+   */
   | { readonly kind: 'move'; readonly link: LinkId; readonly wasSilent: boolean }
   /** Closes a connection. `drain` first delivers the messages that are on their way to it. */
   | { readonly kind: 'drain' | 'close'; readonly link: LinkId }
@@ -142,7 +160,10 @@ export function newChoice(link: LinkId, server: string, addresses: number, chanc
   }
 }
 
-/** Advances the choice in place. The process moves only to a connection of a higher rank, so silence alone never costs it a connection. */
+/**
+ * Advances the choice in place. The process moves only to a connection of a higher rank, so silence alone never costs
+ * it a connection.
+ */
 export function advanceChoice(choice: Choice, event: ChoiceEvent): readonly ChoiceEffect[] {
   return [...record(choice, event), ...choose(choice)]
 }
@@ -152,7 +173,10 @@ export function needsTicks({ current, previous, weightedTicksLeft }: Choice): bo
   return hasBeacons(current.server) || previous.length > 0 || weightedTicksLeft > 0
 }
 
-/** Whether a tick could only notice that beacons have stopped. The shell may then put the tick off at each beacon, which wakes an idle process less often. */
+/**
+ * Whether a tick could only notice that beacons have stopped. The shell may then put the tick off at each beacon, which
+ * wakes an idle process less often.
+ */
 export function isSettled(choice: Choice): boolean {
   return (
     rankOf(choice, choice.current) === ranks.atLeader && choice.previous.length === 0 && choice.weightedTicksLeft === 0
@@ -187,7 +211,8 @@ function record(choice: Choice, event: ChoiceEvent): readonly ChoiceEffect[] {
 
 function hear(choice: Choice, link: Link, beacon: Beacon): readonly ChoiceEffect[] {
   const { leader } = choice
-  // A deposed leader goes on for a moment. But a restored group may really have a lower term, so that counts once the higher one is silent.
+  // A deposed leader goes on for a moment. But a restored group may really have a lower term, so that counts once the
+  // higher one is silent.
   if (leader !== undefined && beacon.term < leader.term && leader.quietTicks < silentTicks) return []
   link.hasHeard = true
   link.quietTicks = 0
@@ -256,7 +281,10 @@ function move(choice: Choice, to: Candidate): ChoiceEffect {
   return { kind: 'move', link: to.id, wasSilent }
 }
 
-/** While no leader is heard, one connection to each other server is kept, so that the process can move at the first beacon of the next leader. */
+/**
+ * While no leader is heard, one connection to each other server is kept, so that the process can move at the first
+ * beacon of the next leader.
+ */
 function isUseless(choice: Choice, candidate: Candidate): boolean {
   if (candidate.status !== 'connected' || !hasBeacons(candidate.server)) return true
   const currentRank = rankOf(choice, choice.current)

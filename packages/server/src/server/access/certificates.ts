@@ -3,7 +3,8 @@ import { isIP } from 'node:net'
 import { keyFromSeed, publicKeyInfo } from './keys.ts'
 import { derive, type Secret } from './secret.ts'
 
-// Node reads certificates but cannot write them. These two need so little of DER that a library with nine dependencies would be the greater risk.
+// Node reads certificates but cannot write them. These two need so little of DER that a library with nine dependencies
+// would be the greater risk.
 
 const tags = {
   boolean: 0x01,
@@ -40,7 +41,10 @@ const algorithm = der('sequence', oid('ed25519'))
 
 const isTrue = der('boolean', hex('ff'))
 
-/** The certificates never expire, so a wrong clock or a forgotten renewal stops nothing. Rotating the secret replaces them. */
+/**
+ * The certificates never expire, so a wrong clock or a forgotten renewal stops nothing. Rotating the secret replaces
+ * them.
+ */
 const validity = der(
   'sequence',
   der('utcTime', Buffer.from('200101000000Z')),

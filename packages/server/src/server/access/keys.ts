@@ -1,6 +1,7 @@
 import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto'
 
-// The keys and JWTs of NATS. Its library for JWTs declares itself unsupported, and the one for keys cannot derive a key from given bytes.
+// The keys and JWTs of NATS. Its library for JWTs declares itself unsupported, and the one for keys cannot derive a key
+// from given bytes.
 
 type KeyKind = 'account' | 'operator' | 'user'
 
@@ -50,7 +51,10 @@ export interface Claims {
   readonly nats: { readonly type: KeyKind; readonly [field: string]: unknown }
 }
 
-/** Returns a JWT in version 2 of the format of NATS. Accounts sign for users, and operators for accounts and for themselves. */
+/**
+ * Returns a JWT in version 2 of the format of NATS. Accounts sign for users, and operators for accounts and for
+ * themselves.
+ */
 export function signJwt(claims: Claims, issuer: KeyObject): string {
   const iss = nkeyOf(claims.nats.type === 'user' ? 'account' : 'operator', issuer)
   const parts = [

@@ -47,7 +47,10 @@ export function serverPermissions(namespace: Namespace): Permissions {
   }
 }
 
-/** What the one login of all servers needs at a NATS that the operator runs. It has wildcards, because the ids of the group and its replicas are random. */
+/**
+ * What the one login of all servers needs at a NATS that the operator runs. It has wildcards, because the ids of the
+ * group and its replicas are random.
+ */
 export function sharedLoginPermissions(
   group: GroupName,
   namespace: Namespace,
@@ -81,7 +84,10 @@ const rolesOf: Readonly<Record<Exclude<RoleName, 'server'>, readonly Role[]>> = 
   replica: [{ kind: 'replica', group: 'zgroup_zzzzzzzzzzzzz' as GroupId, replica: 'zname' }],
 }
 
-/** Returns the subjects of a role as templates. Tokens therefore contain no subjects, and stay valid when a release adds some. */
+/**
+ * Returns the subjects of a role as templates. Tokens therefore contain no subjects, and stay valid when a release adds
+ * some.
+ */
 export function templatesOf(role: RoleName, namespace: Namespace): Pick<Permissions, 'publish' | 'subscribe'> {
   const all =
     role === 'server' ? [serverPermissions(namespace)] : rolesOf[role].map((each) => permissionsOf(each, namespace))

@@ -4,7 +4,10 @@ import type { Random } from '@verdict/runtime'
 
 export const secretVariable = 'VERDICT_SECRET'
 
-/** Only a secret of at most this age may found a group, because empty volumes look the same on the first day and after a disaster. */
+/**
+ * Only a secret of at most this age may found a group, because empty volumes look the same on the first day and after a
+ * disaster.
+ */
 const foundingMs = 3_600_000
 
 /** The one secret of an installation, from which all keys are derived. */

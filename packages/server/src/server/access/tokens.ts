@@ -23,14 +23,20 @@ export type Revocations = ReadonlyMap<string, number>
 
 const signerOf = (secret: Secret, role: RoleName): KeyObject => keyFromSeed(derive(secret, `role ${role}`))
 
-/** NATS revokes by this key. The logins of a server have other keys, so that revoking a service of the same name cannot stop it. */
+/**
+ * NATS revokes by this key. The logins of a server have other keys, so that revoking a service of the same name cannot
+ * stop it.
+ */
 function userKey(name: string, role?: RoleName): string {
   return labelKey('user', `${role === 'replica' || role === 'server' ? role : 'user'} ${name}`)
 }
 
 const seconds = (ms: number): number => Math.floor(ms / 1_000)
 
-/** Returns a URL with the login, the certificates of the authorities, and the addresses. `readAccess` in the runtime reads it. */
+/**
+ * Returns a URL with the login, the certificates of the authorities, and the addresses. `readAccess` in the runtime
+ * reads it.
+ */
 export function makeToken(secrets: Secrets, addresses: readonly string[], holder: Holder, wallMs: number): string {
   const { name, role, calls = ['*'], group } = holder
   const tags =

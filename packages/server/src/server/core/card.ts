@@ -1,6 +1,8 @@
 import { z } from 'zod'
 
-/** What a server tells its peers twice a second. It flushes the group and the counts to its volume before it sends them. */
+/**
+ * What a server tells its peers twice a second. It flushes the group and the counts to its volume before it sends them.
+ */
 export interface Card {
   readonly name: string
   /** Differs for each start of the server's process. */
@@ -15,8 +17,8 @@ export interface Card {
   readonly voters: readonly string[]
   readonly learners: readonly string[]
   /**
-   * The epoch in which the log of its store continued after its last restore, or 0 if it was never restored. Undefined without a store, until a new
-   * store has applied the log, and in the cards of release 0.5.0.
+   * The epoch in which the log of its store continued after its last restore, or 0 if it was never restored. Undefined
+   * without a store, until a new store has applied the log, and in the cards of release 0.5.0.
    */
   readonly restoreEpoch?: number | undefined
   /** Whether its replica is running. */
@@ -55,8 +57,8 @@ export const cardSchema: z.ZodType<Card> = z.object({
 const maxCounts = 256
 
 /**
- * Adds what the peers know to the counts of a volume. The count of its own replica comes only from its own store. Other groups are ignored, because their
- * founder may have the same replica id.
+ * Adds what the peers know to the counts of a volume. The count of its own replica comes only from its own store. Other
+ * groups are ignored, because their founder may have the same replica id.
  */
 export function mergeCounts(me: Card, heard: readonly Card[]): Card['counts'] {
   const { group, counts, replica, voters, learners } = me

@@ -61,7 +61,10 @@ export type Step =
   | { readonly kind: 'remove'; readonly replica: string }
   /** Once the replica has the log, it removes these members and becomes a voter. */
   | { readonly kind: 'promote'; readonly instead: readonly string[] }
-  /** `witness` has seen a later state of the store, or runs a copy of it. Without one, the replica is no longer a member. */
+  /**
+   * `witness` has seen a later state of the store, or runs a copy of it. Without one, the replica is no longer a
+   * member.
+   */
   | { readonly kind: 'set-aside'; readonly witness?: string }
   | { readonly kind: 'wait'; readonly awaited: Awaited }
   /** A running replica is stopped, unless `keepsRunning`. */
@@ -80,7 +83,8 @@ export function nextStep(facts: Facts): Step {
       : others.some(({ name }) => name === me.name)
         ? { code: 'same-name' }
         : undefined
-  // Rule 8 comes first. If a copy only waited for the other server of its name to stop, it would then run without a witness.
+  // Rule 8 comes first. If a copy only waited for the other server of its name to stop, it would then run without a
+  // witness.
   const witness = findWitness(facts)
   if (witness !== undefined) return { kind: 'set-aside', witness: witness.name }
   // A mistake on one other machine must not stop a group that works.
@@ -138,7 +142,10 @@ function joining(facts: Facts): Step {
   return learner === undefined ? { kind: 'join' } : { kind: 'remove', replica: learner }
 }
 
-/** Whether the stores that were heard can elect a leader, however long that takes. A peer that knows of no group yet may be founding it. */
+/**
+ * Whether the stores that were heard can elect a leader, however long that takes. A peer that knows of no group yet may
+ * be founding it.
+ */
 function mayGetLeader({ others }: Facts): boolean {
   const isHeard = (id: string): boolean => others.some(({ replica }) => replica === id)
   const hasMajority = (card: Card): boolean =>
@@ -151,7 +158,9 @@ function formerSelves({ name, replica }: Card, members: readonly string[]): read
   return members.filter((id) => id !== replica && hasName(id, name))
 }
 
-/** A server that shows this store to be a copy. Two copies that have started at the same moment may have equal counts. */
+/**
+ * A server that shows this store to be a copy. Two copies that have started at the same moment may have equal counts.
+ */
 function findWitness({ me, others }: Facts): Card | undefined {
   const { replica } = me
   if (replica === undefined) return undefined
@@ -226,8 +235,8 @@ function starting(facts: Facts): Step {
 }
 
 /**
- * The replica is running, and no leader answers. If a peer votes under another id than this store expects, the cards do not show which of the two is
- * behind. An election succeeds if it is this store, so the replica keeps running.
+ * The replica is running, and no leader answers. If a peer votes under another id than this store expects, the cards do
+ * not show which of the two is behind. An election succeeds if it is this store, so the replica keeps running.
  */
 function awaitingLeader({ me, others, isLeaderless }: Facts): Step {
   const isAbsent = (id: string): boolean =>

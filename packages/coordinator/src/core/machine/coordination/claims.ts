@@ -17,12 +17,15 @@ import { type ReadableSpace, StoredValue, unpack } from '../stored-value.ts'
 import { nextRevision, revisionText } from './revisions.ts'
 
 /**
- * Sessions in one coordinator group. Each process with locks, leaderships or registrations has one, and sends a message every three seconds. At this
- * limit those messages take a small part of the leader's time.
+ * Sessions in one coordinator group. Each process with locks, leaderships or registrations has one, and sends a message
+ * every three seconds. At this limit those messages take a small part of the leader's time.
  */
 export const maxSessions = 10_000
 
-/** Sessions of one owner. This is half of the group's limit, so that a client that reconnects in a loop cannot prevent other owners from using locks. */
+/**
+ * Sessions of one owner. This is half of the group's limit, so that a client that reconnects in a loop cannot prevent
+ * other owners from using locks.
+ */
 export const maxSessionsOfOwner: number = maxSessions / 2
 
 /** Claims on one key, including those that are waiting. */
@@ -307,7 +310,10 @@ function remove(space: StateSpace, key: Key, token: Revision, session: Revision,
   queueChanged(space, key, { claims: -1, bytes: claim === undefined ? 0 : -bytesOf(claim) }, clockUs)
 }
 
-/** Ends all sessions of a group that was restored, since it is unknown what their clients have done since the backup (rule R13). */
+/**
+ * Ends all sessions of a group that was restored, since it is unknown what their clients have done since the backup
+ * (rule R13).
+ */
 export function endAllSessions(space: StateSpace): void {
   for (;;) {
     const sessions = space

@@ -12,7 +12,10 @@ import type { ReadableSpace } from '../stored-value.ts'
 import { claimOf, holdersOf, sessionOf } from './claims.ts'
 import { type Change, maxSettings, maxSettingsBytes, settingAt, totalsWith } from './settings.ts'
 
-/** Why a transaction of this owner cannot commit: its first log operation whose condition is false (rule R20). Undefined when all are true. */
+/**
+ * Why a transaction of this owner cannot commit: its first log operation whose condition is false (rule R20). Undefined
+ * when all are true.
+ */
 export function failedCondition(
   space: ReadableSpace,
   logOperations: readonly LogOperation[],

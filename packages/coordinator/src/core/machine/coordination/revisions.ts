@@ -4,7 +4,10 @@ import { type ReadableSpace, StoredValue } from '../stored-value.ts'
 
 const stored = new StoredValue<number>(() => 'coordination/mark')
 
-/** The latest clock that is accepted, in microseconds since the Unix epoch: the year 2100. A wrong clock could otherwise use up the revisions of centuries. */
+/**
+ * The latest clock that is accepted, in microseconds since the Unix epoch: the year 2100. A wrong clock could otherwise
+ * use up the revisions of centuries.
+ */
 const latestUs = 4_102_444_800_000_000
 
 /** Digits of the largest revision, since keys are compared as texts. */
@@ -16,8 +19,8 @@ export function revisionText(revision: Revision): string {
 }
 
 /**
- * The next revision: one more than the last, or the proposing leader's clock, if that is later. So revisions never go back, even if a group is made
- * anew under its name, or restored to an earlier state (rule R19).
+ * The next revision: one more than the last, or the proposing leader's clock, if that is later. So revisions never go
+ * back, even if a group is made anew under its name, or restored to an earlier state (rule R19).
  */
 export function nextRevision(space: StateSpace, clockUs: number): Revision {
   const next = Math.max(lastRevision(space) + 1, Math.min(clockUs, latestUs)) as Revision

@@ -13,7 +13,10 @@ export type AppliedRequest =
   /** A late copy of an earlier request, whose client has its reply. */
   | { readonly kind: 'late' }
 
-/** Applies a session's request once. The last request gets its stored results again, and an earlier one gets none (rule R18). */
+/**
+ * Applies a session's request once. The last request gets its stored results again, and an earlier one gets none (rule
+ * R18).
+ */
 export function applyRequest(
   space: StateSpace,
   id: Revision,

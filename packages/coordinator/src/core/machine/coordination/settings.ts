@@ -6,7 +6,10 @@ import { type ReadableSpace, StoredValue } from '../stored-value.ts'
 export interface Setting {
   readonly value: Payload
   readonly revision: Revision
-  /** The author of the change and the reason, if that is known. Nothing depends on it, and replicas of earlier releases do not store it. */
+  /**
+   * The author of the change and the reason, if that is known. Nothing depends on it, and replicas of earlier releases
+   * do not store it.
+   */
   readonly changed?: Resolution
 }
 
