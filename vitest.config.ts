@@ -74,18 +74,29 @@ function project(name: string, include: string[], limits: typeof usualLimits): T
   }
 }
 
-/** Chooses the files of a run. Without `--mode`, Vitest's mode is `test`, and a path finds the files of every set. */
+/** Finds the test files of every set whose path contains the argument, as Vitest's own filter does. */
+function findFiles(path: string, files: readonly string[]): string[] {
+  const part = path.replace(/^\.\/|:\d+$/g, '').toLowerCase()
+  const found = files.filter((file) => (part.startsWith('/') ? resolve(file) : file).toLowerCase().includes(part))
+  if (found.length === 0) throw new Error(`No test file matches ${path}. Paths begin at the root of the repository.`)
+  return found
+}
+
+/** Chooses the files of a run. Without `--mode`, Vitest's mode is `test`. */
 function chooseFiles(mode: string, paths: readonly string[], hasProject: boolean): string[] {
   const set = testSets.find((name) => name === mode)
-  if (set !== undefined) return testFiles(set)
-  if (mode !== 'test') throw new Error(`--mode is ${mode}: expected one of ${testSets.join(', ')}.`)
-  if (paths.length === 0) return hasProject ? testFiles('quick', 'integration') : testFiles('quick')
-  const parts = paths.map((path) => path.replace(/^\.\/|:\d+$/g, '').toLowerCase())
-  const isNamed = (file: string): boolean =>
-    parts.some((part) => (part.startsWith('/') ? resolve(file) : file).toLowerCase().includes(part))
-  const files = testFiles(...testSets).filter(isNamed)
-  if (files.length === 0) throw new Error(`No test file has ${paths.join(' or ')} in its path.`)
-  return files
+  if (set === undefined && mode !== 'test')
+    throw new Error(`--mode is ${mode}: expected one of ${testSets.join(', ')}.`)
+  if (paths.length === 0)
+    return set === undefined && hasProject ? testFiles('quick', 'integration') : testFiles(set ?? 'quick')
+  const all = testFiles(...testSets)
+  const files = paths.flatMap((path) => {
+    // A mode narrows a folder down to its set, but never hides the only files that a path names.
+    const found = findFiles(path, all)
+    const inSet = found.filter((file) => setOf(file) === set)
+    return inSet.length > 0 ? inSet : found
+  })
+  return [...new Set(files)]
 }
 
 export default function configure({ mode }: ConfigEnv): ViteUserConfig {
@@ -100,7 +111,7 @@ export default function configure({ mode }: ConfigEnv): ViteUserConfig {
       projects: [...Map.groupBy(files, projectOf)].map(([name, include]) => project(name, include, limits)),
       globalSetup: './infra/test-runner/setup.ts',
       setupFiles: [
-        './infra/test-runner/quiet-stderr.ts',
+        ...(filter.length === 0 ? ['./infra/test-runner/quiet-stderr.ts'] : []),
         './infra/test-runner/seeded-properties.ts',
         './infra/test-runner/stalls.ts',
         './infra/test-runner/wait-timeout.ts',

@@ -17,15 +17,13 @@ export default class ClosingLine implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
     const count = { passed: 0, failed: unhandledErrors.length, skipped: 0, pending: 0 }
     for (const module of modules) {
-      let tests = 0
-      for (const test of module.children.allTests()) {
-        count[test.result().state] += 1
-        tests += 1
-      }
-      // A file that fails before its first test counts as one failure.
-      if (tests === 0 && !module.ok()) count.failed += 1
+      for (const test of module.children.allTests()) count[test.result().state] += 1
+      // A file or a suite that fails outside its tests, for example in `beforeAll`, counts as one failure.
+      count.failed += [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0).length
     }
     const skipped = count.skipped + count.pending
+    if (skipped > 0 && count.passed + count.failed === 0)
+      console.log('No test has run: either no title matches, or this machine lacks something that the tests need.')
     if (this.#namesOtherSets) console.log(otherSets)
     console.log(`${count.passed} passed, ${count.failed} failed${skipped ? `, ${skipped} skipped` : ''}`)
   }

@@ -61,7 +61,9 @@ function fail(problem: string): never {
 
 function partsNamed(word: string): Part[] {
   const found = parts.filter(({ name }) => name === word || name.startsWith(`${word}-`))
-  return found.length > 0 ? found : fail(`There is no part ${word}. --list prints the names.`)
+  return found.length > 0
+    ? found
+    : fail(`There is no part ${word}. --list prints the names, and --long has other parts.`)
 }
 
 function readRow(part: Part, tree: Tree = treeAtStart): Row {
@@ -80,7 +82,8 @@ function save({ name }: Part, result: Result): void {
 /** A search that has not passed keeps its seed, because other seeds would hide the failure. */
 function chooseSeed(part: Part): number {
   const { result } = readRow(part)
-  const kept = result?.state === 'passed' ? undefined : result?.seed
+  const isFull = (result?.searchMinutes ?? 0) >= (part.searchMinutes ?? 0)
+  const kept = result?.state === 'passed' && isFull ? undefined : result?.seed
   return Number(values.seed ?? kept ?? randomInt(10_000_000, 1_000_000_000))
 }
 

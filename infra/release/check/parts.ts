@@ -14,6 +14,9 @@ const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|
 /** The longest of those tests run only in the parts `slow` and `manual`, with the machine's version of NATS. */
 const runsWithOneNats = /\/(?:fleet|moving|recover|stops|operator-repairs)\.slow\.test\.ts$/
 
+/** Tests of CI that are skipped without root or without a system tool. */
+const needsPrivileges = /getuid\?\.|'unshare'|whyNoHosts\(|SmallDisk\.mount|'strace'/
+
 /** Slow tests that have their own part, because they need further programs or take as long as a share. */
 const slowFolders = {
   chart: 'test/deployment/chart/',
@@ -117,6 +120,8 @@ export function candidateParts(tree: Tree): Part[] {
     previous('npm'),
     { ...tests('image', filesOf('image')), maySkip: false },
     { ...slowFolder('chart'), maySkip: false },
+    { ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration')), maySkip: false },
+    { ...tests('manual-alerts', ['test/repository/alarms.integration.test.ts']), maySkip: false },
     slowFolder('upgrades'),
     ...otherSlowTests(tree),
     ...natsTests(tree, imageNats),

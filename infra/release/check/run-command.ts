@@ -6,6 +6,18 @@ import { stripVTControlCharacters } from 'node:util'
 /** How long a command may clean up after SIGTERM. */
 const graceMs = 10_000
 
+/** Variables that would replace what a part is meant to test, or the results that its tests expect. */
+const clearedVariables = [
+  'NATS_URL',
+  'NATS_BROKER',
+  'NATS_VERSION',
+  'CHART',
+  'RECORD_COUNTS',
+  'PROTOCOL_REWRITE',
+  'RAFT_REWRITE',
+  'TELEMETRY_REWRITE',
+]
+
 interface Options {
   readonly env: Readonly<Record<string, string>>
   /** The file to which the command line and the output are appended. */
@@ -24,8 +36,7 @@ export async function runCommand(
   writeSync(file, `$ ${[...Object.entries(env).map((pair) => pair.join('=')), program, ...args].join(' ')}\n`)
   const start = fstatSync(file).size
   const child = spawn(program, args, {
-    // These two variables would replace the server that a part is meant to test.
-    env: { ...process.env, NATS_URL: undefined, NATS_BROKER: undefined, ...env },
+    env: { ...process.env, ...Object.fromEntries(clearedVariables.map((name) => [name, undefined])), ...env },
     stdio: ['ignore', file, file],
     detached: true,
   })
