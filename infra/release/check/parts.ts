@@ -121,7 +121,7 @@ export function candidateParts(tree: Tree): Part[] {
     { ...tests('image', filesOf('image')), maySkip: false },
     { ...slowFolder('chart'), maySkip: false },
     { ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration')), maySkip: false },
-    { ...tests('manual-alerts', ['test/repository/alarms.integration.test.ts']), maySkip: false },
+    { ...tests('alerts', ['test/repository/alarms.integration.test.ts']), maySkip: false },
     slowFolder('upgrades'),
     ...otherSlowTests(tree),
     ...natsTests(tree, imageNats),
