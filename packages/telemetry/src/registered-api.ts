@@ -17,6 +17,7 @@ export * from '@opentelemetry/api'
 interface Registered {
   readonly context?: api.ContextManager
   readonly trace?: api.TracerProvider
+  readonly propagation?: api.TextMapPropagator
   readonly metrics?: api.MeterProvider
   readonly logs?: api.LoggerProvider
 }
@@ -37,6 +38,13 @@ export const context: api.ContextAPI = overriding(api.context, {
   active: () => registered().context?.active() ?? api.ROOT_CONTEXT,
   with: (within, run, self, ...args) => (registered().context ?? api.context).with(within, run, self, ...args),
   bind: (within, target) => (registered().context ?? api.context).bind(within, target),
+})
+
+export const propagation: api.PropagationAPI = overriding(api.propagation, {
+  inject: (from, carrier, setter) =>
+    registered().propagation?.inject(from, carrier, setter ?? api.defaultTextMapSetter),
+  extract: (onto, carrier, getter) =>
+    registered().propagation?.extract(onto, carrier, getter ?? api.defaultTextMapGetter) ?? onto,
 })
 
 export const trace: api.TraceAPI = overriding(api.trace, {

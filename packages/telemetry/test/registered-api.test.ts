@@ -1,6 +1,6 @@
 import { type Context, INVALID_SPAN_CONTEXT, ROOT_CONTEXT } from '@opentelemetry/api'
 import { afterEach, expect, test, vi } from 'vitest'
-import { context, logs, metrics, trace } from '../src/registered-api.ts'
+import { context, logs, metrics, propagation, trace } from '../src/registered-api.ts'
 
 // test/compatibility/dependencies has the same cases with real SDKs.
 
@@ -37,6 +37,14 @@ test("a meter of an older API's provider counts, and accepts gauges", () => {
   meter.createGauge('leading').record(1)
   meter.createCounter('commits').add(2)
   expect(add).toHaveBeenCalledWith(2)
+})
+
+test("headers are read and written by an older API's propagator", () => {
+  const found = ROOT_CONTEXT.setValue(Symbol('span'), 1)
+  const inject = vi.fn()
+  register({ propagation: { inject, extract: () => found } })
+  propagation.inject(propagation.extract(ROOT_CONTEXT, {}), {})
+  expect(inject).toHaveBeenCalledWith(found, {}, { set: expect.any(Function) })
 })
 
 test('a logger is disabled until a provider is registered', () => {
