@@ -82,6 +82,32 @@ export function isDisabled(environment: Environment): boolean {
   return envValue(environment, 'OTEL_SDK_DISABLED')?.toLowerCase() === 'true'
 }
 
+type Detector = 'host' | 'os' | 'process' | 'serviceInstanceId' | 'serviceNameEnv'
+
+/** The SDK's detectors for each standard name in `OTEL_NODE_RESOURCE_DETECTORS`, including those of older SDKs. */
+const detectors: Readonly<Record<string, readonly Detector[]>> = {
+  service: ['serviceInstanceId', 'serviceNameEnv'],
+  serviceinstance: ['serviceInstanceId'],
+  env: ['serviceNameEnv'], // the SDK always reads OTEL_RESOURCE_ATTRIBUTES
+  host: ['host', 'os'],
+  os: ['os'],
+  process: ['process'],
+  all: ['host', 'os', 'process', 'serviceInstanceId', 'serviceNameEnv'],
+  none: [],
+  // These detectors are not part of the SDK. The variable may name them for other programs.
+  container: [],
+  alibaba: [],
+  aws: [],
+  azure: [],
+  gcp: [],
+}
+
+/** Returns the detectors to run. The SDK's own default would send the command line, the owner and paths. */
+export function detectorsOf(environment: Environment): Detector[] {
+  const names = listOf(envValue(environment, 'OTEL_NODE_RESOURCE_DETECTORS') ?? 'service')
+  return names.includes('none') ? [] : names.flatMap((name) => detectors[name] ?? [])
+}
+
 /** The valid values of a variable. */
 interface Rule {
   readonly expected: string
@@ -176,7 +202,7 @@ const rules: Readonly<Record<string, Rule>> = {
     isValid: (value) => /^(none|error|warn|info|debug|verbose|all)$/i.test(value),
   },
   OTEL_RESOURCE_ATTRIBUTES: pairs,
-  OTEL_NODE_RESOURCE_DETECTORS: listFrom('service', 'host', 'process', 'all', 'none'),
+  OTEL_NODE_RESOURCE_DETECTORS: listFrom(...Object.keys(detectors)),
   OTEL_PROPAGATORS: listFrom('tracecontext', 'baggage', 'b3', 'b3multi', 'none'),
   OTEL_TRACES_SAMPLER: oneOf(
     'always_on',

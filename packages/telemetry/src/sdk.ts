@@ -1,16 +1,7 @@
-import { context, createContextKey, type DiagLogger, DiagLogLevel, diag, ROOT_CONTEXT } from '@opentelemetry/api'
-import { RuntimeNodeInstrumentation } from '@opentelemetry/instrumentation-runtime-node'
-import {
-  defaultResource,
-  resourceFromAttributes,
-  serviceInstanceIdDetector,
-  serviceNameEnvDetector,
-} from '@opentelemetry/resources'
-import { startNodeSdk } from '@opentelemetry/sdk-node'
-import { type Environment, envValue, isExported, type TelemetryOptions } from './environment.ts'
+import { context, createContextKey, type DiagLogger, DiagLogLevel, ROOT_CONTEXT } from '@opentelemetry/api'
+import { detectorsOf, type Environment, envValue, isExported, type TelemetryOptions } from './environment.ts'
 import type { Log } from './log.ts'
-
-// All imports that cost start time are here. This file is only imported when telemetry is on.
+import type { SdkPackages } from './sdk-packages.ts'
 
 /**
  * Interval at which the event loop's delay is measured. The instrumentation's default of 10 ms costs an idle process
@@ -19,25 +10,23 @@ import type { Log } from './log.ts'
  */
 const eventLoopPrecisionMs = 50
 
-export type Sdk = ReturnType<typeof startNodeSdk>
+export type Sdk = ReturnType<SdkPackages['startNodeSdk']>
 
 /**
  * Starts the SDK for the exported signals, with the metrics of the event loop and the heap. Returns undefined if that
  * fails.
  */
 export function startSdk(
+  { diag, resources, startNodeSdk, RuntimeNodeInstrumentation }: SdkPackages,
   environment: Environment,
   { service, version, log, attributes }: TelemetryOptions,
 ): Sdk | undefined {
   const sdk = startNodeSdk({
     // Below the environment's values, which `resourceAttributes` would override.
-    baseResource: defaultResource().merge(
-      resourceFromAttributes({ ...attributes, 'service.name': service, 'service.version': version }),
-    ),
-    // By default the SDK adds command line, owner and paths to everything that it sends.
-    ...(envValue(environment, 'OTEL_NODE_RESOURCE_DETECTORS') === undefined
-      ? { resourceDetectors: [serviceInstanceIdDetector, serviceNameEnvDetector] }
-      : {}),
+    baseResource: resources
+      .defaultResource()
+      .merge(resources.resourceFromAttributes({ ...attributes, 'service.name': service, 'service.version': version })),
+    resourceDetectors: detectorsOf(environment).map((name) => resources[`${name}Detector` as const]),
     ...(isExported(environment, 'TRACES') ? {} : { spanProcessors: [] }),
     ...(isExported(environment, 'METRICS') ? {} : { metricReaders: [] }),
     ...(isExported(environment, 'LOGS') ? {} : { logRecordProcessors: [] }),

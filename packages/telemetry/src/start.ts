@@ -10,6 +10,8 @@ import {
 import type { Log } from './log.ts'
 import { skipTelemetryWarning } from './lost-telemetry.ts'
 import { prepareMetricsHost } from './metrics-host.ts'
+import { startSdk } from './sdk.ts'
+import { applicationSdk, type SdkSource } from './sdk-source.ts'
 
 /** Longest delay of a service's stop by the last export, also with a collector that hangs. */
 const maxStopMs = 2_000
@@ -22,9 +24,6 @@ export interface Telemetry {
    */
   stop(): Promise<void>
 }
-
-/** The packages that `sdk.ts` imports, which are only needed for telemetry. */
-const packages = '@opentelemetry/sdk-node @opentelemetry/resources @opentelemetry/instrumentation-runtime-node'
 
 const off: Telemetry = { stop: async () => {} }
 
@@ -47,6 +46,11 @@ const off: Telemetry = { stop: async () => {} }
  * find the SDK once it has started.
  */
 export async function startTelemetry(options: TelemetryOptions): Promise<Telemetry> {
+  return await startTelemetryFrom(applicationSdk, options)
+}
+
+/** Does what `startTelemetry` does, with the SDK of the given source. */
+export async function startTelemetryFrom(source: SdkSource, options: TelemetryOptions): Promise<Telemetry> {
   const { env } = process
   if (isDisabled(env)) return off
   const bad = badValues(env)
@@ -61,8 +65,7 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
   Object.assign(env, normalisedEnv(env)) // where the SDK reads them
   const forwardMetrics = prepareMetricsHost(env, options.log)
   try {
-    const { startSdk } = await import('./sdk.ts')
-    const sdk = startSdk(env, options)
+    const sdk = startSdk(await source.load(), env, options)
     if (sdk !== undefined) {
       const stopping = new AbortController()
       forwardMetrics(stopping.signal)
@@ -78,14 +81,8 @@ export async function startTelemetry(options: TelemetryOptions): Promise<Telemet
     }
     options.log.warn('OpenTelemetry could not be set up (stderr says why); running without telemetry')
   } catch (err) {
-    if (hasCode(err, /^(ERR_)?MODULE_NOT_FOUND$/))
-      options.log.warn(
-        `OpenTelemetry is not installed; running without telemetry. To install it, run: npm install ${packages}`,
-      )
-    else if (hasCode(err, /^VERDICT_UNSUPPORTED_VERSION$/))
-      options.log.warn(
-        `${err.message}. Or start the SDK yourself: Verdict uses any registered SDK. Until then it exports no telemetry`,
-      )
+    if (hasCode(err, /^(ERR_)?MODULE_NOT_FOUND$/)) options.log.warn(source.missing)
+    else if (hasCode(err, /^VERDICT_UNSUPPORTED_VERSION$/)) options.log.warn(source.unsupported(err))
     else options.log.warn({ err }, 'OpenTelemetry could not be loaded; running without telemetry')
   }
   skipTelemetryWarning()

@@ -98,6 +98,26 @@ describe('the environment', () => {
     })
   })
 
+  test.each([
+    ['env', 'tea-shop', []],
+    ['os,serviceinstance', 'small', ['os.type', 'service.instance.id']],
+    ['env,host,container,alibaba,aws,azure,gcp', 'tea-shop', ['host.name', 'os.type']],
+    ['all', 'tea-shop', ['host.name', 'os.type', 'process.pid', 'service.instance.id']],
+    ['none', 'small', []],
+  ])('selects the resource detectors %s', async (names, service, expected) => {
+    await using collector = await Collector.start()
+    const { lines, err } = await runSmallService({
+      OTEL_EXPORTER_OTLP_ENDPOINT: collector.url,
+      OTEL_SERVICE_NAME: 'tea-shop',
+      OTEL_NODE_RESOURCE_DETECTORS: names,
+    })
+    expect({ err, warnings: warnings(lines) }).toEqual({ err: '', warnings: [] })
+    const [resource = {}] = collector.resources
+    expect(resource).toMatchObject({ 'service.name': service })
+    const detectable = ['host.name', 'os.type', 'process.pid', 'service.instance.id']
+    expect(detectable.filter((key) => key in resource)).toEqual(expected)
+  })
+
   test('selects the signals: an endpoint for one does not export the others', async () => {
     await using collector = await Collector.start()
     const { lines } = await runSmallService({
@@ -192,7 +212,7 @@ describe('an invalid value', () => {
     ['OTEL_TRACES_SAMPLER_ARG', '1.5'],
     ['OTEL_PROPAGATORS', 'jaeger'],
     ['OTEL_RESOURCE_ATTRIBUTES', 'team'],
-    ['OTEL_NODE_RESOURCE_DETECTORS', 'env'],
+    ['OTEL_NODE_RESOURCE_DETECTORS', 'hots'],
     ['OTEL_BSP_MAX_QUEUE_SIZE', '-1'],
     ['OTEL_BSP_SCHEDULE_DELAY', '5s'],
     ['OTEL_SPAN_LINK_COUNT_LIMIT', 'many'],

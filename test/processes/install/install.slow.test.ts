@@ -110,7 +110,7 @@ test('`verdict dev` reports that its telemetry cannot be exported', async () => 
   const dev = spawn(process.execPath, args, { cwd: user.path('.'), env })
   try {
     const [line] = await lineOf(dev.stderr, /^verdict dev: .*/, 'verdict dev')
-    expect(line).toContain('OpenTelemetry is not installed')
+    expect(line).toMatch(/OpenTelemetry is not installed.*does not change your application's packages/)
   } finally {
     dev.kill('SIGTERM')
     await ended(dev)

@@ -1,10 +1,12 @@
+import { join } from 'node:path'
 import { CommandError, exitCodes, findGroup, GroupClient, onStopSignal } from '@verdict/admin'
 import { groupIdOf } from '@verdict/coordinator'
 import { groupName, namespace, ownerName } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import { connectNats, natsAccess, systemClock, systemRandom, type World, withoutLogins } from '@verdict/runtime'
 import { logStatus } from '@verdict/server'
-import { createLog, type Log, startTelemetry } from '@verdict/telemetry'
+import { createLog, type Log } from '@verdict/telemetry'
+import { sdkInFolder, startTelemetryFrom } from '@verdict/telemetry/internal'
 import type { CommandContext } from '../command-context.ts'
 import { type RunProgram, startConsole } from '../console/start-console.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -61,7 +63,8 @@ export async function runDev(options: DevOptions, context: CommandContext, runPr
       `Warning: the broker listens on ${options.host} and has no login. Anyone who can reach it can call your services and decide their transactions, so use it only in a network that you trust.\n`,
     )
   const log = logFor(terminal)
-  const telemetry = await startTelemetry({ service: 'coordinator', version, log })
+  const sdk = sdkInFolder(join(options.folder, 'telemetry'))
+  const telemetry = await startTelemetryFrom(sdk, { service: 'coordinator', version, log })
   await using _telemetry = { [Symbol.asyncDispose]: () => telemetry.stop() }
   await using bus = await connectNats({
     ...natsAccess({ servers: broker.url }),
@@ -180,7 +183,8 @@ async function refuseDuplicateGroup(bus: World['bus'], { group, namespace: of }:
 function logFor({ err }: Terminal): Log {
   const write = (text: string): void => {
     const { msg, level: _level, time: _time, name: _name, ...fields } = JSON.parse(text) as Record<string, unknown>
-    err(`verdict dev: ${String(msg)} ${JSON.stringify(fields)}\n`)
+    const details = Object.keys(fields).length === 0 ? '' : ` ${JSON.stringify(fields)}`
+    err(`verdict dev: ${String(msg)}${details}\n`)
   }
   return createLog({ name: 'coordinator', level: 'warn', base: {}, destination: { write } })
 }

@@ -1,0 +1,2 @@
+export { sdkInFolder } from './sdk-source.ts'
+export { startTelemetryFrom } from './start.ts'
