@@ -10,6 +10,7 @@ import { until } from '../../../infra/servers/until.ts'
 import { type Trace, TraceBackend } from '../../../infra/traces/backend.ts'
 import { startChromium } from '../console/chromium.ts'
 import { photographConsole } from '../console/picture.ts'
+import { startQuickstart } from '../telemetry/quickstart.ts'
 import { startPartsShop } from './parts-shop/start.ts'
 import { committed, recovered, refused, takenUp, takeUpOf, traceOf } from './traced-transactions.ts'
 
@@ -31,6 +32,21 @@ mkdirSync(folder, { recursive: true })
 await using browser = await startChromium()
 await photographConsole(browser, folder)
 await photographTraces(browser)
+await photographOrder(browser)
+
+async function photographOrder(browser: Browser): Promise<void> {
+  await using backend = await TraceBackend.start()
+  await using running = new AsyncDisposableStack()
+  const order = await startQuickstart(running, backend.environment)
+  for (let count = 0; count < warmUpOrders; count += 1) await order()
+  await sleep(quietMs)
+  await order()
+  const last = async (): Promise<Trace | undefined> => {
+    const traces = await backend.traces('name = transaction', warmUpOrders + 1)
+    return traces.length > warmUpOrders ? traces[0] : undefined
+  }
+  await photograph(browser, backend, await waitForStableTrace(last), 'committed')
+}
 
 async function photographTraces(browser: Browser): Promise<void> {
   await using backend = await TraceBackend.start()
@@ -40,7 +56,7 @@ async function photographTraces(browser: Browser): Promise<void> {
   })
   // The first ones open connections and load code, and would be no picture of all the others.
   for (let order = 0; order < warmUpOrders; order += 1) await committed(shop)
-  for (const story of [committed, refused, recovered]) {
+  for (const story of [refused, recovered]) {
     const id = await story(shop)
     await photograph(browser, backend, await waitForStableTrace(() => traceOf(backend, id)), story.name)
   }
