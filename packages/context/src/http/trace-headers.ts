@@ -10,6 +10,9 @@ import {
   trace,
 } from '@opentelemetry/api'
 
+/** A header line with a signature, which may cover the trace headers. */
+const signature = /^(?:[^:]*|authorization:\s*\S*)(?:sign|hmac)/i
+
 /**
  * Runs `send` below the span that an instrumentation has written into the header lines of a request, because the
  * instrumentation of undici never makes its span active. `given` are the headers that the application has set. They are
@@ -24,11 +27,11 @@ export function belowClientSpan<T>(lines: readonly string[], given: object, send
 
 /**
  * Returns header lines that name the active span as the parent of the server's span. Baggage stays as it is, and so
- * does a request that names another trace.
+ * does a request that names another trace, or that has a signature.
  */
 export function withActiveSpan(lines: readonly string[]): readonly string[] {
   const active = activeSpan()
-  if (active === undefined) return lines
+  if (active === undefined || lines.some((line) => signature.test(line))) return lines
   const headers: Record<string, string> = {}
   withoutErrors(() => {
     const received = extract(lines)
