@@ -2,17 +2,17 @@ import { InDoubt, TransactionAborted } from '@verdict/client'
 import { ownerName, participantName, protocolErrors, type Reason, reasonCodes } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
 import { expect, test } from 'vitest'
-import { ActivityReporter } from '../../client/src/health/activity-reporter.ts'
-import { ActivityHistory } from '../../coordinator/src/health/activity-history.ts'
+import { ActivityReporter, maxListedPerReport } from '../../client/src/health/activity-reporter.ts'
+import { ActivityHistory, maxListed } from '../../coordinator/src/health/activity-history.ts'
 import { activityReport } from '../../protocol/src/messages/activity.ts'
-import { abortsPage } from '../src/console/aborts-page.ts'
 import { writeActivity } from '../src/console/activity-view.ts'
+import { transactionsPage } from '../src/console/transactions-page.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import { FakeGroup } from './fake-group.ts'
 import { id } from './samples.ts'
 import { runningServices, situations } from './situations.ts'
 
-const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 0, after: () => ({ cancel: () => undefined }) }
+const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 1_000, after: () => ({ cancel: () => undefined }) }
 
 /** The reporter of a client, the history of a replica and the commands. Each step is one report, and takes 5 s. */
 class Shop {
@@ -171,11 +171,41 @@ test('a client counts as silent after six of its usual pauses, unless it was clo
 
 test("an abort code leads to its latest examples, which lack the messages of the application's errors", () => {
   const shop = new Shop().abort(1, 'sold-out')
-  for (let round = 0; round < 200; round += 1) shop.abort(2, 'client-aborted').wait(-4_000)
+  for (let round = 0; round < 200; round += 1)
+    shop.abort(2, 'client-aborted', { message: 'The transaction callback threw: Card 4711.' }).wait(-4_000)
   expect(shop.observed.activity.examples).toHaveLength(6)
   expect(JSON.stringify(shop.observed)).not.toContain('Card')
   expect(writeActivity(shop.observed).text).toContain('href="aborts?code=client-aborted"')
-  const { text } = abortsPage(shop.observed, 'client-aborted').main
-  expect(text).toMatch(new RegExp(`checkout.*TypeError.*href="transaction\\?name=${id(2)}"`))
+  const { text } = transactionsPage(shop.observed, new URLSearchParams('code=client-aborted')).main
+  expect(text).toMatch(new RegExp(`href="transaction\\?name=${id(2)}".*threw TypeError`))
   expect(text).not.toContain('sold-out')
+})
+
+test('a flood of commits displaces no abort from the list, which is bounded and expires', () => {
+  const shop = new Shop()
+  const outcomes = () => shop.observed.activity.transactions?.map(({ outcome }) => outcome)
+  shop.reportsEachStep = false
+  shop.abort(1, 'sold-out')
+  for (let made = 0; made < 1_000; made += 1) shop.commit()
+  shop.reporter.flush()
+  expect(outcomes()).toHaveLength(maxListedPerReport + 1)
+  shop.reportsEachStep = true
+  for (let made = 0; made < maxListed; made += 1) shop.commit()
+  expect(outcomes()).toEqual([...Array.from({ length: maxListed }, () => 'committed'), 'aborted'])
+  shop.wait(15 * 60_000)
+  expect(outcomes()).toEqual([])
+})
+
+test('the list shows the examples of aborts if an earlier release sends no transactions', () => {
+  const { observed } = new Shop().abort(1, 'http-409', { participant: 'stock' })
+  const { transactions: _, ...activity } = observed.activity
+  const { text } = transactionsPage({ ...observed, activity }, new URLSearchParams('service=stock')).main
+  expect(text).toContain('stock responded with 409 Conflict.')
+})
+
+test('a report has no real path of a failed request', () => {
+  const message = 'POST /users/alice?card=4711 of stock responded with status 500.'
+  expect(JSON.stringify(new Shop().abort(1, 'operation-failed', { message }).observed.activity)).not.toMatch(
+    /alice|4711/,
+  )
 })

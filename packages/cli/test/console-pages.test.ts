@@ -19,7 +19,7 @@ function wordsOf({ text }: Markup): string {
 
 test('the overview counts commits by path, and separates failures from business refusals', () => {
   const words = wordsOf(writeActivity(busy))
-  expect(words).toMatch(/Commits 1,234 .* Logged 1,200 One-phase 30 Read-only 4/)
+  expect(words).toMatch(/Commits 1,234 .* Two-phase 1,200 One-phase 30 Read-only 4/)
   expect(words).toContain('Failures 7 gateway-down 7 In doubt 2 Ended by the application 50 sold-out 50')
   expect(words).toContain('p50 4.8 ms p99 91 ms')
   expect(words).toContain('only about 30 s')
@@ -48,7 +48,7 @@ test.each([
 test('the overview explains that no client has reported, instead of showing zeros', () => {
   const total = { logged: 0, onePhase: 0, readOnly: 0, inDoubt: 0, aborts: [] }
   const words = wordsOf(writeActivity({ ...busy, activity: { ...busy.activity, periods: [total], total } }))
-  expect(words).toMatch(/Commits No data .* Clients before release 0\.4 do not report/)
+  expect(words).toMatch(/Commits No data .* No service has reported a transaction/)
 })
 
 test.each([

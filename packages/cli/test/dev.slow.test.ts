@@ -109,7 +109,7 @@ test('verdict dev is enough for a transaction between two services, and Ctrl-C s
     .toContain('A deferred call from alice has failed permanently.')
   expect(await read('/store')).toMatch(/>alice<.*>bob</s)
   const [, picture = ''] =
-    new RegExp(`committed</td><td><a href="(.*${receipt.id})"`).exec(await read('/transaction')) ?? []
+    new RegExp(`<a href="([^"]*${receipt.id})"(?:(?!</tr>).)*Committed`).exec(await read('/transaction')) ?? []
   expect(await read(picture)).toContain('COMMITTED: on a majority of disks')
   const onePhase = await client.transaction((tx) => tx.on<typeof bob>('bob').deposit({ cents: 1 }))
   expect(await read(`/transaction?name=${onePhase.receipt.id}`)).toMatch(/committed.*in one phase by bob/s)

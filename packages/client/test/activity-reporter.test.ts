@@ -18,7 +18,7 @@ import { type Payments, ScriptedPeers } from './scripted-peers.ts'
 
 const id = await new ScriptedPeers().run((verdict) => verdict.newId())
 const payments = participantName('payments')
-const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 0, after: () => ({ cancel: () => undefined }) }
+const stoppedClock: Clock = { nowMs: () => 0, wallMs: () => 1_000, after: () => ({ cancel: () => undefined }) }
 
 const receipt = (path: Receipt['path'], participants = [payments]): Receipt => ({
   id,
@@ -103,6 +103,20 @@ describe('ActivityReporter', () => {
         { code: 'unreachable', participant: payments, count: 2, cause },
       ],
       abortsAfterCommit: [1, 2],
+      transactions: [
+        ...['logged', 'lone', 'read-only'].map((about) => ({
+          about,
+          outcome: 'committed',
+          atMs: 998,
+          durationMs: 2,
+          participants: [payments],
+        })),
+        { outcome: 'committed' },
+        { outcome: 'in-doubt', about: 'lost' },
+        { code: 'sold-out', participant: payments, about: 'refused' },
+        { code: 'unreachable', participant: payments },
+        { code: 'unreachable', participant: payments },
+      ].map((fields) => ({ id, outcome: 'aborted', atMs: 1_000, durationMs: 0, participants: [], ...fields })),
       examples: [
         { id, code: 'sold-out', participant: payments, about: 'refused' },
         { id, code: 'unreachable', participant: payments, detail: 'Why.' },

@@ -197,6 +197,7 @@ test('every page fits a phone even with long names, and has the search box', asy
     'locks',
     'schedules',
     'aborts',
+    'transaction',
     'manual?page=docs/operate/monitoring.md',
   ]) {
     await page.goto(home + path)

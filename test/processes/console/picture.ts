@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process'
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,11 +6,10 @@ import { connect, type Verdict } from '@verdict/client'
 import { type LmdbSession, lmdb } from '@verdict/lmdb'
 import { defineParticipant, Refusal } from '@verdict/participant'
 import type { Browser } from 'playwright-core'
-import { freePort } from '../../../infra/servers/port.ts'
-import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
+import { orderInReadmeShop, startDev } from './readme-shop.ts'
 
 /** How long orders succeed before the payments fail, and how long they fail. */
-const [healthyMs, faultyMs] = [12 * 60_000, 45_000]
+const [healthyMs, faultyMs] = [4 * 60_000, 45_000]
 
 const pauseMs = 150
 
@@ -22,7 +20,7 @@ const pauseMs = 150
 export async function photographConsole(browser: Browser, folder: string): Promise<void> {
   await using end = new AsyncDisposableStack()
   const data = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-picture-'))).path
-  const { url: servers, console: link } = await startDev(data, end)
+  const { url: servers, console: link } = await startDev(end, 3)
   for (const name of ['orders', 'payments', 'stock']) end.use(await defineService(name, data).serve({ servers }))
   const checkout = end.use(await connect({ servers, owner: 'checkout' }))
   await placeOrders(checkout, healthyMs, 0)
@@ -36,22 +34,19 @@ export async function photographConsole(browser: Browser, folder: string): Promi
   console.log(path)
 }
 
-async function startDev(folder: string, end: AsyncDisposableStack): Promise<{ url: string; console: string }> {
-  const main = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
-  const options = ['--json', `--port=${await freePort()}`, '--replicas=3', `--folder=${join(folder, 'group')}`]
-  const guard = new Guard('KILL')
-  const child = spawn(process.execPath, [...startOptions, main, 'dev', ...options], {
-    env: cleanEnvironment({}),
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
-  guard.watch(child)
-  end.defer(async () => {
-    child.kill('SIGTERM')
-    await ended(child)
-    guard.release()
-  })
-  const [line] = await lineOf(child.stdout, /^\{.*"console".*\}$/, 'verdict dev')
-  return JSON.parse(line) as { url: string; console: string }
+/** Makes the picture of the list of transactions, with the services of the README. */
+export async function photographTransactions(browser: Browser, folder: string): Promise<void> {
+  await using end = new AsyncDisposableStack()
+  const items = ['mug', 'mailed', 'slow', 'mug', 'invalid', 'paid', 'bug', 'mug', 'mug', 'sold-out', 'mug']
+  const link = await orderInReadmeShop(end, items)
+  const page = end.use(await browser.newPage({ viewport: { width: 1_100, height: 800 } }))
+  await page.goto(link)
+  await page.getByRole('link', { name: 'Transactions', exact: true }).click()
+  await page
+    .getByRole('link', { name: 'POST' })
+    .nth(items.length - 1)
+    .waitFor()
+  await page.screenshot({ path: join(folder, 'console-transactions.png'), fullPage: true })
 }
 
 function defineService(name: string, folder: string) {

@@ -1,9 +1,9 @@
 import { type ActivityPeriod, type ActivitySummary, historyMs } from '@verdict/protocol/internal'
 import { leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
-import { linkToAborts } from './aborts-page.ts'
 import { type Chart, drawChart, type Series } from './chart.ts'
-import { age, amount, writeTable } from './elements.ts'
+import { age, amount, milliseconds, writeTable } from './elements.ts'
+import { linkToAborts } from './transactions-page.ts'
 
 /** One series of a chart, and how to read it from a period. */
 interface Measure extends Omit<Series, 'values'> {
@@ -31,7 +31,7 @@ const cards: readonly Card[] = [
     title: 'Commits',
     kind: 'bars',
     measures: [
-      { label: 'Logged', color: 'blue', read: ({ logged }) => logged },
+      { label: 'Two-phase', color: 'blue', read: ({ logged }) => logged },
       { label: 'One-phase', color: 'teal', read: ({ onePhase }) => onePhase },
       { label: 'Read-only', color: 'grey', read: ({ readOnly }) => readOnly },
     ],
@@ -57,8 +57,6 @@ const cards: readonly Card[] = [
 
 const measures = cards.flatMap((card) => card.measures)
 
-const oldClients = 'Clients before release 0.4 do not report their transactions.'
-
 /** Writes the commits, aborts and latencies of the last 15 minutes. */
 export function writeActivity(observed: Observation): Markup {
   return markup`<section aria-labelledby="activity" id="numbers"><h2 id="activity">Transactions in the last 15 minutes</h2>${writeNumbers(observed)}</section>`
@@ -68,18 +66,14 @@ function writeNumbers(observed: Observation): Markup {
   if (leaderReport(observed) === undefined)
     return writeBlank('Unknown', 'No leader answers, so the numbers are unknown.')
   const { activity } = observed
-  if (activity === undefined)
-    return writeBlank(
-      'Unknown',
-      'The leader has not sent the numbers. Replicas before release 0.4 do not collect them.',
-    )
+  if (activity === undefined) return writeBlank('Unknown', 'The leader has not sent the numbers.')
   const { periodMs, periods, total } = activity
   const coveredMs = periods.length * periodMs
-  const start = coveredMs < historyMs ? `The leader has collected numbers for only about ${age(coveredMs)}. ` : ''
+  const start = coveredMs < historyMs ? `These numbers cover only about ${age(coveredMs)}. ` : ''
   if (measures.every(({ read }) => !read(total)))
-    return writeBlank('No data', `No client has reported a transaction. ${start}${oldClients}`)
+    return writeBlank('No data', `No service has reported a transaction. ${start}`)
   return markup`<div class="charts">${cards.map((card) => writeCard(card, activity))}</div>
-<p class="counts">${start}${oldClients}</p>
+<p class="counts">${start}<a href="transaction">Show the latest transactions</a></p>
 <details class="counts"><summary>As a table</summary>${writeReasons(total)}${writePeriods(activity)}</details>`
 }
 
@@ -108,10 +102,6 @@ function writeCard(card: Card, { periodMs, periods, total }: ActivitySummary): M
   ])
   const headline = kind === 'lines' ? total.p50Ms : card.measures.reduce((sum, { read }) => sum + (read(total) ?? 0), 0)
   return markup`<div><h3>${title}</h3><p class="total">${format(headline)}${kind === 'lines' && markup` <small>p50</small>`}</p>${chart}<ul class="legend">${legend}</ul></div>`
-}
-
-function milliseconds(value: number | undefined): string {
-  return value === undefined ? amount(value) : `${amount(value < 10 ? value : Math.round(value))}\u00a0ms`
 }
 
 function writeReasons(total: ActivityPeriod): Markup | false {

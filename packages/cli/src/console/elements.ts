@@ -11,6 +11,11 @@ export function amount(value: number | null | undefined): string {
   return value?.toLocaleString('en') ?? '–'
 }
 
+/** A duration, with a decimal only if it is short. */
+export function milliseconds(value: number | undefined): string {
+  return value === undefined ? amount(value) : `${amount(Number(value.toFixed(value < 10 ? 1 : 0)))}\u00a0ms`
+}
+
 /** Writes a list of names and values. A fact without a value is left out. */
 export function writeFacts(facts: Readonly<Record<string, string | Markup | undefined>>): Markup {
   const rows = Object.entries(facts).map(

@@ -79,7 +79,7 @@ function writeTimeouts({ activity }: Observation): Markup {
     markup`<span class="message">${cause?.message}</span>`,
   ])
   const none = activity
-    ? 'No client has reported a timeout in the last 15 minutes. Clients before release 0.4 do not report timeouts.'
+    ? 'No client has reported a timeout in the last 15 minutes.'
     : 'The timeouts are unknown, because the leader has not sent them.'
   return markup`<h2>Recent timeouts</h2>${rows.length > 0 ? writeTable(['Lock', 'Timeouts', 'Latest', 'Error'], rows) : markup`<p>${none}</p>`}`
 }

@@ -1,26 +1,19 @@
-import { describeAge } from '@verdict/admin'
 import type { CallList } from '../commands/call-list.ts'
 import type { ShownStore } from '../commands/store.ts'
 import { describeOnePhase, type RecordedTransaction, type ShownTransaction } from '../commands/transaction.ts'
 import type { Subject } from '../findings/finding.ts'
-import { callsOf, leaderReport, type Observation } from '../findings/observation.ts'
+import { callsOf, type Observation } from '../findings/observation.ts'
 import { servicesOf } from '../findings/services.ts'
 import { type Markup, markup } from '../markup.ts'
 import { lanesOf, type Picture, textOf } from '../picture/picture.ts'
 import { drawSvg } from '../picture/svg.ts'
-import { writeExampleOf } from './aborts-page.ts'
 import { type ActionName, writeAction } from './actions.ts'
 import { writeFacts, writeTable } from './elements.ts'
 import { type Page, pathOf } from './page.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
 import { withClientReport } from './search-page.ts'
 import { writeService, writeServices } from './services-page.ts'
-
-/** A transaction with its outcome, as the event `decided` of a coordinator has it. */
-export interface DecidedTransaction {
-  readonly id: string
-  readonly outcome: string
-}
+import { writeReported } from './transactions-page.ts'
 
 /** What a page needs to show one subject. */
 export interface SubjectOptions {
@@ -30,8 +23,6 @@ export interface SubjectOptions {
   /** Whether the login of NATS lets operator commands through. */
   readonly maySendOrders: boolean
   readonly observed: Observation
-  /** The transactions that were decided last, the newest first. */
-  readonly latest: readonly DecidedTransaction[]
   /** The result of the command that was sent from this page. */
   readonly result?: Markup | undefined
 }
@@ -39,7 +30,7 @@ export interface SubjectOptions {
 /** Shows what is recorded of a subject, and then the commands that can be given. */
 export async function subjectPage({ kind, name }: Subject, options: SubjectOptions): Promise<Page> {
   const { title, at, write, writeAll } = subjects[kind]
-  const body = name === '' ? await writeAll(options) : await write(name, options)
+  const body = name === '' ? await writeAll?.(options) : await write(name, options)
   const search =
     title.label !== undefined &&
     markup`<form class="search" role="search"><label>${title.label} <input name="name" required value="${name}" spellcheck="false"></label><button>Show</button></form>`
@@ -55,8 +46,8 @@ interface SubjectKind {
   readonly title: { readonly page: string; readonly label?: string; readonly of: (name: string) => string }
   readonly at: NonNullable<Page['at']>
   readonly write: (name: string, options: SubjectOptions) => Markup | Promise<Markup>
-  /** What is known of all of them. */
-  readonly writeAll: (options: SubjectOptions) => Markup | Promise<Markup>
+  /** What is known of all of them, unless they have a separate page. */
+  readonly writeAll?: (options: SubjectOptions) => Markup | Promise<Markup>
 }
 
 const subjects: Readonly<Record<Subject['kind'], SubjectKind>> = {
@@ -64,7 +55,6 @@ const subjects: Readonly<Record<Subject['kind'], SubjectKind>> = {
     title: { page: 'Transactions', label: 'Transaction id', of: () => 'Transaction' },
     at: '/transaction',
     write: writeTransaction,
-    writeAll: writeOldest,
   },
   calls: {
     title: { page: 'Deferred calls', label: 'Service name', of: (name) => `Deferred calls of ${name}` },
@@ -84,37 +74,6 @@ const subjects: Readonly<Record<Subject['kind'], SubjectKind>> = {
     write: writeServiceWithCommands,
     writeAll: ({ observed }) => writeServices(observed),
   },
-}
-
-/**
- * The transactions that have waited for longest, of which a report has 50 of each kind, and those that were decided
- * last.
- */
-function writeOldest({ observed, latest }: SubjectOptions): Markup {
-  const leader = leaderReport(observed)
-  if (leader === undefined)
-    return markup`<p>Transactions cannot be listed, because the group has no leader or does not answer.</p>`
-  const { inDoubt, collecting = [], unsettled, underway } = leader
-  const link = (id: string): Markup => markup`<a href="${pathOf({ kind: 'transaction', name: id })}">${id}</a>`
-  const decided = inDoubt.map(({ id, about = '', outcome, decidedAtMs, waitingFor }) => [
-    describeAge(observed.atMs - decidedAtMs),
-    outcome,
-    waitingFor.join(', '),
-    about,
-    link(id),
-  ])
-  const voting = collecting.map(({ id, about = '', ageMs, waitingFor }) => [
-    describeAge(ageMs),
-    'not decided',
-    waitingFor.join(', '),
-    about,
-    link(id),
-  ])
-  const rows = [...decided, ...voting]
-  const done = latest.map(({ id, outcome }) => [outcome, link(id)])
-  return markup`<p class="counts">${underway.toLocaleString('en')} in progress · ${unsettled.toLocaleString('en')} decided, not yet applied everywhere</p>
-${rows.length > 0 && writeTable(['Age', 'Outcome', 'Waiting for', 'Label', 'Transaction'], rows)}
-${latest.length > 0 && markup`<h2>Recently decided</h2>${writeTable(['Outcome', 'Transaction'], done)}`}`
 }
 
 /** Links to the services whose calls the console watches. */
@@ -155,18 +114,19 @@ async function writeTransaction(id: string, { run, maySendOrders, observed }: Su
   const found = await run('txn', 'show', '--json', '--', id)
   const picture = await writePicture(id, run)
   const shown = found.out === '' ? undefined : (JSON.parse(found.out) as ShownTransaction)
+  const reported = writeReported(observed, id)
   if (!shown?.recorded) {
     const explanation = markup`<p>${reasonOf(found)}</p>${picture}${shown?.found === 'none' && markup`<h2>Commands</h2>${maySendOrders ? writeAction('abort') : noCommands}`}`
-    return shown === undefined
-      ? explanation
-      : markup`${writeExampleOf(observed, id)}${await withClientReport(id, run, explanation)}`
+    if (reported !== undefined && shown !== undefined)
+      return markup`${reported}<details class="counts"><summary>The group has no record of this transaction</summary>${explanation}</details>`
+    return shown === undefined ? explanation : await withClientReport(id, run, explanation)
   }
   const participants = shown.branches.map(({ participant }) => participant)
   const hazardous = shown.hazards.find(({ resolved }) => resolved === null)?.participant
   const options = participants.map((each) => markup`<option${each === hazardous && markup` selected`}>${each}</option>`)
   const choice = markup`<label>Service <select name="participant">${options}</select></label>
 <label class="check"><input type="checkbox" name="gone"> Its database is permanently lost, so the group may delete its record.</label>`
-  return markup`${writeRecord(shown)}${picture}
+  return markup`${writeRecord(shown)}${picture}${reported}
 ${!shown.settled && markup`<h2>Commands</h2>${maySendOrders ? [writeAction('resolve', {}, choice), writeAction('retry')] : noCommands}`}`
 }
 
@@ -174,9 +134,16 @@ ${!shown.settled && markup`<h2>Commands</h2>${maySendOrders ? [writeAction('reso
 async function writePicture(id: string, run: RunCommand): Promise<Markup | undefined> {
   const { out } = await run('txn', 'show', '--picture', '--json', '--', id)
   if (out === '') return undefined
-  const picture = JSON.parse(out) as Picture
+  const picture = inPlainWords(JSON.parse(out) as Picture)
   return markup`<h2>Timeline</h2><div class="wide">${drawSvg(picture)}</div>
 <details><summary>As a table</summary>${writeEvents(picture)}</details>`
+}
+
+/** Replaces the names of the protocol, which the command line keeps because scripts may read them. */
+function inPlainWords(picture: Picture): Picture {
+  const events = picture.events.map((event) => (event.text === 'seal' ? { ...event, text: 'prepare' } : event))
+  const lanes = picture.lanes.map((lane) => (lane.kind === 'replica' ? { ...lane, title: 'coordinator' } : lane))
+  return { ...picture, events, lanes }
 }
 
 /** The events of the picture as a table, for screen readers. */

@@ -3,7 +3,7 @@ import { openLmdbStore } from '@verdict/raft'
 import { systemClock, systemProcess, systemRandom, type World } from '@verdict/runtime'
 import { EventLog, isMarkedOutdated, markOutdated, OutdatedStoreError } from '@verdict/server'
 import type { Log } from '@verdict/telemetry'
-import type { DecidedTransaction } from '../console/subject-pages.ts'
+import type { DecidedTransaction } from '../console/transactions-page.ts'
 import { version } from '../version.ts'
 import type { DevFolder } from './dev-folder.ts'
 
@@ -64,7 +64,7 @@ export async function startGroup({ manifest, home, log, namespace, bus }: GroupO
         onEvent: (event) => {
           if (!isStopping) events.write(event)
           if (event.kind === 'leading') lead('leading')
-          if (event.kind === 'decided') latest.unshift(event)
+          if (event.kind === 'decided') latest.unshift({ id: event.id, outcome: event.outcome, atMs: Date.now() })
           latest.splice(maxLatest)
           if (event.kind === 'raft' && event.event.kind === 'failed') fail(event.event.error)
           if (event.kind === 'outdatedStore')

@@ -14,6 +14,8 @@ export interface Picture {
 /** A process, or the whole log. */
 export interface Lane {
   readonly name: string
+  /** What an SVG shows instead of the name. */
+  readonly title?: string
   readonly kind: LaneKind
   /**
    * The times of this lane may be off by so much, since its clock was fitted to another one. Null if nothing bounds

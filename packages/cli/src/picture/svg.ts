@@ -18,7 +18,9 @@ import { describeUncertainty } from './text.ts'
 
 // All in pixels.
 const left = 64
-const laneWidth = 128
+const minLaneWidth = 128
+/** The font is unknown, so this is generous. */
+const characterWidth = 8.5
 const top = 44
 const rowHeight = 28
 /** An arrow falls by this much, so that what follows from it has its words right below. */
@@ -47,6 +49,7 @@ function draw(picture: Picture): Markup {
   const rows = rowsOf(picture)
   const placed = placeRows(rows, scale)
   const begin = rows[0]?.[0].at ?? 0
+  const laneWidth = Math.max(minLaneWidth, ...lanes.map(headingWidth))
   const width = left + laneWidth * lanes.length + right
   const bottom = (placed.at(-1)?.y ?? top) + 34
   const x = (name: string | undefined): number | undefined => {
@@ -55,13 +58,13 @@ function draw(picture: Picture): Markup {
   }
   const y = (at: number): number => rounded(yAt(placed, at))
 
-  const drawLane = ({ name, uncertainMs = 0 }: Lane): Markup => {
+  const drawLane = ({ name, title = name, uncertainMs = 0 }: Lane): Markup => {
     const parts = livesOf(name, events).map(
       ({ from, until }) =>
         markup`<line class="lane" x1="${x(name)}" x2="${x(name)}" y1="${from === undefined ? 32 : y(from)}" y2="${until === undefined ? bottom : y(until)}"/>`,
     )
     const uncertain = uncertainMs !== 0 && markup`<tspan> ${describeUncertainty(uncertainMs)}</tspan>`
-    return markup`<text class="name" x="${x(name)}" y="20">${name}${uncertain}</text>${parts}`
+    return markup`<text class="name" x="${x(name)}" y="20">${title}${uncertain}</text>${parts}`
   }
 
   const drawLocks = ({ lane, at, until, text }: WorkEvent): Markup =>
@@ -113,6 +116,11 @@ function draw(picture: Picture): Markup {
   )
   const locks = events.map((event) => event.kind === 'work' && event.what === 'locks' && drawLocks(event))
   return markup`<svg class="picture" viewBox="0 0 ${width} ${bottom + 6}" width="${width}" height="${bottom + 6}" role="img" aria-label="${picture.title}">${lanes.map(drawLane)}${locks}${pauses}${rows.map(drawRow)}</svg>`
+}
+
+function headingWidth({ name, title = name, uncertainMs = 0 }: Lane): number {
+  const heading = uncertainMs === 0 ? title : `${title} ${describeUncertainty(uncertainMs)}`
+  return Math.ceil((heading.length + 1) * characterWidth)
 }
 
 interface Life {

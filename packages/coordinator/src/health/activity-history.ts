@@ -7,6 +7,8 @@ import {
   FailureWindow,
   historyMs,
   type LabelledTransaction,
+  LatestResults,
+  type ListedTransaction,
   latencyClasses,
   maxActivityEntries,
   otherAborts,
@@ -25,6 +27,9 @@ const maxSubjects = 256
 
 /** The latest labelled transactions that can be searched, in about 10 MB of memory. */
 export const maxLabelled = 50_000
+
+/** The commits that the console lists. It lists as many other results, and all must fit into the leader's status. */
+export const maxListed = 100
 
 const inDoubtCause: FailureCause = {
   code: 'in-doubt',
@@ -76,6 +81,7 @@ export class ActivityHistory {
   readonly #participants = new BoundedMap<ParticipantName, FailureWindow>(maxSubjects)
   readonly #locks = new BoundedMap<Key, FailureWindow>(maxSubjects)
   readonly #commits = new CommitHistory()
+  readonly #listed = new LatestResults<ListedTransaction & { readonly reportedAtMs: number }>(maxListed)
   /** A ring buffer. */
   readonly #labelled: (LabelledTransaction & { readonly atMs: number })[] = []
   #labels = 0
@@ -101,6 +107,7 @@ export class ActivityHistory {
     }
     for (const { key, count, message } of lockTimeouts)
       windowOf(this.#locks, key).add(nowMs, count, { code: 'lease-unavailable', message, retryable: true })
+    for (const transaction of report.transactions ?? []) this.#listed.add({ ...transaction, reportedAtMs: nowMs })
     for (const transaction of labelled) {
       this.#labelled[this.#labels % maxLabelled] = { ...transaction, atMs: nowMs }
       this.#labels += 1
@@ -120,6 +127,9 @@ export class ActivityHistory {
       recent: this.#recent.read(nowMs),
       participants: readAll(this.#participants, nowMs).map(([participant, recent]) => ({ participant, ...recent })),
       locks: readAll(this.#locks, nowMs).map(([key, recent]) => ({ key, ...recent })),
+      transactions: this.#listed
+        .list()
+        .flatMap(({ reportedAtMs, ...listed }) => (nowMs - reportedAtMs < historyMs ? [listed] : [])),
       ...this.#commits.summary(nowMs),
     }
   }

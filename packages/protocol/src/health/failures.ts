@@ -22,6 +22,9 @@ const failureCodes: ReadonlySet<string> = new Set(
   [...Object.values(reasonCodes), ...Object.keys(protocolErrors)].filter((code) => !intended.includes(code)),
 )
 
+/** A method and a real path, which may contain personal data. */
+const requestLine = /\b([A-Z]{3,16}) \/\S*/g
+
 /**
  * Returns the cause if a reason is a failure that operators should see. Returns undefined for a business refusal, such
  * as "sold out".
@@ -29,5 +32,6 @@ const failureCodes: ReadonlySet<string> = new Set(
 export function failureCauseOf({ code, message, retryable, status, operation }: Reason): FailureCause | undefined {
   // Like an error of the transaction's callback, an error of code given to `tx.local` may be intended.
   if (code === reasonCodes.operationFailed && operation === localOperation) return undefined
-  return failureCodes.has(code) && status === undefined ? { code, message: cutText(message), retryable } : undefined
+  if (!failureCodes.has(code) || status !== undefined) return undefined
+  return { code, message: cutText(message.replace(requestLine, '$1 /…')), retryable }
 }

@@ -1,0 +1,138 @@
+import { ownerOf, reasonCodes } from '@verdict/protocol'
+import { type ListedTransaction, otherAborts } from '@verdict/protocol/internal'
+import { leaderReport, type Observation } from '../findings/observation.ts'
+import { type Markup, markup } from '../markup.ts'
+import { explainAbort } from './abort-reasons.ts'
+import { age, amount, milliseconds, writeFacts, writeTable } from './elements.ts'
+import { type Page, pathOf, writeText } from './page.ts'
+
+/** A transaction that a coordinator in this process has decided. */
+export type DecidedTransaction = Pick<ListedTransaction, 'id' | 'outcome' | 'atMs'>
+
+const outcomes = { committed: 'Committed', aborted: 'Aborted', 'in-doubt': 'In doubt' } as const
+
+/** The messages of these codes name tables and constraints, but no values of rows. */
+const databaseCodes: readonly string[] = [reasonCodes.resourceRefused, reasonCodes.lockTimeout, reasonCodes.deadlock]
+
+/** Links an abort code to its transactions. */
+export function linkToAborts(code: string): Markup {
+  const query = code === otherAborts ? '' : `?${new URLSearchParams({ code }).toString()}`
+  return markup`<a href="aborts${query}">${code}</a>`
+}
+
+/** Lists the unfinished transactions, and the recent ones that match the `service`, `outcome` and `code` of a query. */
+export function transactionsPage(
+  observed: Observation,
+  query: URLSearchParams,
+  decided: readonly DecidedTransaction[] = [],
+): Page {
+  const filter = new URLSearchParams([...query].filter(([name]) => ['service', 'outcome', 'code'].includes(name)))
+  const body =
+    leaderReport(observed) === undefined
+      ? markup`<p>Transactions cannot be listed, because the group has no leader or does not answer.</p>`
+      : [writeUnfinished(observed), writeRecent(recentOf(observed, decided), filter)]
+  const main = markup`<main class="subject" data-live="transactions&amp;${filter.toString()}"><h1>Transactions</h1>${body}</main>`
+  return { title: 'Transactions', at: '/transaction', main }
+}
+
+/**
+ * The newest comes first. Examples and decisions add what the list lacks: a rare abort among frequent ones, and the
+ * transactions of clients before release 0.7.
+ */
+function recentOf(
+  { activity, atMs }: Observation,
+  decided: readonly DecidedTransaction[],
+): readonly ListedTransaction[] {
+  const { transactions = [], examples = [] } = activity ?? {}
+  const aborts = examples.map((example) => ({ ...example, outcome: 'aborted' as const, atMs: atMs - example.ageMs }))
+  const rows = [...transactions]
+  // With an idempotency key, one attempt may abort and a later one commit.
+  for (const other of [...aborts, ...decided])
+    if (!rows.some(({ id, outcome }) => id === other.id && outcome === other.outcome))
+      rows.push({ ...other, participants: [] })
+  return rows.toSorted((one, other) => other.atMs - one.atMs)
+}
+
+/** The calling service comes first. */
+function servicesIn({ id, participants, participant }: ListedTransaction): readonly string[] {
+  return [...new Set<string>([ownerOf(id), ...participants, ...(participant ? [participant] : [])])]
+}
+
+function writeRecent(all: readonly ListedTransaction[], filter: URLSearchParams): Markup {
+  const { service, outcome, code } = Object.fromEntries(filter)
+  const rows = all
+    .filter((each) => !service || servicesIn(each).includes(service))
+    .filter((each) => (!outcome || each.outcome === outcome) && (!code || each.code === code))
+    .map((each) => [
+      new Date(each.atMs).toTimeString().slice(0, 8),
+      milliseconds(each.durationMs),
+      ownerOf(each.id),
+      markup`${linkTo(each.id, each.about ?? each.route)}${each.about && markup`<small>${each.route}</small>`}`,
+      servicesIn(each).slice(1).join(', ') || '–',
+      markup`${writeOutcome(each)}${each.code && markup`<small>${explainAbort(each)[0]}</small>`}`,
+    ])
+  const services = [...new Set([...all.flatMap(servicesIn), ...(service ? [service] : [])])].toSorted()
+  const titles = ['Time', 'Duration', 'Caller', 'Label or route', 'Other services', 'Outcome']
+  return markup`<div class="filters">${writeFilter(filter, 'Outcome', Object.entries(outcomes))}
+${writeFilter(
+  filter,
+  'Service',
+  services.map((name) => [name, name]),
+)}${code && writeFilter(filter, 'Code', [[code, code]])}</div>
+<div class="transactions">${rows.length > 0 ? writeTable(titles, rows) : markup`<p>No recent transaction ${all.length > 0 ? 'matches this filter' : 'has been reported'}.</p>`}</div>
+<p class="counts">Services report their latest transactions every 5 seconds. Under load this list is a sample, so use the search to find a particular one.</p>`
+}
+
+/** Writes a link for each value of one filter. The links keep the other filters. */
+function writeFilter(filter: URLSearchParams, title: string, choices: readonly (readonly [string, string])[]): Markup {
+  const name = title.toLowerCase()
+  const links = [['', 'All'] as const, ...choices].map(([value, text]) => {
+    const query = new URLSearchParams({ ...Object.fromEntries(filter), [name]: value })
+    return markup`<a href="transaction?${query.toString()}"${(filter.get(name) ?? '') === value && markup` aria-current="true"`}>${text}</a>`
+  })
+  return markup`<nav aria-label="${title}"><b>${title}</b>${links}</nav>`
+}
+
+/** The transactions that have waited for longest, of which a report has 50 of each kind. */
+function writeUnfinished(observed: Observation): Markup {
+  const { inDoubt = [], collecting = [], unsettled, underway } = leaderReport(observed) ?? {}
+  const rows = [
+    ...inDoubt.map((each) => ({ ...each, ageMs: observed.atMs - each.decidedAtMs })),
+    ...collecting.map((each) => ({ ...each, outcome: 'not decided' })),
+  ].map(({ id, about, ageMs, outcome, waitingFor }) => [
+    age(ageMs),
+    ownerOf(id),
+    linkTo(id, about),
+    waitingFor.join(', '),
+    outcome,
+  ])
+  return markup`<details class="counts"><summary>${amount(underway)} in progress · ${amount(unsettled)} decided, not yet applied everywhere</summary>
+${writeTable(['Age', 'Caller', 'Transaction', 'Waiting for', 'Outcome'], rows)}</details>`
+}
+
+function linkTo(id: string, text = `…${id.slice(-8)}`): Markup {
+  return markup`<a href="${pathOf({ kind: 'transaction', name: id })}"><bdi>${text}</bdi></a>`
+}
+
+function writeOutcome({ outcome }: ListedTransaction): Markup {
+  return markup`<span class="health ${outcome}">${outcomes[outcome]}</span>`
+}
+
+/** Shows the latest attempt that a client has reported of a transaction. Most aborts leave no record in the group. */
+export function writeReported(observed: Observation, id: string): Markup | undefined {
+  const found = recentOf(observed, []).find((each) => each.id === id)
+  if (found === undefined) return undefined
+  const [cause, remedy] = found.code === undefined ? [] : explainAbort(found)
+  const example = observed.activity?.examples?.find((each) => each.id === id && each.code === found.code)
+  return markup`<h2>Attempt reported by ${ownerOf(found.id)}</h2>${writeFacts({
+    Result: writeOutcome(found),
+    Cause: cause && markup`${cause} <code>${found.code}</code>`,
+    Details: example && databaseCodes.includes(example.code) ? example.detail : undefined,
+    'What to do': remedy && markup`${writeText(remedy)}`,
+    Label: found.about,
+    Route: found.route,
+    Services: servicesIn(found).join(', '),
+    Time: new Date(found.atMs).toTimeString().slice(0, 17),
+    Duration: milliseconds(found.durationMs),
+  })}`
+}
