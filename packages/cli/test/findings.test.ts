@@ -22,7 +22,7 @@ const words: Readonly<Record<keyof typeof situations, string>> = {
   well: `well: All is well.
 Safe. No service is connected.
 Nothing has been blocked for longer than 30 s. 4 transactions in progress.
-n1 leads. Any 1 of the 3 replicas may fail.
+The coordinator is running. Any 1 of the 3 replicas may fail.
 None.`,
   'no majority': `act: Transactions across several services cannot commit: 2 of 3 replicas do not answer.
 Safe. Transactions that were reported as committed stay committed.

@@ -184,6 +184,17 @@ describe('the health of services', () => {
     expect(report(1)).toBe(0)
   })
 
+  test('a status that is too large for the bus drops the list of transactions, and keeps the numbers', async () => {
+    await scene.start([became(3)])
+    const listed = { id: id(1), outcome: 'committed', atMs: 0, participants: [p] } as const
+    const reported = activity({ logged: 50, transactions: Array.from({ length: 50 }, () => listed) })
+    const payload = encodePacket({ request: 0, message: { type: 'hello', activity: reported } })
+    scene.bus.bring({ subject: on.hello(manifest.name, owner), payload, replyTo: undefined })
+    expect(status()).toHaveProperty('activity.transactions.length', 50)
+    scene.bus.maxPayloadBytes = 2_000
+    expect(status()).toMatchObject({ activity: { total: { logged: 50 }, transactions: [] } })
+  })
+
   test('a status that is too large for the bus lists fewer services, and keeps their number', async () => {
     await scene.start([became(3)])
     for (let number = 0; number < 100; number += 1) {

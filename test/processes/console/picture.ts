@@ -9,7 +9,7 @@ import type { Browser } from 'playwright-core'
 import { orderInReadmeShop, startDev } from './readme-shop.ts'
 
 /** How long orders succeed before the payments fail, and how long they fail. */
-const [healthyMs, faultyMs] = [4 * 60_000, 45_000]
+const [healthyMs, faultyMs] = [12 * 60_000, 45_000]
 
 const pauseMs = 150
 

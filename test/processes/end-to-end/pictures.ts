@@ -9,7 +9,7 @@ import type { Browser, Page } from 'playwright-core'
 import { until } from '../../../infra/servers/until.ts'
 import { type Trace, TraceBackend } from '../../../infra/traces/backend.ts'
 import { startChromium } from '../console/chromium.ts'
-import { photographConsole } from '../console/picture.ts'
+import { photographConsole, photographTransactions } from '../console/picture.ts'
 import { startQuickstart } from '../telemetry/quickstart.ts'
 import { startPartsShop } from './parts-shop/start.ts'
 import { committed, recovered, refused, takenUp, takeUpOf, traceOf } from './traced-transactions.ts'
@@ -31,6 +31,7 @@ const widenNames = `
 mkdirSync(folder, { recursive: true })
 await using browser = await startChromium()
 await photographConsole(browser, folder)
+await photographTransactions(browser, folder)
 await photographTraces(browser)
 await photographOrder(browser)
 

@@ -123,12 +123,13 @@ export function writeReported(observed: Observation, id: string): Markup | undef
   const found = recentOf(observed, []).find((each) => each.id === id)
   if (found === undefined) return undefined
   const [cause, remedy] = found.code === undefined ? [] : explainAbort(found)
+  const advice = found.outcome === 'in-doubt' ? 'It may have committed. Call `verdict.outcome(error.doubt)`.' : remedy
   const example = observed.activity?.examples?.find((each) => each.id === id && each.code === found.code)
   return markup`<h2>Attempt reported by ${ownerOf(found.id)}</h2>${writeFacts({
     Result: writeOutcome(found),
     Cause: cause && markup`${cause} <code>${found.code}</code>`,
     Details: example && databaseCodes.includes(example.code) ? example.detail : undefined,
-    'What to do': remedy && markup`${writeText(remedy)}`,
+    'What to do': advice && markup`${writeText(advice)}`,
     Label: found.about,
     Route: found.route,
     Services: servicesIn(found).join(', '),

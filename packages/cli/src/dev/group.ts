@@ -64,7 +64,8 @@ export async function startGroup({ manifest, home, log, namespace, bus }: GroupO
         onEvent: (event) => {
           if (!isStopping) events.write(event)
           if (event.kind === 'leading') lead('leading')
-          if (event.kind === 'decided') latest.unshift({ id: event.id, outcome: event.outcome, atMs: Date.now() })
+          if (event.kind === 'decided')
+            latest.unshift({ id: event.id, outcome: event.outcome, atMs: systemClock.wallMs() })
           latest.splice(maxLatest)
           if (event.kind === 'raft' && event.event.kind === 'failed') fail(event.event.error)
           if (event.kind === 'outdatedStore')

@@ -96,7 +96,7 @@ function healthyFinding(observed: Observation): Finding {
       waits === 0
         ? 'None.'
         : `Nothing has been blocked for longer than ${lateMs / 1_000} s. ${count(waits, 'transaction')} in progress.`,
-    recovery: `${leader.replica} leads. ${spare === 0 && voters > 1 ? 'Both replicas are needed.' : safety}`,
+    recovery: `The coordinator is running. ${spare === 0 && voters > 1 ? 'Both replicas are needed.' : safety}`,
     action: 'None.',
   }
 }

@@ -18,11 +18,12 @@ import { describeUncertainty } from './text.ts'
 
 // All in pixels.
 const left = 64
-const minLaneWidth = 128
+/** The label of an arrow fits between two lanes. */
+const minLaneWidth = 164
 /** The font is unknown, so this is generous. */
 const characterWidth = 8.5
 const top = 44
-const rowHeight = 28
+const rowHeight = 34
 /** An arrow falls by this much, so that what follows from it has its words right below. */
 const arrowFall = 9
 const pauseHeight = 34
