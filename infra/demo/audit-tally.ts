@@ -2,6 +2,8 @@ import type { Ledger } from './ledger.ts'
 
 /** A run needs one successful audit under load for so many committed orders. A normal run has several times as many. */
 const ordersPerAudit = 500
+/** A shorter run needs one such audit too, from this many committed orders. */
+const ordersForFirstAudit = 100
 
 /** What the services of the shop report about all orders. */
 export interface Totals {
@@ -53,7 +55,7 @@ export class AuditTally {
     if (wrong.length > 0) return `${wrong.length} of ${succeeded} audits found wrong sums, for example: ${wrong[0]}`
     if (this.#refusal !== undefined) return `an audit was refused: ${this.#refusal}`
     if (this.#hasLastFailed) return `the audit after the last order failed: ${this.#lastFailure}`
-    const needed = Math.floor(committed / ordersPerAudit)
+    const needed = committed < ordersForFirstAudit ? 0 : Math.max(1, Math.floor(committed / ordersPerAudit))
     if (underLoad >= needed) return undefined
     return `only ${underLoad} audits succeeded under load, and ${needed} are needed. ${this.#lastFailure ?? ''}`.trim()
   }

@@ -55,7 +55,7 @@ if (import.meta.main) {
 
 /** Audits the stores and the ledger that the command line arguments name. */
 export async function runAudit(args: string[]): Promise<AuditReport> {
-  const findings = await audit(parseArgs({ args, options: optionTypes }).values)
+  const { findings, loss } = await audit(parseArgs({ args, options: optionTypes }).values)
   const lines: string[] = []
   for (const { description, problems } of findings) {
     lines.push(`  ${problems.length === 0 ? '✓' : '✗'} ${description}`)
@@ -64,10 +64,11 @@ export async function runAudit(args: string[]): Promise<AuditReport> {
   }
   const balanced = findings.every(({ problems }) => problems.length === 0)
   lines.push(balanced ? '  The books balance.' : '  THE BOOKS DO NOT BALANCE.')
+  if (loss !== undefined) lines.push(`  Lost: ${loss}`)
   return { code: balanced ? 0 : 1, text: lines.join('\n') }
 }
 
-async function audit(options: Options): Promise<Finding[]> {
+async function audit(options: Options): Promise<{ findings: Finding[]; loss: string | undefined }> {
   const openingCents = readJson<Record<string, number>>(requiredOption(options, 'accounts'))
   const delivered = readJson<Record<string, number>>(requiredOption(options, 'stock'))
   const entries = readFileSync(requiredOption(options, 'ledger'), 'utf8')
@@ -108,7 +109,13 @@ async function audit(options: Options): Promise<Finding[]> {
   const storesWith = (id: string): string[] => stores.filter(([, orders]) => orders.has(id)).map(([name]) => name)
   const complete = [...ids].filter((id) => storesWith(id).length === stores.length)
 
-  return [
+  const missing = [...ids].filter((id) => !placed.has(id))
+  const lostCents = sum(missing.map((id) => Number(payments.get(id)?.cents ?? 0)))
+  const lostItems = sum(missing.map((id) => inventory.reservations.get(id)?.quantity ?? 0))
+  const taken = `$${(lostCents / 100).toFixed(2)} and ${counted(lostItems, 'item')}`
+  const loss = `${taken}, taken for ${counted(missing.length, 'order')} that the shop never recorded.`
+
+  const findings = [
     {
       description: `each order is in all ${all} stores or in none (${complete.length} in all ${all})`,
       problems: [...ids]
@@ -181,6 +188,11 @@ async function audit(options: Options): Promise<Finding[]> {
       problems: [...ids].filter((id) => !entries.some(({ order }) => order.orderId === id)),
     },
   ]
+  return { findings, loss: missing.length === 0 ? undefined : loss }
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 function pointsOf({ points, earnings }: LoyaltyBooks): Finding {

@@ -3,6 +3,9 @@ import type { Gate } from './gate.ts'
 import type { Ledger } from './ledger.ts'
 import type { Order } from './order.ts'
 
+/** How many orders the demo has in flight. On two cores, more would only queue for the processor and for locks. */
+export const customers = 4
+
 const resendMs = 100 // between two requests with the same key
 const requestTimeoutMs = 30_000 // longer than any transaction's budget: after that the customer resends the request
 const maxAttempts = 8 // after refusals that the shop marks as retryable
@@ -23,7 +26,7 @@ export async function placeOrders(
   checkoutUrl: () => string,
   ledger: Ledger,
   signal: AbortSignal,
-  gate?: Gate,
+  gate?: Pick<Gate, 'pass'>,
 ): Promise<void> {
   const waiting = orders.entries()
   const customer = async (): Promise<void> => {

@@ -1,10 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Process } from '../servers/process.ts'
+import { patienceMs, until } from '../servers/until.ts'
 import type { Shop } from '../shop/shop.ts'
 import type { Ledger } from './ledger.ts'
 import { lookIntoMysql, lookIntoPostgres, type PreparedBranches } from './prepared-branches.ts'
 
 const pollMs = 20
+const leaderPollMs = 200 // each check sends a request to every coordinator
 const idleMs = 500 // orders that were let pass are in flight by then
 const frozenMs = 150 // the branches of other instances usually end in this time
 const maxTries = 40 // to kill a service while it holds prepared branches; under load the first or second does
@@ -13,7 +15,7 @@ const maxTries = 40 // to kill a service while it holds prepared branches; under
 export interface Disaster {
   readonly killed: string
   readonly found: string
-  /** The longest time around the kill in which no order was committed. */
+  /** The longest time after the kill in which no order was committed. */
   readonly pauseMs: number
 }
 
@@ -27,20 +29,24 @@ export interface Scene {
 /** Kills the leading coordinator, sees a leader of a higher term, and starts the killed one again. */
 export async function killLeader(scene: Scene): Promise<Disaster> {
   const { shop, signal } = scene
-  const before = await until(() => shop.leader(), signal)
+  const before = await waitFor(() => shop.leader(), signal)
   const { service, term } = before
   const pid = service.pid
   const pause = watchPause(scene)
   await service.kill()
-  const after = await until(async () => {
-    const leader = await shop.leader()
-    return leader !== undefined && leader.term > term ? leader : undefined
-  }, signal)
+  const after = await waitFor(
+    async () => {
+      const leader = await shop.leader()
+      return leader !== undefined && leader.term > term ? leader : undefined
+    },
+    signal,
+    leaderPollMs,
+  )
   const pauseMs = await pause.end()
   await service.start()
   return {
-    killed: `${service.name} (pid ${pid}), leader of term ${term}`,
-    found: `${after.service.name} leads in term ${after.term}`,
+    killed: `${service.name} (pid ${pid})`,
+    found: `${after.service.name} took over`,
     pauseMs,
   }
 }
@@ -58,8 +64,8 @@ export async function killPaymentsInstance(scene: Scene): Promise<Disaster | und
   const pauseMs = await killed.pause.end()
   await instance.start()
   return {
-    killed: `${instance.name} (pid ${killed.pid}) with ${branches(killed.prepared.length)} prepared in its database`,
-    found: 'finished by the other instance',
+    killed: `${instance.name} (pid ${killed.pid}) with ${orders(killed.prepared.length)} in the middle of a commit`,
+    found: 'the other instance took over',
     pauseMs,
   }
 }
@@ -89,8 +95,8 @@ async function killOnlyInstance(
   await service.start()
   await untilEnded(killed.prepared, database, scene.signal)
   return {
-    killed: `${service.name} (pid ${killed.pid}) with ${branches(killed.prepared.length)} prepared in its database`,
-    found: 'finished after the restart',
+    killed: `${service.name} (pid ${killed.pid}) with ${orders(killed.prepared.length)} in the middle of a commit`,
+    found: `${service.name} restarted and finished its work`,
     pauseMs: await killed.pause.end(),
   }
 }
@@ -146,27 +152,28 @@ async function freezeIfPrepared({ pid }: Process, database: PreparedBranches): P
 /** Waits until a branch is prepared. Returns false when no more orders are placed. */
 async function isPrepared(database: PreparedBranches, { ledger, signal }: Scene): Promise<boolean> {
   const patientUntilMs = performance.now() + idleMs
-  return await until(
-    async () => {
-      if ((await database.list()).length > 0) return true
-      return ledger.inFlight === 0 && performance.now() > patientUntilMs ? false : undefined
-    },
-    signal,
-    0,
-  )
+  const look = async (): Promise<'prepared' | 'idle' | undefined> => {
+    if ((await database.list()).length > 0) return 'prepared'
+    return ledger.inFlight === 0 && performance.now() > patientUntilMs ? 'idle' : undefined
+  }
+  return (await waitFor(look, signal, 0)) === 'prepared'
 }
 
 async function untilEnded(prepared: readonly string[], database: PreparedBranches, signal: AbortSignal): Promise<void> {
-  await until(async () => ((await database.list()).some((name) => prepared.includes(name)) ? undefined : true), signal)
+  await waitFor(async () => !(await database.list()).some((name) => prepared.includes(name)), signal)
 }
 
-async function until<T>(look: () => Promise<T | undefined>, signal: AbortSignal, pauseMs: number = pollMs): Promise<T> {
-  for (;;) {
+/** Waits for a result other than undefined and false. It throws as soon as `signal` aborts. */
+function waitFor<T>(
+  look: () => T | Promise<T>,
+  signal: AbortSignal,
+  pauseMs = pollMs,
+): Promise<Exclude<T, undefined | false>> {
+  const unlessAborted = (): T | Promise<T> => {
     signal.throwIfAborted()
-    const found = await look()
-    if (found !== undefined) return found
-    await sleep(pauseMs)
+    return look()
   }
+  return until(unlessAborted, patienceMs, pauseMs)
 }
 
 interface PauseWatch {
@@ -175,27 +182,18 @@ interface PauseWatch {
 }
 
 function watchPause({ ledger, signal }: Scene): PauseWatch {
-  let longestMs = 0
-  let lastMs = ledger.lastCommittedAtMs
-  const look = (): void => {
-    longestMs = Math.max(longestMs, ledger.lastCommittedAtMs - lastMs)
-    lastMs = ledger.lastCommittedAtMs
-  }
-  // `unref()`, so that the timer keeps no interrupted process alive.
-  const timer = setInterval(look, 1).unref()
-  signal.addEventListener('abort', () => clearInterval(timer), { once: true })
+  const earlier = ledger.waits.length
+  const beganAtMs = performance.now()
   return {
     end: async () => {
       const endedAtMs = performance.now()
-      const hasResumed = (): boolean => ledger.lastCommittedAtMs > endedAtMs || ledger.inFlight === 0
-      await until(async () => (hasResumed() ? true : undefined), signal)
-      clearInterval(timer)
-      look()
-      return longestMs
+      await waitFor(() => ledger.lastCommittedAtMs > endedAtMs || ledger.inFlight === 0, signal)
+      const commitsAtMs = ledger.waits.slice(earlier).map(({ toMs }) => toMs)
+      return Math.max(0, ...commitsAtMs.map((atMs, n) => atMs - (commitsAtMs[n - 1] ?? beganAtMs)))
     },
   }
 }
 
-function branches(count: number): string {
-  return `${count} ${count === 1 ? 'branch' : 'branches'}`
+function orders(count: number): string {
+  return `${count} ${count === 1 ? 'order' : 'orders'}`
 }

@@ -9,10 +9,17 @@ export interface LedgerEntry {
   readonly code?: string
 }
 
+/** A period on the clock of `performance.now()`. */
+export interface Period {
+  readonly fromMs: number
+  readonly toMs: number
+}
+
 /** The load driver's record of the responses that it received. */
 export class Ledger {
   readonly entries: LedgerEntry[] = []
-  readonly latenciesMs: number[] = []
+  /** For each committed order, the time from its first request to its confirmation. */
+  readonly waits: Period[] = []
   committed = 0
   refused = 0
   inFlight = 0
@@ -24,21 +31,15 @@ export class Ledger {
 
   record(entry: LedgerEntry, latencyMs: number): void {
     this.entries.push(entry)
-    this.latenciesMs.push(latencyMs)
     if (entry.outcome === 'committed') {
       this.committed += 1
       this.lastCommittedAtMs = performance.now()
+      this.waits.push({ fromMs: this.lastCommittedAtMs - latencyMs, toMs: this.lastCommittedAtMs })
     } else {
       this.refused += 1
       const code = entry.code ?? 'unknown'
       this.refusals.set(code, (this.refusals.get(code) ?? 0) + 1)
     }
-  }
-
-  /** The latency that `share` of all orders stayed below, in milliseconds. */
-  percentileMs(share: number): number {
-    const sorted = this.latenciesMs.toSorted((a, b) => a - b)
-    return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0
   }
 
   /** Writes one JSON line for each order. */

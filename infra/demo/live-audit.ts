@@ -4,7 +4,7 @@ import type { Shop } from '../shop/shop.ts'
 import { AuditTally, type Totals } from './audit-tally.ts'
 import type { Ledger } from './ledger.ts'
 
-const pauseMs = 150 // between two audits
+const pauseMs = 500 // between two audits, each of which delays commits and takes processor time from the orders
 const budgetMs = 2_000 // a restart may take longer, and then the audit counts as unavailable
 const lastBudgetMs = 30_000 // for the audit after the last order, which must succeed
 

@@ -2,7 +2,7 @@ import { styleText } from 'node:util'
 import type { Ledger } from './ledger.ts'
 
 const frameMs = 200
-const lineEveryMs = 2_000 // without a terminal, a line now and then instead of a moving one
+const lineEveryMs = 10_000 // without a terminal, a line now and then instead of a moving one
 
 /** Writes what happens, with one live line at the end where there is a terminal. */
 export class Screen {
@@ -19,12 +19,27 @@ export class Screen {
     this.#write(`  ${text}`)
   }
 
+  /** A remark that is less important than the lines around it. */
+  note(text: string): void {
+    this.#write(`  ${styleText('dim', text)}`)
+  }
+
+  blank(): void {
+    this.#write('')
+  }
+
   good(text: string): void {
     this.#write(`  ${styleText('green', '✓')} ${text}`)
   }
 
   bad(text: string): void {
     this.#write(`  ${styleText('red', '✗')} ${text}`)
+  }
+
+  /** Lines of the audit program, with their marks in colour. */
+  audit(lines: readonly string[]): void {
+    for (const line of lines)
+      this.#write(line.replace('✓', styleText('green', '✓')).replace('✗', styleText('red', '✗')))
   }
 
   /** Shows how the orders stand until `stopFollowing`. */

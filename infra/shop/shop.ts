@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ServiceUrls } from '../../services/checkout/src/checkout.ts'
-import { Cluster, canRunServers, type Leader } from '../servers/cluster.ts'
+import { Cluster, type ClusterOptions, canRunServers, type Leader } from '../servers/cluster.ts'
 import type { MysqlPrograms } from '../servers/mysql.ts'
 import type { MysqlDatabase } from '../servers/mysql-database.ts'
 import { type NatsServer, startNats } from '../servers/nats.ts'
@@ -16,7 +16,7 @@ const replicaNames = ['n1', 'n2', 'n3'] as const
 /** The services that have one instance. */
 const singleServices = ['checkout', 'inventory', 'orders', 'loyalty'] as const
 
-export interface ShopOptions {
+export interface ShopOptions extends Pick<ClusterOptions, 'verdict'> {
   /** A module that is loaded into every service before its program. */
   readonly preload?: string
   /** Variables for every service. */
@@ -188,7 +188,14 @@ async function startParts(options: ShopOptions): Promise<Parts> {
   signal?.throwIfAborted()
 
   onProgress(`starting three coordinators ${isPlain ? 'on one message broker' : 'with `verdict server`'}`)
-  const group = { folder: join(folder, 'group'), logFolder: folder, natsUrl: servers.nats?.url, consensus }
+  const { verdict } = options
+  const group = {
+    folder: join(folder, 'group'),
+    logFolder: folder,
+    natsUrl: servers.nats?.url,
+    consensus,
+    ...(verdict && { verdict }),
+  }
   const coordinators = running.adopt(await Cluster.create(replicaNames, group), (cluster) => cluster.stop())
   const [addresses, ports] = await Promise.all([
     mapNames([...singleServices, 'payments'], (name) => coordinators.addressFor(name)),

@@ -34,21 +34,34 @@ export type ServiceUrls = Readonly<Record<'inventory' | 'payments' | 'orders', s
  * recorded outcome, and never charges twice.
  */
 export async function placeOrder(verdict: Verdict, urls: ServiceUrls, id: string, order: Order): Promise<Placed> {
-  const { orderId, customer, sku, quantity, cents } = order
   try {
-    const { replayed } = await verdict.transaction(
-      async () => {
-        await post(`${urls.inventory}/reservations`, { orderId, sku, quantity })
-        await post(`${urls.payments}/charges`, { orderId, account: customer, cents })
-        await post(`${urls.orders}/orders`, order)
-        if (urls.loyalty) await post(`${urls.loyalty}/earnings`, { orderId, member: customer, cents })
-      },
-      { id },
-    )
+    const { replayed } = await verdict.transaction(() => callServices(urls, order), { id })
     return { outcome: 'committed', id, replayed }
   } catch (error) {
     return describeFailure(id, error)
   }
+}
+
+/**
+ * Makes the same calls without a transaction, for the comparison in the demo. If a call fails, the earlier calls keep
+ * their effects. The customer must not retry, because that would reserve the items again.
+ */
+export async function placeOrderWithoutTransaction(urls: ServiceUrls, id: string, order: Order): Promise<Placed> {
+  try {
+    await callServices(urls, order)
+    return { outcome: 'committed', id, replayed: false }
+  } catch (error) {
+    const code = error instanceof RefusalError ? error.code : 'call-failed'
+    return { outcome: 'refused', id, participant: undefined, code, message: String(error), tryAgain: 'no' }
+  }
+}
+
+async function callServices(urls: ServiceUrls, order: Order): Promise<void> {
+  const { orderId, customer, sku, quantity, cents } = order
+  await post(`${urls.inventory}/reservations`, { orderId, sku, quantity })
+  await post(`${urls.payments}/charges`, { orderId, account: customer, cents })
+  await post(`${urls.orders}/orders`, order)
+  if (urls.loyalty) await post(`${urls.loyalty}/earnings`, { orderId, member: customer, cents })
 }
 
 /** A service has responded with 409 and a reason for the customer, such as `out-of-stock`. */

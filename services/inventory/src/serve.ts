@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import express from 'express'
-import { currentSession, logEvents, startService } from 'verdict'
-import { lmdb } from 'verdict/lmdb'
+import { currentSession, inTransaction, logEvents, startService } from 'verdict'
+import { type LmdbSession, lmdb } from 'verdict/lmdb'
 import type { Log } from 'verdict/telemetry'
 import { z } from 'zod'
 import delivered from '../stock.json' with { type: 'json' }
@@ -15,9 +15,16 @@ export async function serve(log: Log): Promise<void> {
   const database = lmdb({ path: DATA_FOLDER })
   const app = express().use(express.json())
 
+  /** A request that is not part of a transaction gets a local one, which commits before the response. */
+  async function withSession<T>(work: (session: LmdbSession) => Promise<T>): Promise<T> {
+    if (inTransaction()) return await work(currentSession(database))
+    const { value } = await verdict.transaction((tx) => tx.local(verdict, work))
+    return value
+  }
+
   app.post('/reservations', async (request, response) => {
-    const { store } = currentSession(database)
-    const refusal = await reserve(store, delivered, reservationSchema.parse(request.body))
+    const reservation = reservationSchema.parse(request.body)
+    const refusal = await withSession(({ store }) => reserve(store, delivered, reservation))
     if (refusal) response.status(409).json(refusal)
     else response.sendStatus(201)
   })
@@ -27,7 +34,7 @@ export async function serve(log: Log): Promise<void> {
     response.json({ items: await countReserved(store, delivered) })
   })
 
-  await startService({
+  const verdict = await startService({
     name: 'inventory',
     database,
     http: app,

@@ -5,17 +5,21 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { AuditTally, type Totals } from '../../../infra/demo/audit-tally.ts'
+import { latencyTable, splitByOutages } from '../../../infra/demo/latencies.ts'
 import { findLoyaltyServer } from '../../../infra/demo/loyalty-server.ts'
+import { repeatOrders } from '../../../infra/demo/without-transactions.ts'
 import { canRunServers } from '../../../infra/servers/cluster.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
 import { until } from '../../../infra/servers/until.ts'
+import stock from '../../../services/inventory/stock.json' with { type: 'json' }
+import accounts from '../../../services/payments/accounts.json' with { type: 'json' }
 import { importsOf } from '../../repository/sources.ts'
 import { newOrder, newOrders, penniless, soldOut } from './order.ts'
 import { StartedProcesses } from './started-processes.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const folder = mkdtempSync(join(tmpdir(), 'verdict-orders-'))
-const plenty = 700 // enough load for each disaster, so that a service killed in a bad moment is killed again
+const plenty = 200 // enough load for each disaster, so that a service killed in a bad moment is killed again
 // Refused orders cost little, so they make up most of the load before the first disaster.
 const withoutMoney = 6
 const withoutStock = 94
@@ -113,17 +117,33 @@ describe('npm run demo', () => {
     }
     const code = await demo.exitCode()
     expect(demo.text).toContain(canRunServers() ? 'with `verdict server`' : 'on one message broker')
-    expect(demo.text).toMatch(/kill -9: coordinator-\w+ \(pid \d+\), leader of term (\d+)/)
-    expect(demo.text).toMatch(/kill -9: payments-1 \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
-    expect(demo.text).toMatch(/kill -9: orders \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
-    if (hasLoyalty) expect(demo.text).toMatch(/kill -9: loyalty \(pid \d+\) with [1-9]\d* branch(es)? prepared/)
+    expect(demo.text).toMatch(/kill -9: coordinator-\w+ \(pid \d+\)\n.*coordinator-\w+ took over/)
+    expect(demo.text).toMatch(/kill -9: payments-1 \(pid \d+\) with [1-9]\d* orders? in the middle of a commit/)
+    expect(demo.text).toMatch(/kill -9: orders \(pid \d+\) with [1-9]\d* orders? in the middle of a commit/)
+    if (hasLoyalty)
+      expect(demo.text).toMatch(/kill -9: loyalty \(pid \d+\) with [1-9]\d* orders? in the middle of a commit/)
     else expect(demo.text).toContain('skipping the loyalty service')
     expect(demo.text).toContain(`refused insufficient-funds: ${withoutMoney}\n`)
     expect(demo.text).toContain(`refused out-of-stock: ${withoutStock}\n`)
     expect(demo.text).toMatch(/the services' totals agreed in all \d+ audits, [1-9]\d* of them under load\n/)
     expect(demo.text).toMatch(/audits that were unavailable.*: \d+\n/)
     expect(demo.text).toContain('The books balance.')
+    if (canListProcesses) expect(demo.text).not.toContain('Without a transaction')
     expect(code).toBe(0)
+  })
+
+  test('shows what one kill costs without a transaction, and still exits with 0', async () => {
+    const orders = Array.from({ length: 8 }, () => newOrder({ cents: 700, quantity: 2 }))
+    const demo = new Demo('--no-loyalty', '--orders', orderFile('few.jsonl', orders))
+    expect(await demo.exitCode(), demo.text).toBe(0)
+    const [withVerdict, without = ''] = demo.text.split('Without a transaction: ')
+    expect(withVerdict).toMatch(/undisturbed, one at a time +1 /)
+    expect(withVerdict).toContain('The books balance.')
+    expect(withVerdict).not.toContain('Lost:')
+    const lost = without.split('is only in payments and inventory\n').length - 1
+    expect(lost).toBeGreaterThan(0)
+    expect(without).toContain(`Lost: $${7 * lost}.00 and ${2 * lost} items, taken for ${lost} order`)
+    expect(without).toContain(`1 kill lost $${7 * lost}.00 and ${2 * lost} items.`)
   })
 
   test.skipIf(!canListProcesses).each([
@@ -163,6 +183,32 @@ describe('npm run demo', () => {
   })
 })
 
+test('the comparison repeats only orders that the shop has no reason to refuse', () => {
+  const affordable = newOrder({ customer: 'customer-002', sku: 'item-02' })
+  const repeated = repeatOrders([
+    { outcome: 'committed', order: { ...affordable, customer: 'customer-001', cents: accounts['customer-001'] } },
+    { outcome: 'committed', order: { ...affordable, sku: 'item-01', quantity: stock['item-01'] } },
+    { outcome: 'refused', order: affordable },
+    { outcome: 'committed', order: affordable },
+  ])
+  expect(repeated).toEqual([{ ...affordable, orderId: 'extra-order-1' }])
+})
+
+test('the latency of an order that overlaps an outage is reported separately', () => {
+  const waits = [
+    { fromMs: 0, toMs: 10 },
+    { fromMs: 90, toMs: 110 },
+    { fromMs: 50, toMs: 2_050 },
+    { fromMs: 190, toMs: 220 },
+    { fromMs: 300, toMs: 310 },
+  ]
+  const table = latencyTable({ ...splitByOutages(waits, [{ fromMs: 100, toMs: 200 }]), empty: [] })
+  expect(table.slice(1).map((row) => row.split(/ {2,}/))).toEqual([
+    ['during', '3', '30 ms', '2,000 ms'],
+    ['between', '2', '10 ms', '10 ms'],
+  ])
+})
+
 describe('the audits while orders are placed', () => {
   const right: Totals = { placed: { orders: 2, cents: 300, items: 5 }, paidCents: 300, reservedItems: 5, earnings: 2 }
   const busy = { committed: 2, inFlight: 1 }
@@ -187,6 +233,13 @@ describe('the audits while orders are placed', () => {
     tally.add(right, { ...busy, inFlight: 0 })
     expect(tally.problem(500)).toBeUndefined()
     expect(tally.problem(1_000)).toBe('only 1 audits succeeded under load, and 2 are needed. orders is down.')
+  })
+
+  test('fail a run of the default length if none succeeds under load', () => {
+    const tally = new AuditTally()
+    tally.add(right, { ...busy, inFlight: 0 })
+    expect(tally.problem(99)).toBeUndefined()
+    expect(tally.problem(100)).toContain('only 0 audits succeeded under load')
   })
 
   test('fail the run if a snapshot is refused', () => {
