@@ -230,8 +230,9 @@ test('a call without a NATS permission fails at once, with the same message', as
   await using client = await connect({ servers: loginOf(user), owner: names.client })
   const called = client.transaction((tx) => tx.on<ReturnType<typeof definePayments>>('payments').count())
   await expect(called).rejects.toThrow(
-    `(unreachable): NATS does not let the user ${user} publish on verdict.v1.call.payments.checkout, which a client needs to do.`,
+    `: NATS does not let the user ${user} publish on verdict.v1.call.payments.checkout, which a client needs to do.`,
   )
+  await expect(called).rejects.toThrow('[aborted (unreachable), ')
   warned.mockRestore()
 })
 

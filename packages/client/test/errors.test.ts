@@ -84,9 +84,9 @@ test('the error explains how to show a text that is hidden from customers', () =
 
 test('messages say what happened and what to do', () => {
   expect(errors.map(({ message }) => message)).toEqual([
-    'Transaction main_x was aborted by payments (insufficient-funds): Ada has nothing.',
-    'The outcome of transaction main_x is not known: there was no reply. Run it again with the same id: it takes effect at most once. (See docs/reference/errors.md#in-doubt)',
-    'Transaction main_x is committed, but some participants could not apply it: payments: effects-lost (restored). Do not run it again. Inspect it with `verdict txn show` and repair the data manually. (See docs/reference/errors.md#committed-with-hazards)',
+    'The transaction failed at payments and was rolled back: Ada has nothing. [aborted (insufficient-funds), transaction main_x]',
+    'It is not known whether the transaction has committed: there was no reply. Run it again with the same id: it takes effect at most once. (See docs/reference/errors.md#in-doubt) [transaction main_x]',
+    'The transaction is committed, but some participants could not apply it: payments: effects-lost (restored). Do not run it again. Inspect it with `verdict txn show` and repair the data manually. (See docs/reference/errors.md#committed-with-hazards) [transaction main_x]',
   ])
   expect(new InDoubt(id, 'there was no reply', { kept: false }).message).toContain('verdict.outcome(error.doubt)')
   expect(new InDoubt(id, 'there was no reply', { kept: true, expired: true }).message).toContain('No record is left')

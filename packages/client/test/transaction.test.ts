@@ -23,7 +23,7 @@ describe('the option about', () => {
     const error = await peers.runToError((verdict) => verdict.transaction(both, { about }))
     if (!isTransactionAborted(error)) throw error
     expect(error.about).toBe(about)
-    expect(error.message).toMatch(/^Transaction \S+ \("order \\"4711\\"\\n<b>"\) was aborted/)
+    expect(error.message).toMatch(/ \[aborted \S+, transaction \S+ \("order \\"4711\\"\\n<b>"\)\]$/)
     expect(error.message).toContain(error.id)
     expect(error.stack).toContain(error.message)
     expect(peers.commits.map((commit) => commit.about)).toEqual([about])

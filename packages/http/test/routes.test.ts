@@ -171,7 +171,7 @@ describe('the first failure (R5)', () => {
       await outside(() => verdict.join(() => send(middleUrl)))
       throw error
     })
-    await expect(transaction).rejects.toThrow(`of ${name} responded with status 503`)
+    await expect(transaction).rejects.toThrow(new RegExp(`^${name} responded to \\w+ \\S+ with the server error 503`))
     await inProcess.idle()
     expect(store.value('row')).toBe(1)
   })

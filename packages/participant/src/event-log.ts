@@ -201,7 +201,7 @@ class EventLog {
     if (logged.length === 0) return
     this.#log.warn(
       { group, transactions: logged.slice(0, maxNamed), count: logged.length },
-      'in doubt: asked the group for outcomes',
+      'in doubt: transactions keep their rows locked until the coordinators send the outcome; no action is needed unless this repeats, in which case run `verdict status`',
     )
   }
 

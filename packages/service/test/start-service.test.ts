@@ -13,6 +13,8 @@ test.each<[string, object, string]>([
   ['the option of connect for the name', { owner: 'stock' }, 'Did you mean name?'],
   ['a missing name', { name: undefined }, 'name is missing'],
   ['a name with a space', { name: 'my stock' }, 'my stock'],
+  ['a name in capitals', { database, name: 'STOCK' }, '1 to 24 characters'],
+  ['a model of Objection', { database: Object.assign(() => undefined, { bindKnex: http }) }, 'Model.knex()'],
   ['a database that is not assigned yet', { database: undefined }, 'database is undefined'],
   ['a connection string', { database: 'postgres://db/stock' }, 'expected a pool of pg or mysql2'],
   ['a promise of a database', { database: Promise.resolve() }, 'expected a pool of pg or mysql2'],

@@ -51,7 +51,10 @@ test('a NATS outage during a transaction is named in the error, and reported by 
   const lost = `The connection to NATS at ${nats.url} is lost. Check that a server is running there.`
   const aborted: unknown = await both(() => nats.kill(), 2_000).catch((error: unknown) => error)
   const ending = (link: string) => expect.stringMatching(`was spent before south.add answered\\. ${lost}${link}$`)
-  expect(aborted).toMatchObject({ message: ending(' \\(See \\S+\\)'), reason: { message: ending('') } })
+  expect(aborted).toMatchObject({
+    message: ending(' \\(See \\S+\\) \\[aborted \\(budget-spent\\), transaction \\S+\\]'),
+    reason: { message: ending('') },
+  })
   await expect(client.look(client.newId(), { budgetMs: 100 })).rejects.toThrow(lost)
   expect(events).toContainEqual(expect.objectContaining({ kind: 'failed', what: 'the connection to NATS' }))
   await nats.restart()

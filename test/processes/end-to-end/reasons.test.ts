@@ -168,7 +168,7 @@ const works: Readonly<Record<string, Work>> = {
 describe('the error names the cause, the participant and whether to retry, for', () => {
   const check = ({ reason, message }: TransactionAborted, code: string, retryable: boolean, expected: string): void => {
     expect(reason).toMatchObject({ code, retryable, participant: 'payments', operation: 'charge' })
-    expect(message).toContain('by payments.charge')
+    expect(message).toMatch(/^The transaction (was rolled back:|failed at) payments\.charge/)
     expect(message.toLowerCase()).toContain(expected.toLowerCase())
     expect(message).not.toMatch(/hunter2|99999999999|current transaction is aborted/)
   }

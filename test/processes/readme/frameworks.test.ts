@@ -63,7 +63,9 @@ test.each(['koa', 'hono', 'hapi', 'socket-io'])('with %s, a route commits and ab
     throw new Error('The customer has cancelled.')
   })
   await expect(cancelled).rejects.toThrow('The customer has cancelled.')
-  await expect(orders.transaction(() => reserve('failed', 0))).rejects.toThrow('responded with status 500')
+  await expect(orders.transaction(() => reserve('failed', 0))).rejects.toThrow(
+    'stock responded to POST /reservations/failed with the server error 500, so the transaction was rolled back. (See ',
+  )
   const { value } = await orders.transaction(() => reserve('mug', 2))
   expect(JSON.parse(value)).toEqual({ sku: 'mug', amount: 2 })
   await reserve('without-transaction', 1)
@@ -75,6 +77,14 @@ test('now() is the same in all requests of a transaction, and clock_timestamp() 
   await services.orders.transaction(async () => [await services.reserve('mug', 1), await services.reserve('pen', 1)])
   const sql = 'select count(distinct started)::int as now, count(distinct written)::int as clock from reservations'
   await untilRows(sql, [{ now: 1, clock: 2 }])
+})
+
+test('the abort for localhost in place of 127.0.0.1 names only that mistake', async () => {
+  await using services = await startServices('koa')
+  const used = services.url.replace('127.0.0.1', 'localhost')
+  const message = `A POST request to ${used} was refused, because stock is declared as ${services.url}. Use the same host name in both places.`
+  const aborted = services.orders.transaction(() => fetch(used, { method: 'POST' }))
+  await expect(aborted).rejects.toMatchObject({ reason: { message } })
 })
 
 test('the abort for a route that is not listed shows the entries', async () => {

@@ -190,7 +190,7 @@ function stopped(service: ObservedService): Finding {
   return {
     key: `stopped ${participant}`,
     level: mayRestart ? 'wait' : 'act',
-    summary: `The ${participant} service is ${isRetired ? 'retired, but transactions still need it' : 'not running'}.`,
+    summary: `The ${participant} service is ${isRetired ? 'retired, but transactions still need it' : 'not running, or is not connected to Verdict'}.`,
     ...(heardMs !== undefined && { sinceMs: heardMs }),
     data: safe,
     blocked: describeImpact(service, `Every transaction that calls ${participant} fails.`),

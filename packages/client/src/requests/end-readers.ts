@@ -134,7 +134,7 @@ function whyUnanswered({ why, unusableReply }: NoReply, participant: Participant
     case 'unreachable':
       return {
         code: reasonCodes.instanceGone,
-        message: `The instance of ${participant} that held the branch is gone, and the branch with it.`,
+        message: `The instance of ${participant} that was working on the transaction is gone. Run the transaction again.`,
         retryable: true,
       }
     case 'no-answer':

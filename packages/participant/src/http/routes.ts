@@ -118,12 +118,12 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
   const [path = ''] = head.target.split(/[?#]/, 1)
   if (routes.allowed?.some(({ pattern }) => matches(pattern, method, path)) === false)
     throw refuse(
-      `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of ${participant}. A request that only reads can also be made in outside(() => …). Its routes are: ${describeEntries(routes.allowed, path)}.`,
+      `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of ${participant}. Its routes are: ${describeEntries(routes.allowed, path)}.`,
     )
-  const what = `${method} ${path} of ${participant}`
+  const request = { bytes, head, participant, route: `${method} ${path}` }
   const serve = (hasConflict: () => boolean): Promise<Uint8Array> => {
     // The `around` hook has run by now, and may have waited for the application.
-    if (!isStarting(routes.server)) return serveRequest(routes.server, { bytes, head, what, hasConflict }, signal)
+    if (!isStarting(routes.server)) return serveRequest(routes.server, { ...request, hasConflict }, signal)
     const message = `The Fastify application of ${participant} is not ready, so its hooks would not run. Await app.ready() or app.listen() before the first request.`
     throw new Refusal(reasonCodes.unreachable, message, true)
   }

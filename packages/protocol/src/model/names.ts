@@ -65,7 +65,7 @@ export function participantName(text: string): ParticipantName {
 
 /** @throws ProtocolError `bad-name` */
 export function ownerName(text: string): OwnerName {
-  return parseName('an owner', text, maxOwnerNameLength) as OwnerName
+  return parseName('an owner or service', text, maxOwnerNameLength) as OwnerName
 }
 
 /** @throws ProtocolError `bad-name` */

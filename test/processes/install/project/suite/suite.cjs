@@ -90,7 +90,7 @@ module.exports = ({ test, beforeAll, beforeEach, afterAll }, library) => {
     for (const agent of [() => undefined, () => joinAgent(new http.Agent()), () => bindHttp().httpAgent])
       await assert.rejects(
         transaction(() => reserve({ httpAgent: agent() })),
-        /status 409/,
+        /responded to .* with 409/,
       )
   })
 
