@@ -1,6 +1,6 @@
 /**
  * The transfer: one debit and one credit at two services, each with its own database server, as one transaction. Beside
- * it, in the same run and in turns, the baseline (`floor` in the output): the same two prepared transactions driven by
+ * it, in the same run and in turns, the baseline: the same two prepared transactions driven by
  * hand, with no log; and, where one is named, an older checkout. `npm run bench -- --help`.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -32,6 +32,10 @@ import { type Figures, System, warmUpTransfers } from './system.ts'
 import { printed, printHeadings, printRows } from './table.ts'
 import { usage } from './usage.ts'
 
+/** The order over HTTP has many short turns, and several starts. */
+const defaults = process.argv.includes('--http')
+  ? { seconds: '0.5', rounds: '8', warmUp: '3000' }
+  : { seconds: '5', rounds: '3', warmUp: String(warmUpTransfers) }
 const { values, tokens } = parseArgs({
   tokens: true,
   options: {
@@ -47,9 +51,10 @@ const { values, tokens } = parseArgs({
     transfers: { type: 'string' },
     'flush-ms': { type: 'string' },
     'round-trip-ms': { type: 'string' },
-    seconds: { type: 'string', default: '5' },
-    rounds: { type: 'string', default: '3' },
-    'warm-up': { type: 'string', default: String(warmUpTransfers) },
+    seconds: { type: 'string', default: defaults.seconds },
+    rounds: { type: 'string', default: defaults.rounds },
+    starts: { type: 'string' },
+    'warm-up': { type: 'string', default: defaults.warmUp },
     before: { type: 'string' },
     mysql: { type: 'boolean', default: false },
     mariadb: { type: 'boolean', default: false },
@@ -72,6 +77,13 @@ const loads = {
   'one-phase': { work: 'one-phase' },
   deferring: { work: 'deferring' },
 } as const satisfies Readonly<Record<string, Pick<Round, 'wait' | 'work'>>>
+/** What the table calls the rows. JSON keeps their released names. */
+const labels: Readonly<Record<string, string>> = {
+  floor: 'baseline',
+  visible: 'default',
+  'old visible': 'old default',
+  verdict: 'decided',
+}
 /** A group has nothing to do for so long before it is watched, and is watched for so long. */
 const [restAfterSeconds, restSeconds] = [15, 15]
 const store = values.help ? postgresStore : storeOf(values)
@@ -91,7 +103,9 @@ else if (values.http && values.counts) {
     before: values.before,
     levels: numbersIn(values['in-flight'] ?? '1,8,32'),
     measureMs: Number(values.seconds) * 1_000,
-    rounds: Number(values.rounds),
+    rounds: positiveInteger('--rounds', values.rounds),
+    starts: positiveInteger('--starts', values.starts ?? '5'),
+    items: values.contended === undefined ? undefined : positiveInteger('--contended', values.contended),
     warmUp: Number(values['warm-up']),
     json: values.json,
     delays,
@@ -148,7 +162,7 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
       for (const wait of ['decided', 'visible'] as const) await system.warmUp(Number(values['warm-up']) / 2, { wait })
     }
     const coordinators = hasServers ? 'three processes of verdict server' : 'three replicas on one NATS server'
-    const legend = `visible: Verdict with the default options. verdict: with wait: 'decided'. Both use ${coordinators}.`
+    const legend = `default: Verdict with the default options. decided: with wait: 'decided'. Both use ${coordinators}.`
     if (!values.json) printHeadings(legend, store.kind)
     const ours = systems.get('verdict')
     if (ours === undefined) throw new Error('unreachable: it was started')
@@ -253,7 +267,18 @@ async function withVerdictAlone(
 function checkCombination(): void {
   const given: readonly string[] = tokens.flatMap((token) => (token.kind === 'option' ? [token.name] : []))
   const accepted: Readonly<Record<string, readonly string[]>> = {
-    '--http': ['in-flight', 'seconds', 'rounds', 'flush-ms', 'round-trip-ms', 'saga', 'rows', 'before'],
+    '--http': [
+      'in-flight',
+      'seconds',
+      'rounds',
+      'flush-ms',
+      'round-trip-ms',
+      'saga',
+      'rows',
+      'before',
+      'starts',
+      'contended',
+    ],
     '--counts': ['by-file', 'transfers'],
     '--http --counts': ['transfers', 'rows', 'before'],
   }
@@ -264,13 +289,16 @@ function checkCombination(): void {
   if (other !== undefined) throw new Error(`${mode} cannot be combined with --${other}.`)
   if (!values.counts && (values['by-file'] || values.transfers !== undefined))
     throw new Error('--by-file and --transfers need --counts.')
-  if (!values.http && values.rows !== undefined) throw new Error('--rows needs --http.')
+  if (!values.http && (values.rows ?? values.starts) !== undefined) throw new Error('--rows and --starts need --http.')
 }
 
 function countedTransfers(): number {
-  const transfers = Number(values.transfers ?? 1_000)
-  if (!Number.isInteger(transfers) || transfers < 1) throw new Error('--transfers must be a positive integer.')
-  return transfers
+  return positiveInteger('--transfers', values.transfers ?? '1000')
+}
+
+function positiveInteger(option: string, text: string): number {
+  if (!Number.isInteger(Number(text)) || Number(text) < 1) throw new Error(`${option} must be a positive integer.`)
+  return Number(text)
 }
 
 function startDelays(): Delays | undefined {
@@ -309,7 +337,7 @@ async function measureAlone(system: System): Promise<{ readonly restCores: numbe
 }
 
 function report(inFlight: number, measured: ReadonlyMap<Row, readonly Figures[]>): void {
-  printRows(inFlight, measured, values.json)
+  printRows(inFlight, measured, values.json, labels)
   const comparisons = [
     ['verdict', 'before', 'before'],
     ['visible', 'old visible', 'before'],
@@ -322,7 +350,7 @@ function report(inFlight: number, measured: ReadonlyMap<Row, readonly Figures[]>
   ] as const
   for (const [row, other, otherName] of comparisons) {
     const [ours, theirs] = [measured.get(row), measured.get(other)]
-    const system = row === 'visible' && !values.json ? 'visible (default options)' : row
+    const system = values.json ? row : (labels[row] ?? row)
     if (ours && theirs) reportRatios({ system, inFlight, json: values.json }, ours, theirs, otherName)
   }
 }

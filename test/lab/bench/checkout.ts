@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Spread, spreadOf, textOf } from './median.ts'
+import { type Estimate, estimate, formatEstimate } from './confidence.ts'
+import { type Spread, spreadOf } from './median.ts'
 
 /** The checkout that this file belongs to. */
 export const root: string = join(import.meta.dirname, '..', '..', '..')
@@ -21,6 +22,14 @@ const fields = {
   verdict: 'ofVerdict',
 } as const
 
+interface Subject {
+  readonly system: string
+  readonly inFlight: number
+  readonly json: boolean
+  /** The number of fresh starts that the rounds come from. The default is 1. */
+  readonly starts?: number
+}
+
 /** What two systems are compared by. */
 type Compared = Readonly<Record<'perSecond' | 'cpuSecondsPer1000', number>>
 
@@ -30,14 +39,19 @@ type Compared = Readonly<Record<'perSecond' | 'cpuSecondsPer1000', number>>
  * call (`one-phase`), or of a saga.
  */
 export function reportRatios(
-  { system, inFlight, json }: { readonly system: string; readonly inFlight: number; readonly json: boolean },
+  { system, inFlight, json, starts }: Subject,
   ours: readonly Compared[],
   theirs: readonly Compared[],
   name: keyof typeof fields = 'before',
 ): void {
-  const ratios = (of: keyof Compared): Spread =>
-    spreadOf(ours.map((figures, round) => figures[of] / (theirs[round]?.[of] ?? 0)))
+  const ratios = (of: keyof Compared): Spread & Estimate => {
+    const all = ours.map((figures, round) => figures[of] / (theirs[round]?.[of] ?? 0))
+    return { ...spreadOf(all), ...estimate(all, starts) }
+  }
   const [rate, cpu] = [ratios('perSecond'), ratios('cpuSecondsPer1000')]
   if (json) console.log(JSON.stringify({ system, inFlight, [fields[name]]: { rate, cpu } }))
-  else console.log(`${String(inFlight).padStart(9)}  ${system}, of ${name}: rate ${textOf(rate)}, CPU ${textOf(cpu)}`)
+  else
+    console.log(
+      `${String(inFlight).padStart(9)}  ${system}, of ${name}: rate ${formatEstimate(rate)}, CPU ${formatEstimate(cpu)}`,
+    )
 }

@@ -42,6 +42,10 @@ export interface Round {
   readonly accounts?: number
   /** Whether each transfer in flight has its own account, so that none waits for a row. */
   readonly hasOwnAccounts?: boolean
+  /** Whether `measureShortTurn` measures the round. `committed` then includes the warm-up. */
+  readonly isShortTurn?: boolean
+  /** The item of all orders in a short turn. The default is a random one for each order. */
+  readonly item?: number
   /** Beside the transfers, a snapshot adds up both banks at this interval. The default is no snapshots. */
   readonly snapshotEveryMs?: number
 }

@@ -11,6 +11,7 @@ import { accounts as allAccounts, type Bank, type BankName, banks, openingCents 
 import { BaselineClient } from './baseline.ts'
 import { startClient } from './client.ts'
 import type { Measured, Round, SnapshotCost, Work } from './generator-process.ts'
+import { measureShortTurn } from './http/short-turn.ts'
 
 /** Resolves to whether it was committed, or to what is measured instead of its milliseconds. */
 type Transfer = (
@@ -32,7 +33,10 @@ process.once('SIGTERM', () => {
   )
 })
 for await (const line of createInterface({ input: process.stdin })) {
-  console.log(JSON.stringify({ msg: 'measured', ...(await measure(JSON.parse(line) as Round)) }))
+  const round = JSON.parse(line) as Round
+  const order = () => transfer(round.item ?? randomAccount(round.accounts ?? allAccounts), 0, 1, 'visible', 'transfer')
+  const measured = await (round.isShortTurn ? measureShortTurn(order, round) : measure(round))
+  console.log(JSON.stringify({ msg: 'measured', ...measured }))
 }
 
 interface Running {

@@ -39,17 +39,17 @@ export function sumUp(
   const ofBaseline = (inFlight: number, figure: keyof Figures): number | undefined =>
     ratio(verdict.get(inFlight)?.[figure], baseline.get(inFlight)?.[figure])
   for (const inFlight of [full, usual])
-    add(`rate with ${inFlight} in flight, of the floor's`, ofBaseline(inFlight, 'perSecond'))
-  add("median time with one in flight, of the floor's", ofBaseline(rare, 'p50Ms'))
+    add(`rate with ${inFlight} in flight, of the baseline's`, ofBaseline(inFlight, 'perSecond'))
+  add("median time with one in flight, of the baseline's", ofBaseline(rare, 'p50Ms'))
   add(
     "the same with the default `wait`, of that with `wait: 'decided'`",
     ratio(visible.get(rare)?.p50Ms, verdict.get(rare)?.p50Ms),
   )
-  add(`PostgreSQL's CPU for a transfer with ${full} in flight, of the floor's`, ofBaseline(full, 'postgresMs'))
-  add(`the two services' CPU for a transfer with ${full} in flight, of the floor's`, ofBaseline(full, 'banksMs'))
+  add(`PostgreSQL's CPU for a transfer with ${full} in flight, of the baseline's`, ofBaseline(full, 'postgresMs'))
+  add(`the two services' CPU for a transfer with ${full} in flight, of the baseline's`, ofBaseline(full, 'banksMs'))
   add(`the three replicas' CPU for a transfer with ${full} in flight, ms`, verdict.get(full)?.replicasMs)
   add('context switches of the machine for a transfer with one in flight', verdict.get(rare)?.switches, 0)
-  add('the same for the floor', baseline.get(rare)?.switches, 0)
+  add('the same for the baseline', baseline.get(rare)?.switches, 0)
   add('CPU of a group at rest with NATS, cores', restCores, 3)
   add("bytes in PostgreSQL's log for a branch with 400,000 rows in the journal", walBytes, 0)
   add('median time of a transaction of one service that defers a call, of one without it', keepingRatio)

@@ -58,6 +58,8 @@ export interface SystemOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** A checkout whose programs are measured instead of ours. */
   readonly checkout?: string
+  /** Whether the load comes from this checkout, even if the other programs do not. */
+  readonly hasOwnGenerator?: boolean
   /** Other processes whose CPU is also reported separately. */
   readonly beside?: ReadonlyMap<string, number>
   /** Where the banks store their money. The default is PostgreSQL. */
@@ -92,10 +94,17 @@ export class System {
 
   /** @param nats a running NATS server, or `servers` to start this checkout's `verdict server` three times */
   static async start(
-    name: 'floor' | 'saga' | 'verdict',
+    name: 'floor' | 'saga' | 'baseline' | 'verdict',
     nats: NatsAddress | 'servers',
     parent: string,
-    { environment = {}, checkout = root, beside = new Map(), store = postgresStore, replicas = 3 }: SystemOptions = {},
+    {
+      environment = {},
+      checkout = root,
+      beside = new Map(),
+      store = postgresStore,
+      replicas = 3,
+      hasOwnGenerator,
+    }: SystemOptions = {},
   ): Promise<System> {
     const folder = mkdtempSync(join(parent, `${name}-`))
     const databases = await Promise.all(banks.map(() => store.start()))
@@ -120,7 +129,8 @@ export class System {
         return service
       }),
     )
-    const program = join(checkout, programIn(checkout, 'test/lab/bench/generator.ts'))
+    const home = hasOwnGenerator ? root : checkout
+    const program = join(home, programIn(home, 'test/lab/bench/generator.ts'))
     const generator = await Generator.start(program, await environmentOf('bench', 0))
     return new System(coordinators, databases, services, generator, beside)
   }
@@ -172,7 +182,10 @@ export class System {
   async measure(
     inFlight: number,
     measureMs: number,
-    load: Pick<Round, 'wait' | 'work' | 'accounts' | 'hasOwnAccounts' | 'snapshotEveryMs'> = {},
+    load: Pick<
+      Round,
+      'wait' | 'work' | 'accounts' | 'hasOwnAccounts' | 'isShortTurn' | 'item' | 'snapshotEveryMs'
+    > = {},
   ): Promise<Measurement> {
     const probe = flushProbeUs()
     const before = CpuTimes.read()
@@ -187,7 +200,7 @@ export class System {
     if (refused > 0) console.error(`bench: ${refused} transfers were refused`)
     const taken = (...pids: readonly number[]): number => after.of(...pids) - before.of(...pids)
     // Transfers of the warm-up cost CPU too: the whole time is counted against the whole time's transfers.
-    const transfers = perSecond * seconds
+    const transfers = load.isShortTurn ? measured.committed : perSecond * seconds
     const per1000 = (cpuSeconds: number): number => (cpuSeconds / transfers) * 1_000
     // The NATS of a server is not in the tree of this process.
     const ours = taken(process.pid, ...this.group.values())

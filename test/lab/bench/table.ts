@@ -17,7 +17,7 @@ export const printed = [
   'foreignCpu',
 ] as const
 const headings =
-  'in flight  system       per second  of floor   p50 ms   p99 ms  CPU ms  client  banks  replicas  PostgreSQL  NATS  switches  flush µs  foreign CPU'
+  'in flight  system       per second  relative   p50 ms   p99 ms  CPU ms  client  banks  replicas  PostgreSQL  NATS  switches  flush µs  foreign CPU'
 
 /** Prints a line that explains the rows, and the headings of the columns. */
 export function printHeadings(legend: string, database: string): void {
@@ -26,9 +26,15 @@ export function printHeadings(legend: string, database: string): void {
 }
 
 /** Prints the medians of each system's rounds. */
-export function printRows(inFlight: number, measured: ReadonlyMap<string, readonly Figures[]>, json: boolean): void {
+export function printRows(
+  inFlight: number,
+  measured: ReadonlyMap<string, readonly Figures[]>,
+  json: boolean,
+  labels: Readonly<Record<string, string>> = {},
+): void {
   const baselineRate = median((measured.get('floor') ?? []).map(({ perSecond }) => perSecond))
-  for (const [name, figures] of measured) print(name, inFlight, mediansOf(printed, figures), baselineRate, json)
+  for (const [name, figures] of measured)
+    print(json ? name : (labels[name] ?? name), inFlight, mediansOf(printed, figures), baselineRate, json)
 }
 
 function print(system: string, inFlight: number, figures: Figures, baselineRate: number, json: boolean): void {

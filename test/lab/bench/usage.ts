@@ -1,21 +1,21 @@
 import { warmUpTransfers } from './system.ts'
 
 /** The text of `npm run bench -- --help`. */
-export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--plain-nats] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
+export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--plain-nats] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] [--starts 5] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
 
-The row visible has the default options: the client waits until plain reads see the transfer. The row verdict waits only for the decision (wait: 'decided').
-Prints for each number of transfers in flight: rate, its ratio to the floor's, median and 99th percentile, milliseconds of CPU for a transfer
+The row default has the default options: the client waits until plain reads see the transfer. The row decided waits only for the decision (wait: 'decided').
+Prints for each number of transfers in flight: rate, its ratio to the baseline's, median and 99th percentile, milliseconds of CPU for a transfer
 (all processes, and the client's, the two services', the replicas', PostgreSQL's and NATS' by themselves), and context switches of the machine for
 each, as medians over the rounds. Beside it a flush probe and the CPU that other processes took meanwhile.
-Then how Verdict stands to its floor in a few lines, with what its group takes at rest, and what a branch writes into PostgreSQL's log while the
+Then how Verdict stands to its baseline in a few lines, with what its group takes at rest, and what a branch writes into PostgreSQL's log while the
 journal is large. --load-only leaves these two out.
 Each system lets so many transfers through before anything is measured (--warm-up): cold code costs up to twice as much.
 Verdict runs as three processes of verdict server, with TLS and tokens. --plain-nats runs three replicas on one NATS server without TLS instead, which is
 also the set-up with --before, --tls or --counts, with NATS_URL, and without nats-server.
 --before also measures a checkout of an older state of this repository, with its packages installed, and prints the ratios of rates and of
-CPU to it: medians over the rounds, with the least and the greatest, each of two turns that follow each other. Its rows are before (wait: 'decided')
-and old visible (the default options).
---mysql and --mariadb measure the transfer and its floor on these servers instead of PostgreSQL.
+CPU to it: geometric means over the rounds, with a 95% confidence interval. Its rows are before (wait: 'decided')
+and old default (the default options).
+--mysql and --mariadb measure the transfer and its baseline on these servers instead of PostgreSQL.
 --saga also measures what is used without an atomic commit: a saga that requests a step of each service, on a library that keeps its state in PostgreSQL.
 It prints the ratios of rates and of CPU to the saga's.
 --tls also measures Verdict on a NATS server with TLS, and prints the ratios of rates and of CPU to Verdict without it.
@@ -33,11 +33,14 @@ their latencies, how long commits were held, and the attempts per snapshot. It e
 --http measures only the README's example, with Express, pg and fetch, and Verdict's default options. Its rows are floor (without a transaction), saga,
 verdict (three replicas on one NATS server), single (one replica) and servers (three processes of verdict server, with TLS and tokens; it needs
 nats-server). --rows chooses some of them. --before adds the row before, which is the row verdict of a checkout of release 0.5.0 or later.
+The row baseline has Verdict's SQL, messages and flushes without any safety, and the optional row control is a second copy of verdict.
+Its defaults are --starts 5 --rounds 8 --seconds 0.5 --warm-up 3000. With --contended 1, all orders are for one item.
 --http --counts prints the NATS messages of an order with one in flight: those between replicas, and the others by their kind of subject. It takes
 --before, --rows verdict,single and --transfers, which is the number of counted orders.
 --counts alone counts the work of a transfer with the default options and one in flight: NATS messages, and each process's allocated kB, promises and timers.
 --by-file adds the files that allocate most. The counts include heartbeats, so they are higher on a busy machine.
 --flush-ms adds this time to every flush of PostgreSQL and the replicas, and --round-trip-ms to every query, HTTP request and NATS message, in all systems.
 Both need Linux and a C compiler. The column "flush µs" still shows the disk without the delay.
---json prints one JSON object a line instead.
+--json prints one JSON object a line instead. There the rows of a transfer are called floor (baseline), visible (default) and verdict (decided), and a ratio
+also has its median and range.
 `

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type NatsServer, startBroker, whyNoNatsServer } from '../../../../infra/servers/nats.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
+import { type Environment, nodeCommand, Process } from '../../../../infra/servers/process.ts'
 import { System } from '../system.ts'
 import { shopStore } from './shop-store.ts'
 
@@ -10,8 +11,10 @@ import { shopStore } from './shop-store.ts'
 export const legends = {
   floor: 'plain HTTP without a transaction',
   saga: 'DBOS',
+  baseline: 'the SQL, messages and flushes of verdict, without any safety',
   before: 'the older checkout, like verdict',
   verdict: 'three replicas on one NATS server',
+  control: 'a second copy of verdict, which shows the noise',
   single: 'one replica',
   servers: 'three processes of verdict server, with TLS and tokens',
 } as const
@@ -70,12 +73,35 @@ export async function startRow(
     ORDERS_URL: `http://127.0.0.1:${await freePort()}`,
     STOCK_URL: `http://127.0.0.1:${await freePort()}`,
   }
-  const system = await System.start(row === 'floor' || row === 'saga' ? row : 'verdict', nats ?? 'servers', folder, {
+  const name = row === 'floor' || row === 'saga' || row === 'baseline' ? row : 'verdict'
+  const system = await System.start(name, nats ?? 'servers', folder, {
     store: shopStore,
     environment,
+    hasOwnGenerator: true,
+    ...(row === 'baseline' && {
+      store: { ...shopStore, program: 'test/lab/bench/http/baseline/service.ts' },
+      beside: await startBaselineReplicas(stack, folder, { ...variables, NATS_URL: nats?.url }),
+    }),
     ...(row === 'single' && { replicas: 1 }),
     ...(row === 'before' && before !== undefined && { checkout: resolve(before) }),
   })
   stack.defer(() => system.stop())
   return { system, nats }
+}
+
+/** Returns the ids of the processes, by name. */
+async function startBaselineReplicas(
+  stack: AsyncDisposableStack,
+  folder: string,
+  variables: Environment,
+): Promise<ReadonlyMap<string, number>> {
+  const pids = new Map<string, number>()
+  const command = nodeCommand(join(import.meta.dirname, 'baseline', 'replica.ts'))
+  for (const role of ['n1', 'n2', 'n3']) {
+    const environment = { ...variables, ROLE: role, LOG_FILE: join(folder, `${role}.redo`) }
+    const replica = stack.use(new Process({ name: `coordinator-${role}`, command, environment }))
+    await replica.start()
+    pids.set(replica.name, replica.runningPid)
+  }
+  return pids
 }
