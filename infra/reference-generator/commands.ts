@@ -42,7 +42,9 @@ export function writeFlags(paths: readonly string[], { page }: Context): string 
   const options = chosen.flatMap((path) => {
     const command = commands.get(path)
     if (command === undefined) throw new Error(`there is no command ${path}`)
-    return command.options.filter(({ flags, description }) => common.has(flags + description) === isAll)
+    return command.options.filter(
+      ({ flags, description, hidden }) => !hidden && common.has(flags + description) === isAll,
+    )
   })
   const rows = [...new Map(options.map((one) => [one.flags, one])).values()].map((one) => {
     const values = [one.envVar, one.defaultValue]

@@ -323,7 +323,11 @@ describe('verdict service retire and restore', () => {
     const group = groupWith(service([]))
     expect(await group.run(...retire)).toMatchObject({ code: 5, err: expect.stringContaining('add --yes') })
     expect(group.sessionOperations).toEqual([])
-    expect(await group.run(...retire, '--yes')).toEqual({ code: 0, out: 'payments is retired.\n', err: '' })
+    expect(await group.run(...retire, '--yes')).toEqual({
+      code: 0,
+      out: 'payments is retired.\n',
+      err: expect.stringContaining('silence VerdictServiceDown for payments'),
+    })
     expect(group.sessionOperations).toMatchObject([{ place: key, order: { by: 'alice', because: 'merged' } }])
   })
 

@@ -31,6 +31,28 @@ test('txn search lists the matches of all pages newest first, and prefers a reco
   expect(out).toMatch(/in doubt \(reported by the client\) .*order 2\n.*order 3\n.*committed .*order 1\n$/)
 })
 
+test('txn show adds what the client has reported of a transaction without a record', async () => {
+  const other = match(2, { recorded: false })
+  const matches = [other, match(1, { recorded: false, outcome: 'aborted' })]
+  const group = new FakeGroup({
+    leader: 'n1',
+    found: { kind: 'none', id: id(1) },
+    search: () => ({ type: 'searched', matches }),
+  })
+  const { code, err } = await group.run('txn', 'show', id(1))
+  expect(code).toBe(3)
+  expect(err).toContain('An attempt with this id ended as aborted (reported by the client).')
+  expect(err).toContain('only with this id')
+})
+
+test('txn show still explains a missing record if the search gets no reply', async () => {
+  const group = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: id(1) }, search: () => undefined })
+  expect(await group.run('txn', 'show', id(1))).toMatchObject({
+    code: 3,
+    err: expect.stringContaining('nothing is recorded'),
+  })
+})
+
 test('txn search says that the list is cut', async () => {
   const group = withPages(Array.from({ length: 51 }, (_, n) => match(n)))
   const { out, err } = await group.run('txn', 'search', 'order')

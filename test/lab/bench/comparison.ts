@@ -89,7 +89,7 @@ const headings = [
   'p99 ms',
   'CPU s/1,000',
   'of off (min..max)',
-  'by servers (min..max)',
+  'normalized CPU (min..max)',
   'client',
   'banks',
   'replicas',

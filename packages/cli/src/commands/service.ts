@@ -98,6 +98,10 @@ async function retire(
       'unsafe',
       `Nothing was done. Once ${participant} is retired, no finding reports that it is not running. To confirm, add --yes.`,
     )
+  if (!options.json)
+    context.terminal.err(
+      `If you use the alerts for Prometheus, silence VerdictServiceDown for ${participant} for one day.\n`,
+    )
 }
 
 async function restore(context: CommandContext, name: string, options: GroupOptions): Promise<void> {

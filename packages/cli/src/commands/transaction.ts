@@ -22,7 +22,7 @@ import { table } from '../terminal/table.ts'
 import type { Paint, Style } from '../terminal/terminal.ts'
 import { type GroupOptions, type RequestOptions, withGroupOptions, withRequestOptions } from './options.ts'
 import { adviseOnInDoubt, describeInDoubt, describeUnderWay, inDoubtList, underWayList } from './transaction-list.ts'
-import { addSearchCommand } from './transaction-search.ts'
+import { addSearchCommand, describeClientReport } from './transaction-search.ts'
 
 interface ShowOptions extends RequestOptions {
   readonly picture?: true
@@ -56,12 +56,16 @@ export function addTransactionCommand(program: Command, context: CommandContext)
 
 async function show(context: CommandContext, id: string, options: RequestOptions): Promise<void> {
   const txnId = typedId(id)
-  const view = await context.withGroupClient(options, (client) => findTransaction(client, txnId))
+  const { view, report } = await context.withGroupClient(options, async (client) => {
+    const current = await findTransaction(client, txnId)
+    const isUnknown = current.found.kind === 'none' && current.held === undefined && current.awaited === undefined
+    return { view: current, report: isUnknown ? await describeClientReport(client, txnId) : '' }
+  })
   const shown = showTransaction(view.found)
   print(context, options.json, shown, (data) =>
     data.recorded ? describeTransaction(data, context.wallMs(), context.terminal.paint) : '',
   )
-  if (!shown.recorded) throw new CommandError('notFound', describeNothing(shown, view))
+  if (!shown.recorded) throw new CommandError('notFound', describeNothing(shown, view) + report)
 }
 
 async function draw(context: CommandContext, id: string, options: ShowOptions): Promise<void> {
@@ -205,7 +209,6 @@ const nothingRecorded = {
     'that participant decides, and the group has no record. No participant has reported such a commit, but one that is down or slow, ' +
     "or runs 0.3.0 or older, cannot report it. Check that participant's own data, " +
     'or let the client ask for the outcome with the `doubt` that it received. ' +
-    '`verdict txn search` with this id shows whether the client has reported an outcome. ' +
     'Repeating the work without knowing the outcome could apply it twice.',
   expired:
     'nothing is recorded, and the records of its epoch have expired. The transaction may have been committed, but the group no longer knows. ' +

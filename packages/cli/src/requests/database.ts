@@ -47,7 +47,7 @@ export async function databaseClient(
  * Examines the PostgreSQL database whose address is in a variable. It only reads.
  * @throws as `databaseClient`
  */
-export async function examineDatabase(variable: string): Promise<ExaminedDatabase> {
+export async function examineDatabase(variable: string, durability?: 'trust-storage'): Promise<ExaminedDatabase> {
   if (isMysqlUrl(envText(process.env[variable] ?? ''))) {
     const advice = `Without --trial, --database checks only PostgreSQL. For MySQL or MariaDB, run: verdict doctor --database ${variable} --trial`
     return { variable, condition: { findings: [broken(new Error(advice))] } }
@@ -61,7 +61,7 @@ export async function examineDatabase(variable: string): Promise<ExaminedDatabas
   try {
     const query = async <Row extends object>(text: string, values: readonly unknown[] = []): Promise<readonly Row[]> =>
       (await client.query<Row>(text, [...values])).rows
-    return { variable, condition: { ...(await examineServer(query)), tls: tlsOfClient(client) } }
+    return { variable, condition: { ...(await examineServer(query, undefined, durability)), tls: tlsOfClient(client) } }
   } catch (error) {
     return { variable, condition: { findings: [broken(error)] } }
   } finally {
