@@ -21,6 +21,11 @@ test.each<[string, Omit<Reason, 'message' | 'retryable'>, string]>([
   ['Sold out.', call, 'The transaction failed at stock.reserve and was rolled back: Sold out.'],
   ['stock.reserve failed: Error', call, 'The transaction was rolled back: stock.reserve failed: Error'],
   [
+    'It was spent before orders.(local) answered.',
+    timeout,
+    'The transaction was rolled back: It was spent before orders answered.',
+  ],
+  [
     'It was spent before stock.(http) answered.',
     timeout,
     'The transaction was rolled back: It was spent before stock answered.',

@@ -1,5 +1,5 @@
 import { type Reason, reasonCodes } from '@verdict/protocol'
-import { httpOperation } from '@verdict/protocol/internal'
+import { httpOperation, localOperation } from '@verdict/protocol/internal'
 
 // Puts a reason into the words of the application. The reason may come from any release or from the coordinators' log,
 // so a text that no pattern matches is quoted as it is.
@@ -28,7 +28,7 @@ function sourceOf({ participant, operation }: Reason): string | undefined {
 }
 
 function plainText({ code, message }: Reason): string {
-  const text = message.replaceAll(`.${httpOperation}`, '')
+  const text = message.replaceAll(`.${httpOperation}`, '').replaceAll(`.${localOperation}`, '')
   if (code !== reasonCodes.budgetSpent) return text
   return text
     .replace(

@@ -93,3 +93,22 @@ test("the reason names a callback that hangs, although the caller's own branch e
   const { message } = await reasonOfLateTimer(world, (tx) => tx.local(services.orders, hang))
   expect(message).toContain('was spent before the transaction callback had returned')
 })
+
+test("the reason names the service that hangs, although the caller's own branch expires first", async () => {
+  const { world, services } = await start({ orders: open })
+  // Stands for an instance that receives the call and never replies.
+  const silent = world.bus.subscribe('>', () => undefined)
+  onTestFinished(() => silent.unsubscribe())
+  // The client's timers never fire, so the participant is the first to notice the end of the budget.
+  let isStopped = false
+  const after: Clock['after'] = (delayMs, callback) => world.clock.after(delayMs, () => isStopped || callback())
+  await using client = await connect({ world: { ...world, clock: { ...world.clock, after } }, owner: 'shop' })
+  const work = (tx: Transaction) =>
+    tx.local(services.orders, (context) => {
+      isStopped = true
+      return Promise.race([call(tx, 'stock', hang), hang(context)])
+    })
+  const { reason } = await client.transaction(work, { budgetMs: 1_500 }).catch((error) => error)
+  isStopped = false
+  expect([reason.code, reason.participant ?? reason.waitingFor]).toEqual(['budget-spent', 'stock'])
+})
