@@ -255,3 +255,12 @@ test('a refusal for overload counts as a failure, also before the transaction ha
   })
   expect(report?.aborts).toMatchObject([{ code: 'overloaded', count: 2, cause: { code: 'overloaded' } }])
 })
+
+test('a service that is not running is listed as unreachable, even if the budget ends first', async () => {
+  const error = await new ScriptedPeers().runToError((verdict) =>
+    verdict.transaction((tx) => tx.on<Payments>('payments').debit({ account: 'ada', cents: 5 }), { budgetMs: 1_000 }),
+  )
+  expect(reportOf((reporter) => reporter.threw(error, undefined))?.transactions).toMatchObject([
+    { code: 'budget-spent', hint: 'unreachable', participant: 'payments' },
+  ])
+})

@@ -19,6 +19,12 @@ export function explainAbort(transaction: ListedTransaction): readonly [cause: s
         `${service} made a request to an origin that is not declared.`,
         'If it is one of your services, add its exact origin to the option `calls`.',
       ],
+      'other-host-name': [
+        `${service} called a local service by another host name than the declared one.`,
+        'Use either `localhost` or `127.0.0.1`, both in the request and in the option `calls`.',
+      ],
+      'request-cancelled': [`A request from ${service} was cancelled, or reached its own timeout.`],
+      'request-too-large': [`A request from ${service} was too large.`, 'Send the data in several requests.'],
       constraint: [`A constraint was violated in the database of ${service}.`],
       'client-aborted': [`The code of ${service} aborted it, or did something that Verdict refuses.`, readLog],
       'operator-aborted': ['An operator aborted it.'],
