@@ -59,7 +59,7 @@ function inputsOf(tree: Tree, entries: readonly string[]): (path: string) => boo
 /** Whether the result of a test file depends on any page. */
 export function usesPages(tree: Tree, file: string): boolean {
   const isInput = inputsOf(tree, [file])
-  return tree.keys().some((path) => page.test(path) && isInput(path))
+  return [...tree.keys()].some((path) => page.test(path) && isInput(path))
 }
 
 /** Returns a hash of all files that count for a part which runs these test files or programs. */

@@ -18,7 +18,7 @@ export async function serve(log: Log): Promise<void> {
   /** A request that is not part of a transaction gets a local one, which commits before the response. */
   async function withSession<T>(work: (session: LmdbSession) => Promise<T>): Promise<T> {
     if (inTransaction()) return await work(currentSession(database))
-    const { value } = await verdict.transaction((tx) => tx.local(verdict, work))
+    const { value } = await verdict.transaction((tx) => tx.local(verdict, () => work(currentSession(database))))
     return value
   }
 

@@ -163,7 +163,8 @@ test('the two checks together run each test that CI leaves out once, and both in
 })
 
 test('a new major version of a package cannot block a candidate', () => {
-  expect(new Set(argsOf(candidate, '')).intersection(new Set(testFiles('versions')))).toEqual(new Set())
+  const args = argsOf(candidate, '')
+  expect(testFiles('versions').filter((file) => args.includes(file))).toEqual([])
 })
 
 test.each(['2.9.10', '2.15'])('the two checks together run the NATS tests and all scenarios on %s', (version) => {

@@ -44,5 +44,5 @@ export async function withClientReport(id: string, run: RunCommand, explanation:
   const [match] = out === '' ? [] : (JSON.parse(out) as SearchResult).transactions
   if (match?.source !== 'client') return explanation
   return markup`<dl><div><dt>Label</dt><dd>${match.about ?? ''}</dd></div><div><dt>Outcome</dt><dd>${describeOutcome(match)}</dd></div><div><dt>Reported</dt><dd>${match.at ?? ''}</dd></div></dl>
-${match.outcome === 'in-doubt' ? explanation : markup`<details><summary>The group has no record of this transaction</summary>${explanation}</details>`}`
+${match.outcome === 'in-doubt' ? explanation : markup`<details><summary>Why there is no timeline</summary>${explanation}</details>`}`
 }

@@ -118,7 +118,7 @@ async function writeTransaction(id: string, { run, maySendOrders, observed }: Su
   if (!shown?.recorded) {
     const explanation = markup`<p>${reasonOf(found)}</p>${picture}${shown?.found === 'none' && markup`<h2>Commands</h2>${maySendOrders ? writeAction('abort') : noCommands}`}`
     if (reported !== undefined && shown !== undefined)
-      return markup`${reported}<details class="counts"><summary>The group has no record of this transaction</summary>${explanation}</details>`
+      return markup`${reported}<details class="counts"><summary>Why there is no timeline</summary>${explanation}</details>`
     return shown === undefined ? explanation : await withClientReport(id, run, explanation)
   }
   const participants = shown.branches.map(({ participant }) => participant)

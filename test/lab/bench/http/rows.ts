@@ -80,7 +80,7 @@ export async function startRow(
     hasOwnGenerator: true,
     ...(row === 'baseline' && {
       store: { ...shopStore, program: 'test/lab/bench/http/baseline/service.ts' },
-      beside: await startBaselineReplicas(stack, folder, { ...variables, NATS_URL: nats?.url }),
+      beside: await startBaselineReplicas(stack, folder, { ...variables, NATS_URL: nats?.url ?? '' }),
     }),
     ...(row === 'single' && { replicas: 1 }),
     ...(row === 'before' && before !== undefined && { checkout: resolve(before) }),

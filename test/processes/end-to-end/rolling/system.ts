@@ -5,7 +5,6 @@ import { Cluster } from '../../../../infra/servers/cluster.ts'
 import { type PostgresServer, startPostgres } from '../../../../infra/servers/postgres.ts'
 import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
 import { query } from '../../../../infra/servers/query.ts'
-import { verdict } from '../../../../packages/cli/test/replica/replica.ts'
 import { schema } from './bank.ts'
 import { NatsCluster } from './nats-cluster.ts'
 
