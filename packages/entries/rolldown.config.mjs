@@ -152,7 +152,7 @@ export default [
       [peerChecks]: join(folder, 'optional-peers.ts'),
     },
     transform: { target: 'node22' },
-    plugins: [bundledMsgpackr, registeredApi, declaredPackages(), lmdbLoader, licences, consoleFiles],
+    plugins: [bundledMsgpackr, registeredApi, declaredPackages('zod'), lmdbLoader, licences, consoleFiles],
     output: {
       dir: dist,
       cleanDir: true,
@@ -160,6 +160,9 @@ export default [
       entryFileNames: '[name].cjs',
       chunkFileNames: 'chunks/[name].cjs',
       sourcemap: true,
+      // Node keeps the text of each file in memory. The source maps and declarations have the comments.
+      comments: { jsdoc: false },
+      charset: 'ascii', // one character outside ASCII can double the size of that text
       banner: before,
     },
   },

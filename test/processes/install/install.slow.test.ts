@@ -82,7 +82,7 @@ test('the bundle contains only the libraries for which infra/release/README.md g
     return sources.flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? [])
   })
   const ofLmdb = ['lmdb', '@harperfast/extended-iterable', 'ordered-binary', 'weak-lru-cache']
-  expect(new Set(bundled)).toEqual(new Set(['commander', 'msgpackr', ...ofLmdb]))
+  expect(new Set(bundled)).toEqual(new Set(['commander', 'msgpackr', 'zod', ...ofLmdb]))
 })
 
 test('extensions that a service registers in msgpackr do not change what Verdict stores and sends', async () => {
