@@ -60,8 +60,13 @@ function bindMethod(start: object | undefined, name: string): void {
  * callback.
  */
 export function wrapCallback(args: readonly unknown[], wrap: (callback: Callback) => Callback): readonly unknown[] {
-  const at = args.findLastIndex((one) => typeof one === 'function')
-  if (at >= 0) return args.with(at, wrap(args[at] as Callback))
+  // Every query passes here, and V8 inlines neither `findLastIndex` nor `with`.
+  for (let at = args.length - 1; at >= 0; at -= 1) {
+    if (typeof args[at] !== 'function') continue
+    const wrapped = [...args]
+    wrapped[at] = wrap(args[at] as Callback)
+    return wrapped
+  }
   const command = args[0] as { onResult?: Callback } | null | undefined
   if (typeof command?.onResult === 'function') command.onResult = wrap(command.onResult)
   return args

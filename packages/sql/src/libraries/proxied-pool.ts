@@ -17,6 +17,7 @@ export function behindProxy<Pool extends object>(pool: Pool): Pool {
 
 /** The object on which a replaced method calls the original one. If it was called on a Proxy, the traps still apply. */
 export function receiverOf(receiver: unknown, pool: object): object {
+  if (receiver === pool) return pool
   // Only that has a subclass's private fields.
   const isRealPool = types.isProxy(pool) && receiver instanceof EventEmitter
   return isRealPool || types.isProxy(receiver) ? (receiver as object) : pool
