@@ -11,6 +11,7 @@ const benchmarks = new Map<string, () => Promise<unknown>>([
   ['idle', () => import('./idle.ts')],
   ['prisma', () => import('./prisma.ts')],
   ['raft', () => import('./raft.ts')],
+  ['requests', () => import('./requests/requests.ts')],
   ['start', () => import('./start.ts')],
   ['statements', () => import('./statements.ts')],
   ['telemetry', () => import('./telemetry.ts')],

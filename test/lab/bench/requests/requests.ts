@@ -1,0 +1,70 @@
+/** What `startService` costs requests that use no transaction. `npm run bench -- requests --help`. */
+import { parseArgs } from 'node:util'
+import { estimate, formatEstimate } from '../confidence.ts'
+import { mediansOf } from '../median.ts'
+import { ask, type Cost, measure, newService, startServers } from './services.ts'
+
+const usage = `npm run bench -- requests [--json] [--routes query] [--starts 3] [--warm-up 12000] [--requests 6000] [--node PATH]
+
+Sends the same requests to two Express services at the same time, one of which has called startService. Prints for each
+route the CPU time of a request, and the bytes of it that reach V8's old space.
+--routes chooses among empty, query, fetch, http (a call with node:http) and promises.
+--starts is the number of fresh starts of both services. Each is one sample for the confidence interval.
+--node runs the services with another Node.
+--json prints one JSON object a line instead.
+`
+
+const { values } = parseArgs({
+  options: {
+    json: { type: 'boolean', default: false },
+    routes: { type: 'string', default: 'query' },
+    starts: { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '12000' },
+    requests: { type: 'string', default: '6000' },
+    node: { type: 'string', default: process.execPath },
+    help: { type: 'boolean', default: false },
+  },
+})
+
+/** V8 would size the young generation by what each service has allocated while it loaded the sources. */
+const node = [values.node, '--min-semi-space-size=16', '--max-semi-space-size=16']
+
+type Sample = Readonly<Record<'plain' | 'verdict', Cost>>
+
+if (values.help) process.stdout.write(usage)
+else await bench()
+
+async function bench(): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const environment = await startServers(stack)
+  const samplesOf = new Map<string, Sample[]>(values.routes.split(',').map((route) => [route, []]))
+  for (let start = 0; start < Number(values.starts); start += 1) {
+    await using plainService = newService(node, environment)
+    await using verdictService = newService(node, { ...environment, NAME: `shop-${start}` })
+    const services = [plainService, verdictService]
+    await Promise.all(services.map((service) => service.start()))
+    await Promise.all(services.map((service) => ask(service, 'collect')))
+    for (const [route, samples] of samplesOf) {
+      await measure(services, route, Number(values['warm-up']))
+      const [plain, verdict] = await measure(services, route, Number(values.requests))
+      if (plain && verdict) samples.push({ plain, verdict })
+    }
+  }
+  for (const [route, samples] of samplesOf) print(route, samples)
+}
+
+function print(route: string, samples: readonly Sample[]): void {
+  const cpu = estimate(samples.map(({ plain, verdict }) => verdict.cpuUs / plain.cpuUs))
+  const costOf = (service: keyof Sample): Cost =>
+    mediansOf(
+      ['cpuUs', 'promotedBytes'],
+      samples.map((one) => one[service]),
+    )
+  const both = (figure: keyof Cost): string =>
+    `${costOf('verdict')[figure].toFixed(0)} against ${costOf('plain')[figure].toFixed(0)}`
+  if (values.json) console.log(JSON.stringify({ route, cpu, plain: costOf('plain'), verdict: costOf('verdict') }))
+  else
+    console.log(
+      `${route.padEnd(8)}  CPU ${formatEstimate(cpu)}, ${both('cpuUs')} µs, ${both('promotedBytes')} bytes promoted`,
+    )
+}
