@@ -29,13 +29,18 @@ export class Group {
 
   constructor(
     simulation: Simulation,
-    { replicas: size, paxos }: { readonly replicas: number; readonly paxos: number },
+    {
+      replicas: size,
+      paxos,
+      batches = 0,
+    }: { readonly replicas: number; readonly paxos: number; readonly batches?: number },
     roles: RoleSettings,
     raft: Partial<RaftSettings>,
     groupName = 'main',
   ) {
     this.simulation = simulation
-    this.#roles = roles
+    const limits = { ...(batches === 0 && { maxBatchMs: 0 }), ...(batches > 1 && { minBatchOthers: 0 }) }
+    this.#roles = { ...roles, coordinator: { ...roles.coordinator, ...limits } }
     this.#raft = raft
     this.#consensus = paxos > 0 ? 'paxos' : 'raft'
     const prefix = groupName === 'main' ? 'n' : groupName

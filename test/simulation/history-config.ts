@@ -27,15 +27,23 @@ export const serversName = 'servers'
 /** The name of the share of clients that use the short path. */
 const shortPathName = 'shortPath'
 
+/** The name that lets the leader hold decisions (`Size.batches`). */
+export const batchesName = 'batches'
+
 /** Whether histories of every kind take a value of this name. */
 export function isCommonName(name: string): boolean {
-  return name === serversName || name === shortPathName
+  return name === serversName || name === shortPathName || name === batchesName
 }
 
-/** Applies the given number of servers and share of the short path, if there are any. */
+/** Applies the given values that histories of every kind take. */
 export function withCommonValues(size: Size, given: Overrides = []): Size {
-  const { [serversName]: servers = 0, [shortPathName]: shortPath } = Object.fromEntries(given)
-  return { ...size, ...(shortPath && { shortPath }), ...(servers > 0 && { replicas: servers, hasServers: true }) }
+  const { [serversName]: servers = 0, [shortPathName]: shortPath, [batchesName]: batches } = Object.fromEntries(given)
+  return {
+    ...size,
+    ...(shortPath && { shortPath }),
+    ...(batches && { batches }),
+    ...(servers > 0 && { replicas: servers, hasServers: true }),
+  }
 }
 
 /** @throws Error when there is no value of that name. */

@@ -67,6 +67,8 @@ export function statesInReplicaEvent(event: CoordinatorEvent): readonly string[]
       return event.horizon > 0 ? ['R11 epoch moved', 'R11 horizon moved'] : ['R11 epoch moved']
     case 'forgotten':
       return ['R11 records forgotten']
+    case 'batched':
+      return [event.count > 1 ? 'R37 held several decisions' : 'R37 held one decision']
     case 'takenUp':
       return ['R6 taken up']
     case 'recovered':

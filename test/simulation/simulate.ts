@@ -29,6 +29,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
              --transcript NAME  the scenario of test/protocol/transcripts whose name begins so, instead of a seed
   --with N=V set a fault's rate, or a value of the workload or the size (fault-rates.ts, clients.ts, system.ts)
   --with servers=3  give each of so many replicas its own NATS server, and break their links; not for bursts
+  --with batches=1  let the leader hold decisions as in production, or with 2 even if no other commit is under way
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
   --with http=1  run histories of HTTP requests instead; further --with set the rates of their faults
   --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults
@@ -41,7 +42,7 @@ const kinds = [
   { name: 'chains', run: runChainHistory, states: chainStates },
   { name: 'http', run: runHttpHistory, states: httpStates },
   { name: 'deadlocks', run: runDeadlockHistory, states: deadlockStates },
-  { name: 'bursts', run: (seed: number) => runBurstHistory(seed), states: styles },
+  { name: 'bursts', run: runBurstHistory, states: styles },
   { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },
 ]
 

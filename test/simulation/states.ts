@@ -125,6 +125,7 @@ export const states: Readonly<Record<string, readonly string[]>> = {
   R30: ['call made', 'call undone'],
   R31: ['call passed on'],
   R34: ['stopped', 'undone', 'discarded'].map((how) => `call ${how} by an operator`),
+  R37: ['held one decision', 'held several decisions'],
 }
 
 /** States that the seeds of CI may miss, and what leads to them. A long run may reach them. */

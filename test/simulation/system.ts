@@ -24,6 +24,11 @@ export interface Size {
    * spare followers too.
    */
   readonly shortPath?: number
+  /**
+   * Which decisions the leader holds (rule R37). 0 is none, the default, with which the seeds were recorded. 1 is as in
+   * production, which is rare with so few clients and rows. 2 is those of all interactive transactions.
+   */
+  readonly batches?: number
   /** Whether the group is on Paxos, above 0, or on Raft, the default. */
   readonly paxos: number
   readonly banks: number

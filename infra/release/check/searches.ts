@@ -10,6 +10,8 @@ import { countChaos, countLockedWrites, countPrograms, countRuns, countTests } f
 
 /** Most clients use the short path, and meet others that do not. */
 const shortPath = ['shortPath', 0.8] as const
+/** The leader holds the decision of every interactive transaction. Other mixes hold as in production. */
+const manyBatches = ['batches', 2] as const
 const chaosRun = { unit: 'commits', entries: ['test/lab/chaos/chaos.ts'], needs: ['servers'] } as const
 
 /** Runs the simulator of the whole system, with an equal share of the time for each mix. */
@@ -17,7 +19,8 @@ function simulator(name: string, mixes: readonly Overrides[]): Part {
   const commands: Part['commands'] = (seed, minutes) =>
     mixes.map((mix) => {
       const range = ['--from', seed, '--seeds', 1_000_000, '--within', (minutes * 60) / mixes.length]
-      const args = [...range, ...mix.flatMap((pair) => ['--with', pair.join('=')])]
+      const given = Object.entries({ batches: 1, ...Object.fromEntries(mix) })
+      const args = [...range, ...given.flatMap((pair) => ['--with', pair.join('=')])]
       return { script: 'simulate', args, count: countRuns }
     })
   return {
@@ -83,7 +86,7 @@ function differential(name: string, least: number, args: readonly string[], corr
 
 /** All searches. Each check sets its own `searchMinutes`. */
 export const searches: readonly Part[] = [
-  simulator('system', [[]]),
+  simulator('system', [[], [manyBatches], [manyBatches, shortPath, ['guarded', 0.8]], [manyBatches, ['snapshots', 1]]]),
   simulator('mixes', [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
   ...['chains', 'http', 'deadlocks', 'bursts', 'snapshots'].map((kind) => simulator(kind, [[[kind, 1]]])),
   simulator('short-path', [

@@ -1,4 +1,5 @@
 import { authorityMutants } from './authority-mutants.ts'
+import { batchMutants } from './batch-mutants.ts'
 import { branchMutants } from './branch-mutants.ts'
 import { callerMutants } from './caller-mutants.ts'
 import { coordinationMutants } from './coordination-mutants.ts'
@@ -27,6 +28,7 @@ export const protocolMutants: readonly ProtocolMutant[] = [
   ...outcomeMutants,
   ...loneMutants,
   ...shortPathMutants,
+  ...batchMutants,
   ...oneWriterMutants,
   ...deferredCallMutants,
   ...jobQueueMutants,

@@ -30,6 +30,8 @@ export interface GroupOptions {
   readonly format?: number | undefined
   /** The number of replicas. The default is 3. */
   readonly size?: number | undefined
+  /** Whether the leader holds decisions (rule R37). The default is true, as in a real group. */
+  readonly hasBatches?: boolean
 }
 
 /** Replicas that a script may kill, partition and inspect. */
@@ -43,7 +45,7 @@ export class Group {
   /** The Raft settings of each replica, from its next start on. */
   raft: Partial<RaftSettings> = {}
   readonly #simulation: Simulation
-  readonly #retention: Retention | undefined
+  readonly #settings: NonNullable<CoordinatorOptions['settings']>
   readonly #coordinators = new Map<string, Coordinator>()
   /** The replicas that consider themselves leader, with their terms. */
   readonly #leading = new Map<string, number>()
@@ -54,10 +56,10 @@ export class Group {
     simulation: Simulation,
     name: string,
     prefix: string,
-    { retention, format, size = 3 }: GroupOptions = {},
+    { retention, format, size = 3, hasBatches = true }: GroupOptions = {},
   ) {
     this.#simulation = simulation
-    this.#retention = retention
+    this.#settings = { ...(retention && { epochMs: retention.epochMs }), ...(!hasBatches && { maxBatchMs: 0 }) }
     const names = Array.from({ length: size }, (_, index) => `${prefix}${index + 1}`)
     const random = simulation.random.fork(`manifest of ${prefix}`)
     const manifest = makeManifest(name, names, random, retention?.keptEpochs)
@@ -173,7 +175,7 @@ export class Group {
       store,
       world,
       version: 'simulated',
-      ...(this.#retention && { settings: { epochMs: this.#retention.epochMs } }),
+      settings: this.#settings,
       raft: this.raft,
       onEvent: (event) => {
         for (const listener of this.#listeners) listener(world.name, event)

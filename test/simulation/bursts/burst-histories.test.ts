@@ -5,6 +5,7 @@ import { styles } from './burst-plan.ts'
 describe('transactions without a shared row all commit, although they fill every service', () => {
   test.each(styles)('in a ring of the style %s', async (style) => {
     expect((await runBurstHistory(1, { style })).committed).toBe(48)
+    expect((await runBurstHistory(1, { style, given: [['batches', 1]] })).committed).toBe(48)
   })
 
   test('with parallel calls to services that have two instances each', async () => {

@@ -15,7 +15,7 @@ export function startSecondGroup(simulation: Simulation): GroupId {
   const identity = { group: groupIdOf(manifest), replica, members: [replica] }
   const process = simulation.process(replica, async (world) => {
     const store = openSimulatedStore({ disk: world.disk, ...identity })
-    await startCoordinator({ manifest, replica, store, world, version: 'simulated' })
+    await startCoordinator({ manifest, replica, store, world, version: 'simulated', settings: { maxBatchMs: 0 } })
   })
   initSimulatedStore({ disk: process.disk, ...identity })
   process.start()

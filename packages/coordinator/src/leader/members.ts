@@ -50,6 +50,7 @@ export function reconfigure(
     answerAfterLeadershipCheck(refused)
     return
   }
+  context.batch.release()
   carryOut(replica, change, target).then(
     (membership) => {
       observe({ kind: 'reconfigured', change, replica: id, as })

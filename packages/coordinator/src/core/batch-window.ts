@@ -1,0 +1,47 @@
+import type { TransactionId } from '@verdict/protocol'
+import type { CoordinatorSettings } from './settings.ts'
+
+export type BatchLimits = Pick<CoordinatorSettings, 'maxBatchMs' | 'minBatchOthers' | 'batchOverdueFactor'>
+
+/** Determines until when decisions are held, so that others can join their batch (rule R37). It does no I/O. */
+export class BatchWindow {
+  readonly #limits: BatchLimits
+  /** The pending commits that are worth waiting for, and since when they collect votes, oldest first. */
+  readonly #expected = new Map<TransactionId, number>()
+  #closesAtMs: number | undefined
+
+  constructor(limits: BatchLimits) {
+    this.#limits = limits
+  }
+
+  /** Undefined while the window is closed, which means that no decision is held. */
+  get closesAtMs(): number | undefined {
+    return this.#closesAtMs
+  }
+
+  expect(id: TransactionId, nowMs: number): void {
+    this.#expected.set(id, nowMs)
+  }
+
+  forget(id: TransactionId): void {
+    this.#expected.delete(id)
+  }
+
+  /** Notes that a commit needs no more votes. That may open or close the window, but never extends it. */
+  collected(id: TransactionId, nowMs: number): void {
+    const { maxBatchMs, minBatchOthers, batchOverdueFactor } = this.#limits
+    const votesMs = nowMs - (this.#expected.get(id) ?? nowMs)
+    this.forget(id)
+    for (const [other, sinceMs] of this.#expected) {
+      if (nowMs - sinceMs <= batchOverdueFactor * Math.max(votesMs, maxBatchMs)) break
+      this.forget(other)
+    }
+    const openMs = Math.min(votesMs, maxBatchMs)
+    if (this.#expected.size >= minBatchOthers && openMs > 0) this.#closesAtMs ??= nowMs + openMs
+    else if (this.#expected.size === 0) this.close()
+  }
+
+  close(): void {
+    this.#closesAtMs = undefined
+  }
+}
