@@ -6,7 +6,14 @@ import { ask, measure, newService, startServers } from './services.ts'
 const maxExtraBytes = 1_000
 
 /** With a young generation of a fixed size, what is promoted depends on the allocations and not on time. */
-const node = [process.execPath, '--min-semi-space-size=4', '--max-semi-space-size=4', '--no-opt', '--no-maglev']
+const node = [
+  process.execPath,
+  '--conditions=@verdict/source',
+  '--min-semi-space-size=4',
+  '--max-semi-space-size=4',
+  '--no-opt',
+  '--no-maglev',
+]
 
 const stack = new AsyncDisposableStack()
 let services: readonly Process[] = []

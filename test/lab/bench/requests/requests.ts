@@ -1,16 +1,19 @@
 /** What `startService` costs requests that use no transaction. `npm run bench -- requests --help`. */
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { root } from '../checkout.ts'
 import { estimate, formatEstimate } from '../confidence.ts'
 import { mediansOf } from '../median.ts'
 import { ask, type Cost, measure, newService, startServers } from './services.ts'
 
-const usage = `npm run bench -- requests [--json] [--routes query] [--starts 3] [--warm-up 12000] [--requests 6000] [--node PATH]
+const usage = `npm run bench -- requests [--json] [--routes query] [--starts 3] [--warm-up 12000] [--requests 6000] [--node PATH] [--built]
 
 Sends the same requests to two Express services at the same time, one of which has called startService. Prints for each
 route the CPU time of a request, and the bytes of it that reach V8's old space.
 --routes chooses among empty, query, fetch, http (a call with node:http) and promises.
 --starts is the number of fresh starts of both services. Each is one sample for the confidence interval.
 --node runs the services with another Node.
+--built uses the result of npm run build instead of the sources, which Node 22 cannot run.
 --json prints one JSON object a line instead.
 `
 
@@ -22,12 +25,14 @@ const { values } = parseArgs({
     'warm-up': { type: 'string', default: '12000' },
     requests: { type: 'string', default: '6000' },
     node: { type: 'string', default: process.execPath },
+    built: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
 
 /** V8 would size the young generation by what each service has allocated while it loaded the sources. */
 const node = [values.node, '--min-semi-space-size=16', '--max-semi-space-size=16']
+if (!values.built) node.push('--conditions=@verdict/source')
 
 type Sample = Readonly<Record<'plain' | 'verdict', Cost>>
 
@@ -36,7 +41,8 @@ else await bench()
 
 async function bench(): Promise<void> {
   await using stack = new AsyncDisposableStack()
-  const environment = await startServers(stack)
+  // The bundle also needs the dependencies that only the packages of the workspace have.
+  const environment = { ...(await startServers(stack)), NODE_PATH: join(root, 'node_modules/.pnpm/node_modules') }
   const samplesOf = new Map<string, Sample[]>(values.routes.split(',').map((route) => [route, []]))
   for (let start = 0; start < Number(values.starts); start += 1) {
     await using plainService = newService(node, environment)

@@ -35,7 +35,7 @@ export async function startServers(stack: AsyncDisposableStack): Promise<Environ
 /** Returns a service that has not started yet. `node` is the program with its options. */
 export function newService(node: Command, environment: Environment): Process {
   return new Process({
-    command: [...node, '--expose-gc', '--conditions=@verdict/source', join(import.meta.dirname, 'service.ts')],
+    command: [...node, '--expose-gc', join(import.meta.dirname, 'service.ts')],
     environment: { ...environment, NODE_ENV: 'production' },
     ready: logMessage('listening'),
   })
