@@ -84,3 +84,19 @@ test('a packed page names the files that only the repository has, and links to t
     '[guide](guide.md#limits) one (`test/one.txt` in the repository) `infra/release/pack.ts` in the repository `[a](b)`\n```\n[c](d)\n```',
   )
 })
+
+/** Lines of prose that are too wide, although they have a space outside their links and code at which to break. */
+function wideLines(text: string): string[] {
+  const canBreak = (line: string): boolean =>
+    /\S \p{L}/u.test(line.replaceAll(/^ *(?:[-*]|\d+\.) |`[^`]*`|\[[^\]]*\]/g, '_'))
+  return text
+    .replaceAll(/^ *```[\s\S]*?^ *```/gm, '')
+    .split('\n')
+    .filter((line) => line.length > 100 && !/^ *[|#<]|^\[[^\]]+\]: /.test(line) && canBreak(line))
+}
+
+test('prose is wrapped at 100 columns', () => {
+  expect(wideLines('word '.repeat(21))).toHaveLength(1)
+  const editable = [...pages.values()].filter(({ path }) => !path.startsWith('test/compatibility/programs/'))
+  expect(editable.flatMap(({ path, text }) => wideLines(text).map((line) => `${path}: ${line}`))).toEqual([])
+})
