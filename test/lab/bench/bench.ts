@@ -34,7 +34,7 @@ import { usage } from './usage.ts'
 
 /** The order over HTTP has many short turns, and several starts. */
 const defaults = process.argv.includes('--http')
-  ? { seconds: '0.5', rounds: '8', warmUp: '3000' }
+  ? { seconds: '0.5', rounds: '8', warmUp: '2000' }
   : { seconds: '5', rounds: '3', warmUp: String(warmUpTransfers) }
 const { values, tokens } = parseArgs({
   tokens: true,
@@ -104,7 +104,7 @@ else if (values.http && values.counts) {
     levels: numbersIn(values['in-flight'] ?? '1,8,32'),
     measureMs: Number(values.seconds) * 1_000,
     rounds: positiveInteger('--rounds', values.rounds),
-    starts: positiveInteger('--starts', values.starts ?? '5'),
+    starts: positiveInteger('--starts', values.starts ?? '4'),
     items: values.contended === undefined ? undefined : positiveInteger('--contended', values.contended),
     warmUp: Number(values['warm-up']),
     json: values.json,
