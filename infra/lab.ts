@@ -55,6 +55,9 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
   ],
   'Benchmarks (the first three accept --before FOLDER to alternate with an older checkout)': [
     { run: 'bench', what: 'measures a transfer across two services and compares it with a baseline' },
+    { run: 'bench -- --http', what: "compares the README's order with a saga" },
+    { run: 'bench -- requests', what: 'measures what Verdict adds to a request without a transaction' },
+    { run: 'bench -- start', what: 'measures what Verdict adds to the start of a service' },
     { run: 'bench -- telemetry', what: 'measures the same transfer with and without telemetry' },
     { run: 'bench -- raft', what: 'measures only the consensus log, and compares it with etcd if etcd is on PATH' },
     { run: 'compare', what: 'compares Raft and Paxos in the same scenarios, for docs/internals/consensus.md' },

@@ -1,4 +1,4 @@
-/** A replica of the baseline. `n1` always leads, `n2` completes its majority, and `n3` gets the decisions in batches. */
+/** A replica of the baseline. `n1` always leads, `n2` completes its majority, and `n3` gets larger batches. */
 import { fdatasync, fdatasyncSync, openSync, writeSync } from 'node:fs'
 import { afterCount, type Message, onMessage, onPacket, type Role, reportServing, send } from './bus.ts'
 
