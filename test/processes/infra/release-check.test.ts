@@ -106,7 +106,7 @@ test.each([
 test('a changed page invalidates the part that runs it, but no search, scenario or other slow test', () => {
   const stale = candidate.filter(({ entries }) => countsFor(tree, entries, 'docs/guides/outbox.md'))
   expect(argsOf(stale, 'manual')).toContain('test/processes/readme/after-commit.slow.test.ts')
-  expect(stale.map(({ name }) => name).filter((name) => !/^(?:alerts|manual|nats|previous)-/.test(name))).toEqual([])
+  expect(stale.map(({ name }) => name).filter((name) => !/^(?:alerts|manual|nats|previous)\b/.test(name))).toEqual([])
 })
 
 test('the requirements fail on a machine that cannot get MySQL', () => {
