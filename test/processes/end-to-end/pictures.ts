@@ -1,6 +1,7 @@
 /**
  * Makes the pictures of docs/operate/monitoring.md and docs/guides/tracing.md: photographs the console, places orders
- * in the shop, and photographs the pages that a trace backend shows of them.
+ * in the shop, and photographs the pages that a trace backend shows of them. It takes a quarter of an hour, because
+ * the console's charts need that much history.
  */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
