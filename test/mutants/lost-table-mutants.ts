@@ -1,7 +1,7 @@
 import type { Catcher, Mutant } from './mutant.ts'
 
 function dropped(server: 'PostgreSQL' | 'MariaDB', name: string): readonly Catcher[] {
-  return [{ kind: 'test', file: 'test/processes/mistakes/dropped-tables.test.ts', name: `on ${server} > ${name}` }]
+  return [{ kind: 'test', file: 'test/processes/mistakes/dropped-tables.slow.test.ts', name: `on ${server} > ${name}` }]
 }
 
 const replaced = 'R9: an instance neither aborts nor repeats a commit after another instance has replaced its journal'

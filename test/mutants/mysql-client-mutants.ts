@@ -11,12 +11,12 @@ function repeated(when: string, code: string, replacement: string, title: string
 }
 
 function weaker(fault: string, code: string, replacement: string, name: string): Mutant {
-  const caughtBy = [{ kind: 'test', file: 'test/processes/libraries/mysql-tls.test.ts', name } as const]
+  const caughtBy = [{ kind: 'test', file: 'test/processes/libraries/mysql-tls.slow.test.ts', name } as const]
   return { fault: `a MySQL connection ${fault}`, package: 'mysql', code, replacement, caughtBy }
 }
 
 function skipped(what: string, code: string, replacement: string, name: string): Mutant {
-  const caughtBy = [{ kind: 'test', file: 'test/processes/libraries/mysql-pool-layers.test.ts', name } as const]
+  const caughtBy = [{ kind: 'test', file: 'test/processes/libraries/mysql-pool-layers.slow.test.ts', name } as const]
   return { fault: `a MySQL branch skips ${what}`, package: 'mysql', code, replacement, caughtBy }
 }
 

@@ -28,7 +28,7 @@ export const serviceMutants: readonly Mutant[] = [
     caughtBy: [
       {
         kind: 'test',
-        file: 'test/processes/mistakes/interrupted-test.test.ts',
+        file: 'test/processes/mistakes/interrupted-test.slow.test.ts',
         name: 'startService rolls back the branch of a killed test, and leaves those of a running test and of a real group',
       },
     ],

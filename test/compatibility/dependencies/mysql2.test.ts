@@ -10,7 +10,7 @@ import { newProject } from '../../processes/install/new-project.ts'
 const files = [
   'packages/mysql/test/branches.integration.test.ts',
   'test/processes/libraries/mysql-pool.test.ts',
-  'test/processes/libraries/mysql-pool-layers.test.ts',
+  'test/processes/libraries/mysql-pool-layers.slow.test.ts',
   'test/processes/libraries/mysql-libraries.test.ts',
 ]
 
