@@ -1,6 +1,10 @@
 import type { Catcher, Mutant } from './mutant.ts'
 
-const tls = (name: string): Catcher => ({ kind: 'test', file: 'test/processes/libraries/postgres-tls.slow.test.ts', name })
+const tls = (name: string): Catcher => ({
+  kind: 'test',
+  file: 'test/processes/libraries/postgres-tls.slow.test.ts',
+  name,
+})
 
 /** The rules that keep a connection to PostgreSQL from being weaker than its address asks for. */
 export const postgresTlsMutants: readonly Mutant[] = [
