@@ -26,6 +26,7 @@ import { watchProcesses } from './machine.ts'
 import { mediansOf } from './median.ts'
 import { mysqlStore } from './mysql-bank.ts'
 import { measureOpposite, oppositeHeadings, oppositeLoads } from './opposite.ts'
+import { parseCount, parseCounts, parsePositive, UsageError } from './options.ts'
 import { measureSnapshots } from './snapshots.ts'
 import { sumUp } from './summary.ts'
 import { type Figures, System, warmUpTransfers } from './system.ts'
@@ -88,36 +89,39 @@ const labels: Readonly<Record<string, string>> = {
 const [restAfterSeconds, restSeconds] = [15, 15]
 const store = values.help ? postgresStore : storeOf(values)
 checkCombination()
+const warmUp = parseCount('--warm-up', values['warm-up'], 0)
+const turnMs = parsePositive('--seconds', values.seconds) * 1_000
+const roundCount = parseCount('--rounds', values.rounds)
 using delays = values.help ? undefined : startDelays()
 
 if (values.help) process.stdout.write(usage)
 else if (values.http && values.counts) {
   const { rows, before, json } = values
-  await benchMessages({ rows, before, json, warmUp: Number(values['warm-up']), orders: countedTransfers() })
+  await benchMessages({ rows, before, json, warmUp, orders: countedTransfers() })
 } else if (values.counts) {
   const meters = values['by-file'] ? (['bytes', 'objects', 'files'] as const) : (['bytes', 'objects'] as const)
-  await benchCounts({ warmUp: Number(values['warm-up']), transfers: countedTransfers(), meters }, values.json)
+  await benchCounts({ warmUp, transfers: countedTransfers(), meters }, values.json)
 } else if (values.http) {
   await benchHttp({
     rows: values.rows,
     before: values.before,
-    levels: numbersIn(values['in-flight'] ?? '1,8,32'),
-    measureMs: Number(values.seconds) * 1_000,
-    rounds: positiveInteger('--rounds', values.rounds),
-    starts: positiveInteger('--starts', values.starts ?? '4'),
-    items: values.contended === undefined ? undefined : positiveInteger('--contended', values.contended),
-    warmUp: Number(values['warm-up']),
+    levels: parseCounts('--in-flight', values['in-flight'] ?? '1,8,32'),
+    measureMs: turnMs,
+    rounds: roundCount,
+    starts: parseCount('--starts', values.starts ?? '4'),
+    items: values.contended === undefined ? undefined : parseCount('--contended', values.contended),
+    warmUp,
     json: values.json,
     delays,
   })
-} else if (values.opposite) await benchOpposite(Number(values.seconds) * 1_000, Number(values.rounds))
+} else if (values.opposite) await benchOpposite(turnMs, roundCount)
 else {
   const [run, levels] = values.snapshots
     ? [benchSnapshots, '32']
     : values.contended === undefined
       ? [bench, '1,8,32']
       : [benchContention, '16']
-  await run(numbersIn(values['in-flight'] ?? levels), Number(values.seconds) * 1_000, Number(values.rounds))
+  await run(parseCounts('--in-flight', values['in-flight'] ?? levels), turnMs, roundCount)
 }
 
 type Name = 'floor' | 'before' | 'saga' | 'verdict' | 'tls'
@@ -126,7 +130,7 @@ type Row = Name | Load
 
 async function bench(levels: readonly number[], measureMs: number, rounds: number): Promise<void> {
   if (values.before !== undefined && process.env['NATS_URL']) {
-    throw new Error('--before needs a NATS server for each checkout: run it without NATS_URL.')
+    throw new UsageError('--before needs a NATS server for each checkout: run it without NATS_URL.')
   }
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   const systems = new Map<Name, System>()
@@ -159,7 +163,7 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
     }
     for (const system of systems.values()) {
       await delays?.check(system)
-      for (const wait of ['decided', 'visible'] as const) await system.warmUp(Number(values['warm-up']) / 2, { wait })
+      for (const wait of ['decided', 'visible'] as const) await system.warmUp(warmUp / 2, { wait })
     }
     const coordinators = hasServers ? 'three processes of verdict server' : 'three replicas on one NATS server'
     const legend = `default: Verdict with the default options. decided: with wait: 'decided'. Both use ${coordinators}.`
@@ -170,9 +174,9 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
       ...(values.reads ? (['read-write', 'logged'] as const) : []),
       ...(values.calls ? (['one-phase', 'deferring'] as const) : []),
     ]
-    for (const work of requested) await ours.warmUp(Number(values['warm-up']), { work })
+    for (const work of requested) await ours.warmUp(warmUp, { work })
     const older = systems.get('before')
-    if (values.reads) await older?.warmUp(Number(values['warm-up']), { work: 'read-write' })
+    if (values.reads) await older?.warmUp(warmUp, { work: 'read-write' })
     const rows: (readonly [Row, System])[] = [...systems]
     for (const load of ['visible', ...requested] as const) {
       if (older !== undefined && load === 'visible') rows.push(['old visible', older])
@@ -214,19 +218,25 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
 
 async function benchContention(levels: readonly number[], measureMs: number, rounds: number): Promise<void> {
   await withVerdictAlone('--contended', async (system) => {
-    for (const work of ['in-order', 'transfer'] as const) await system.warmUp(Number(values['warm-up']) / 2, { work })
-    const options = { accounts: numbersIn(values.contended ?? ''), levels, measureMs, rounds, json: values.json }
+    for (const work of ['in-order', 'transfer'] as const) await system.warmUp(warmUp / 2, { work })
+    const options = {
+      accounts: parseCounts('--contended', values.contended ?? ''),
+      levels,
+      measureMs,
+      rounds,
+      json: values.json,
+    }
     await measureContention(system, options)
   })
 }
 
 async function benchOpposite(measureMs: number, rounds: number): Promise<void> {
   if (values.contended !== undefined || values.snapshots)
-    throw new Error('--opposite cannot be combined with --contended or --snapshots.')
+    throw new UsageError('--opposite cannot be combined with --contended or --snapshots.')
   if (!values.json) console.log(oppositeHeadings)
   for (const load of oppositeLoads) {
     const measure = async (system: System): Promise<void> => {
-      await system.warmUp(Number(values['warm-up']), { work: 'in-order' })
+      await system.warmUp(warmUp, { work: 'in-order' })
       await measureOpposite(system, load, { measureMs, rounds, json: values.json })
     }
     await withVerdictAlone('--opposite', measure, { CAPACITY: String(load.capacity) })
@@ -234,9 +244,9 @@ async function benchOpposite(measureMs: number, rounds: number): Promise<void> {
 }
 
 async function benchSnapshots(levels: readonly number[], measureMs: number, rounds: number): Promise<void> {
-  if (values.contended !== undefined) throw new Error('--snapshots cannot be combined with --contended.')
+  if (values.contended !== undefined) throw new UsageError('--snapshots cannot be combined with --contended.')
   await withVerdictAlone('--snapshots', async (system) => {
-    await system.warmUp(Number(values['warm-up']), { snapshotEveryMs: 250 })
+    await system.warmUp(warmUp, { snapshotEveryMs: 250 })
     if (!(await measureSnapshots(system, { levels, measureMs, rounds, json: values.json }))) process.exitCode = 1
   })
 }
@@ -248,7 +258,7 @@ async function withVerdictAlone(
   environment: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   if (values.before !== undefined || values.saga || values.tls || values.reads || values.calls)
-    throw new Error(`${option} cannot be combined with --before, --saga, --tls, --reads or --calls.`)
+    throw new UsageError(`${option} cannot be combined with --before, --saga, --tls, --reads or --calls.`)
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'verdict-bench-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))
@@ -286,25 +296,21 @@ function checkCombination(): void {
   const options = accepted[mode]
   const other =
     options && given.find((name) => ![...options, 'http', 'counts', 'json', 'warm-up', 'help'].includes(name))
-  if (other !== undefined) throw new Error(`${mode} cannot be combined with --${other}.`)
+  if (other !== undefined) throw new UsageError(`${mode} cannot be combined with --${other}.`)
   if (!values.counts && (values['by-file'] || values.transfers !== undefined))
-    throw new Error('--by-file and --transfers need --counts.')
-  if (!values.http && (values.rows ?? values.starts) !== undefined) throw new Error('--rows and --starts need --http.')
+    throw new UsageError('--by-file and --transfers need --counts.')
+  if (!values.http && (values.rows ?? values.starts) !== undefined)
+    throw new UsageError('--rows and --starts need --http.')
 }
 
 function countedTransfers(): number {
-  return positiveInteger('--transfers', values.transfers ?? '1000')
-}
-
-function positiveInteger(option: string, text: string): number {
-  if (!Number.isInteger(Number(text)) || Number(text) < 1) throw new Error(`${option} must be a positive integer.`)
-  return Number(text)
+  return parseCount('--transfers', values.transfers ?? '1000')
 }
 
 function startDelays(): Delays | undefined {
   if (values['flush-ms'] === undefined && values['round-trip-ms'] === undefined) return undefined
   if (store !== postgresStore)
-    throw new Error('--flush-ms and --round-trip-ms cannot be combined with --mysql or --mariadb.')
+    throw new UsageError('--flush-ms and --round-trip-ms cannot be combined with --mysql or --mariadb.')
   const started = new Delays({
     flushMs: Number(values['flush-ms'] ?? 0),
     roundTripMs: Number(values['round-trip-ms'] ?? 0),
@@ -316,15 +322,11 @@ function startDelays(): Delays | undefined {
   return started
 }
 
-function numbersIn(list: string): readonly number[] {
-  return list.split(',').map(Number)
-}
-
 /** @throws Error if there is no such server, or for measurements that are of PostgreSQL alone */
 function storeOf({ mysql, mariadb, saga, calls }: typeof values): BankStore {
   if (!mysql && !mariadb) return postgresStore
   if (saga || calls || (mysql && mariadb))
-    throw new Error('--mysql and --mariadb cannot be combined with each other, with --saga or with --calls.')
+    throw new UsageError('--mysql and --mariadb cannot be combined with each other, with --saga or with --calls.')
   return mysqlStore(mysqlOrMariaDb(mysql ? 'MySQL' : 'MariaDB'))
 }
 

@@ -1,6 +1,7 @@
 // `npm run bench -- [NAME] [options]`: runs the benchmark with this name, or without a name that of transfers and
 // orders.
 import { argv } from 'node:process'
+import { isUsageError, UsageError } from './options.ts'
 
 const benchmarks = new Map<string, () => Promise<unknown>>([
   ['branches', () => import('./branches.ts')],
@@ -18,11 +19,18 @@ const benchmarks = new Map<string, () => Promise<unknown>>([
 ])
 
 const name = argv[2] === 'rest' ? 'idle' : argv[2] // its name up to 0.6.0
-if (name === undefined || name.startsWith('-')) await import('./bench.ts')
-else if (benchmarks.has(name)) {
-  argv.splice(2, 1) // the benchmark reads the other arguments
-  await benchmarks.get(name)?.()
-} else {
-  console.error(`There is no benchmark ${name}: expected one of ${[...benchmarks.keys()].join(', ')}.`)
+const benchmark = benchmarks.get(name ?? '')
+try {
+  if (name === undefined || name.startsWith('-')) await import('./bench.ts')
+  else if (benchmark !== undefined) {
+    argv.splice(2, 1) // the benchmark reads the other arguments
+    await benchmark()
+  } else {
+    const names = [...benchmarks.keys()].join(', ')
+    throw new UsageError(`There is no benchmark ${name}: expected an option such as --http, or one of ${names}.`)
+  }
+} catch (error) {
+  if (!isUsageError(error)) throw error
+  console.error(`${error.message}\nTo see the options, run: npm run bench -- ${benchmark ? `${name} ` : ''}--help`)
   process.exitCode = 2
 }

@@ -1,7 +1,5 @@
-// `npm run bench -- start [--before FILE] [--packed FILE] [--rounds N]`: the CPU time and memory that Verdict adds to
-// the README's two services, until they listen and until their first order has committed. Without `--packed` it packs
-// this checkout. In place of a packed file, both options accept a project that has everything installed.
-import { mkdtempDisposableSync, statSync } from 'node:fs'
+/** What Verdict adds to the start of a service. `npm run bench -- start --help`. */
+import { existsSync, mkdtempDisposableSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -13,6 +11,15 @@ import { estimate, formatEstimate } from './confidence.ts'
 import { startMeasured } from './coordinators.ts'
 import { shopStore } from './http/shop-store.ts'
 import { median } from './median.ts'
+import { parseCount, UsageError } from './options.ts'
+
+const help = `npm run bench -- start [--before FILE] [--packed FILE] [--rounds 4]
+
+Prints the CPU time that Verdict adds to the README's two services until they listen (startMs) and until their first
+order has committed (firstOrderMs), and the memory that it has added by then (residentMiB).
+--packed measures this packed file, instead of packing the checkout.
+--before compares with another packed file.
+In place of a packed file, both options accept a project that has everything installed.`
 
 const figures = ['startMs', 'firstOrderMs', 'residentMiB'] as const
 const services = ['orders', 'stock'] as const
@@ -20,8 +27,23 @@ type Usage = Record<(typeof figures)[number], number>
 type Round = Record<(typeof services)[number], Usage>
 
 const { values } = parseArgs({
-  options: { before: { type: 'string' }, packed: { type: 'string' }, rounds: { type: 'string', default: '4' } },
+  options: {
+    before: { type: 'string' },
+    packed: { type: 'string' },
+    rounds: { type: 'string', default: '4' },
+    help: { type: 'boolean', default: false },
+  },
 })
+if (values.help) {
+  console.log(help)
+  process.exit(0)
+}
+const roundCount = parseCount('--rounds', values.rounds)
+for (const option of ['packed', 'before'] as const) {
+  const file = values[option]
+  if (file !== undefined && !existsSync(file))
+    throw new UsageError(`${resolve(file)} does not exist: --${option} expects a file from npm run pack.`)
+}
 
 await using stack = new AsyncDisposableStack()
 const folder = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-start-')))
@@ -71,7 +93,7 @@ const turns = [
 if (earlierProject !== undefined) turns.unshift(async () => before.push(await measure(earlierProject, withVerdict)))
 
 await measure(project, withVerdict) // only the first start creates Verdict's tables
-for (let round = 0; round < Number(values.rounds); round += 1) {
+for (let round = 0; round < roundCount; round += 1) {
   for (const turn of round % 2 === 0 ? turns : turns.toReversed()) await turn()
 }
 

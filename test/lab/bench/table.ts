@@ -17,11 +17,18 @@ export const printed = [
   'foreignCpu',
 ] as const
 const headings =
-  'in flight  system       per second  relative   p50 ms   p99 ms  CPU ms  client  banks  replicas  PostgreSQL  NATS  switches  flush µs  foreign CPU'
+  'in flight  system       per second  relative   p50 ms   p99 ms  CPU ms  client  services  replicas  PostgreSQL  NATS  switches  flush µs  foreign CPU'
+const columnLegend = `The figures are medians of the rounds. A ratio below them is a geometric mean, so it can differ from their quotient.
+relative: the rate as a share of the first row's. It is empty if --http runs without the row floor.
+CPU ms: the CPU time of one order or transfer, which the next five columns divide among the processes.
+switches: the context switches for one order or transfer. flush µs: the time of a disk flush.
+foreign CPU: the cores that other programs used meanwhile. Unless it is near 0, repeat the run on a quiet machine.
+`
 
-/** Prints a line that explains the rows, and the headings of the columns. */
+/** Prints what the rows and columns mean, and the headings of the columns. */
 export function printHeadings(legend: string, database: string): void {
   console.log(legend)
+  console.log(columnLegend)
   console.log(headings.replace('PostgreSQL', database.padStart('PostgreSQL'.length)))
 }
 
@@ -53,7 +60,7 @@ function print(system: string, inFlight: number, figures: Figures, baselineRate:
     ms(figures.p99Ms, 7),
     ms(figures.cpuSecondsPer1000, 6),
     ms(figures.clientMs, 6),
-    ms(figures.banksMs, 5),
+    ms(figures.banksMs, 8),
     ms(figures.replicasMs, 8),
     ms(figures.postgresMs, 10),
     ms(figures.natsMs, 4),

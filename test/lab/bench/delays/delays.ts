@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { UsageError } from '../options.ts'
 import type { System } from '../system.ts'
 
 type Times = Readonly<Record<'flushMs' | 'roundTripMs', number>>
@@ -33,9 +34,9 @@ export class Delays implements Disposable {
   /** @throws Error if the delays cannot be applied on this machine */
   constructor(added: Times) {
     if (!Object.values(added).every((ms) => ms >= 0 && ms <= maxDelayMs))
-      throw new Error(`--flush-ms and --round-trip-ms must be numbers from 0 to ${maxDelayMs}.`)
+      throw new UsageError(`--flush-ms and --round-trip-ms must be numbers from 0 to ${maxDelayMs}.`)
     if (process.platform !== 'linux' || process.env['LD_PRELOAD'])
-      throw new Error('--flush-ms and --round-trip-ms need Linux, and LD_PRELOAD must not be set.')
+      throw new UsageError('--flush-ms and --round-trip-ms need Linux, and LD_PRELOAD must not be set.')
     using stack = new DisposableStack()
     const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-delays-')))
     this.#added = added

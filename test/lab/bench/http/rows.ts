@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { type NatsServer, startBroker, whyNoNatsServer } from '../../../../infra/servers/nats.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
 import { type Environment, nodeCommand, Process } from '../../../../infra/servers/process.ts'
+import { UsageError } from '../options.ts'
 import { System } from '../system.ts'
 import { shopStore } from './shop-store.ts'
 
@@ -40,10 +41,12 @@ export function chooseRows(
 ): readonly Row[] {
   const named = rows?.split(',').map((row) => row.trim())
   const unknown = named?.find((row) => !offered.some((each) => each === row))
-  if (unknown !== undefined) throw new Error(`--rows has "${unknown}": expected some of ${offered.join(', ')}.`)
-  if (before === undefined && named?.includes('before')) throw new Error('The row before needs --before FOLDER.')
+  if (unknown !== undefined) throw new UsageError(`--rows has "${unknown}": expected some of ${offered.join(', ')}.`)
+  if (before === undefined && named?.includes('before')) throw new UsageError('The row before needs --before FOLDER.')
   if (before !== undefined && !existsSync(join(before, shopStore.program)))
-    throw new Error(`${resolve(before)} has no ${shopStore.program}: expected a checkout of release 0.5.0 or later.`)
+    throw new UsageError(
+      `${resolve(before)} has no ${shopStore.program}: expected a checkout of release 0.5.0 or later.`,
+    )
   const chosen = offered.filter((row) => (row === 'before' ? before !== undefined : (named ?? usual).includes(row)))
   if (!chosen.includes('servers') || whyNoNatsServer() === undefined) return chosen
   console.error('bench: the row servers is skipped, because verdict server needs nats-server')

@@ -4,7 +4,10 @@ import { parseArgs } from 'node:util'
 import { root } from '../checkout.ts'
 import { estimate, formatEstimate } from '../confidence.ts'
 import { mediansOf } from '../median.ts'
+import { parseCount, UsageError } from '../options.ts'
 import { ask, type Cost, measure, newService, startServers } from './services.ts'
+
+const knownRoutes = ['empty', 'query', 'fetch', 'http', 'promises']
 
 const usage = `npm run bench -- requests [--json] [--routes query] [--starts 3] [--warm-up 12000] [--requests 6000] [--node PATH] [--built]
 
@@ -40,19 +43,26 @@ if (values.help) process.stdout.write(usage)
 else await bench()
 
 async function bench(): Promise<void> {
+  const starts = parseCount('--starts', values.starts)
+  const warmUp = parseCount('--warm-up', values['warm-up'], 0)
+  const requests = parseCount('--requests', values.requests)
+  const routes = values.routes.split(',')
+  const unknown = routes.find((route) => !knownRoutes.includes(route))
+  if (unknown !== undefined)
+    throw new UsageError(`--routes has "${unknown}": expected some of ${knownRoutes.join(', ')}.`)
   await using stack = new AsyncDisposableStack()
   // The bundle also needs the dependencies that only the packages of the workspace have.
   const environment = { ...(await startServers(stack)), NODE_PATH: join(root, 'node_modules/.pnpm/node_modules') }
-  const samplesOf = new Map<string, Sample[]>(values.routes.split(',').map((route) => [route, []]))
-  for (let start = 0; start < Number(values.starts); start += 1) {
+  const samplesOf = new Map<string, Sample[]>(routes.map((route) => [route, []]))
+  for (let start = 0; start < starts; start += 1) {
     await using plainService = newService(node, environment)
     await using verdictService = newService(node, { ...environment, NAME: `shop-${start}` })
     const services = [plainService, verdictService]
     await Promise.all(services.map((service) => service.start()))
     await Promise.all(services.map((service) => ask(service, 'collect')))
     for (const [route, samples] of samplesOf) {
-      await measure(services, route, Number(values['warm-up']))
-      const [plain, verdict] = await measure(services, route, Number(values.requests))
+      await measure(services, route, warmUp)
+      const [plain, verdict] = await measure(services, route, requests)
       if (plain && verdict) samples.push({ plain, verdict })
     }
   }
