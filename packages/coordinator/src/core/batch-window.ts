@@ -1,7 +1,7 @@
 import type { TransactionId } from '@verdict/protocol'
 import type { CoordinatorSettings } from './settings.ts'
 
-export type BatchLimits = Pick<CoordinatorSettings, 'maxBatchMs' | 'minBatchOthers' | 'batchOverdueFactor'>
+export type BatchLimits = Pick<Required<CoordinatorSettings>, 'maxBatchMs' | 'minBatchOthers' | 'batchOverdueFactor'>
 
 /** Determines until when decisions are held, so that others can join their batch (rule R37). It does no I/O. */
 export class BatchWindow {
