@@ -58,6 +58,15 @@ describe('a hazard', () => {
     expect(env.sent('hazard')).toHaveLength(1 + 10)
   })
 
+  test('of an expired transaction is reported for five minutes with the default settings', async () => {
+    const env = await reported({ inquiryPauseMs: undefined, maxStuckRetryMs: undefined })
+    env.control({ type: 'announce', term: 1, epoch: 9 as Epoch, horizon: 8 as Epoch })
+    await env.advance(300_000)
+    expect(env.sent('hazard')).toHaveLength(1 + 9)
+    await env.advance(300_000)
+    expect(env.sent('hazard')).toHaveLength(1 + 10)
+  })
+
   test('is reported once for each outcome that arrives, if too many wait', async () => {
     const env = await reported({ maxReports: 1 })
     env.outcome('committed', list, tokenOf(5), { id: idOf(2) })

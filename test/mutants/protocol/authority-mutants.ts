@@ -296,6 +296,14 @@ export const authorityMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R16',
+    fault: 'the reports of a hazard are used up within seconds',
+    package: 'participant',
+    code: 'times, settings.maxHazardPauseMs)',
+    replacement: 'times, settings.maxStuckRetryMs)',
+    caughtBy: [test('participant/hazard-reports', 'is reported for five minutes with the default settings')],
+  },
+  {
+    rule: 'R16',
     fault: 'a hazard is reported again without a look',
     package: 'participant',
     code: '() => this.apply(id, answer, origin)',

@@ -54,7 +54,7 @@ export class HazardReports {
 
   #wait(id: TransactionId, kind: ReportedHazard, again: () => void, times: number): void {
     const { world, settings } = this.#context
-    const pauseMs = backoffMs(settings.inquiryPauseMs, times, settings.maxStuckRetryMs)
+    const pauseMs = backoffMs(settings.inquiryPauseMs, times, settings.maxHazardPauseMs)
     const timer = world.clock.after(pauseMs, () => {
       this.#unconfirmed.delete(id)
       // Give up on an expired transaction: the group may have deleted its record, and groups before 0.2 never confirm.
