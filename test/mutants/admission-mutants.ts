@@ -15,7 +15,7 @@ export const admissionMutants: readonly Mutant[] = [
     package: 'participant',
     code: 'held >= total - (topRank - upTo)',
     replacement: 'held >= total',
-    caughtBy: [ring('chain')],
+    caughtBy: [ring('parallel')],
   },
   {
     fault: 'admission lets the share of an owner block its higher ranks',

@@ -11,10 +11,10 @@ import { type TestRequest, type TestRun, VitestProcess } from './vitest-process.
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-/** Ends a run in which a mutant loops forever. It is well above the slowest catcher on a busy machine. */
+/** Ends a run in which a mutant loops forever. It is well above the slowest test on a busy machine. */
 const timeoutMs = 180_000
-/** The same limit for a run of several tests. */
-const fileTimeoutMs = 600_000
+/** The same limit for a run of several tests or histories. */
+const longTimeoutMs = 600_000
 
 const copied = [
   'README.md',
@@ -74,7 +74,7 @@ export class MutantRunner implements AsyncDisposable {
 
   /** Runs tests of one file, until the first one fails. */
   async runTests(request: TestRequest): Promise<TestRun> {
-    const limitMs = request.titles?.length === 1 ? timeoutMs : fileTimeoutMs
+    const limitMs = request.titles?.length === 1 ? timeoutMs : longTimeoutMs
     if (!needsTransform(request.file)) return this.#vitest.run(request, limitMs)
     // Vite keeps transformed sources in the main process, where a mutant would outlast its run.
     await using vitest = new VitestProcess(this.#folder, 'transformed')
@@ -89,12 +89,12 @@ export class MutantRunner implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const env = { NODE_COMPILE_CACHE: compiledSources, ...process.env }
       const command = [...fastStart, '--no-warnings', '--conditions=@verdict/source', file, ...args]
-      const child = spawn(process.execPath, command, { cwd: this.#folder, env, timeout: timeoutMs })
+      const child = spawn(process.execPath, command, { cwd: this.#folder, env, timeout: longTimeoutMs })
       const chunks: Buffer[] = []
       for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => chunks.push(chunk))
       child.once('error', reject)
       child.once('close', () => {
-        const timedOut = `The program did not end within ${timeoutMs / 1_000} s.`
+        const timedOut = `The program did not end within ${longTimeoutMs / 1_000} s.`
         resolve({ output: child.killed ? timedOut : Buffer.concat(chunks).toString() })
       })
     })

@@ -57,7 +57,7 @@ export const prismaMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'session ? this.pool.connect() : acquireClient.call(this)',
     replacement: 'acquireClient.call(this)',
-    caughtBy: [prisma8('has found a stale connection')],
+    caughtBy: [prisma8('has found a stale connection in the pool')],
   },
   {
     fault: 'branches lack the session settings of Prisma 8',

@@ -28,7 +28,7 @@ export const sessionMutants: readonly Mutant[] = [
       {
         kind: 'test',
         file: 'test/processes/libraries/joined-database.test.ts',
-        name: 'a strict pool runs code that a read-only branch has left running only after a commit',
+        name: 'a pool is refused in a transaction of another version of Verdict',
       },
     ],
   },

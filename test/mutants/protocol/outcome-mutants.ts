@@ -30,7 +30,12 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: `branch.stage === 'uncertain') && branch.token === token`,
     replacement: `branch.stage === 'uncertain')`,
-    caughtBy: [test('participant/outcomes', 'do not run if another opening of the branch has committed')],
+    caughtBy: [
+      test(
+        'participant/outcomes',
+        'do not run if another opening of the branch has committed ({ isReplyLost: true, getsOutcome: true })',
+      ),
+    ],
   },
   {
     rule: 'R8',
