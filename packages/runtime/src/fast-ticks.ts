@@ -12,10 +12,11 @@ let keptTick: object | undefined
  * schedule so many ticks that a simple HTTP request then takes several percent more CPU time.
  */
 export function keepTicksFast(): void {
+  if (keptTick !== undefined) return
   // In the caller's context, the tick would also keep the values of every AsyncLocalStorage.
   inRootContext(() => nextTick(keepRunningTick))
 }
 
 function keepRunningTick(): void {
-  keptTick ??= executionAsyncResource()
+  keptTick = executionAsyncResource()
 }
