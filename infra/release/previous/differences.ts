@@ -41,4 +41,14 @@ export const differences: readonly Difference[] = [
     titles: ['is retried without limit, more and more rarely', 'is reported with the cause that the resource knows'],
     reason: 'These count on one retry a minute, which kept rows locked after their database was back.',
   },
+  {
+    file: 'packages/participant/test/migrating.test.ts',
+    titles: ['the sweep before a migration also lists'],
+    reason: 'This expects a single listing. The new warning about branches that may block a migration needs more.',
+  },
+  {
+    file: 'packages/telemetry/test/start.test.ts',
+    titles: ['OTEL_NODE_RESOURCE_DETECTORS=env is reported once'],
+    reason: 'This standard value turned telemetry off. It is now accepted.',
+  },
 ]
