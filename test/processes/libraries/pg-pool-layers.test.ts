@@ -202,6 +202,17 @@ describe('code above a pool of pg', () => {
     )
   })
 
+  test('may return a Proxy that wraps the release of a client', async () => {
+    const handler: ProxyHandler<pg.PoolClient> = {
+      get: (target, name) => (name === 'release' ? () => target.release() : Reflect.get(target, name)),
+    }
+    const pool = poolOf(preparing(async (client) => new Proxy(client, handler)))
+    await expectSameAsOutside(
+      await start(pool),
+      byClient(() => pool.connect()),
+    )
+  })
+
   test.for(['pg', 'pg-8-11'] as const)('chooses the tenant for each checkout, with %s', async (name) => {
     const pool = poolOf(setting('set search_path =', copyOf(name).Pool))
     const run = await start(pool)
