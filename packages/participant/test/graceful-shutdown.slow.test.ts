@@ -188,6 +188,15 @@ test.for([
   },
 )
 
+test('an endless event stream does not prevent the callback of server.close in production', async () => {
+  const { child, url } = await startStreaming('code that closes the server', 'HTTP/1', { NODE_ENV: 'production' })
+  const stream = await fetch(`${url}/write-head`)
+  child.kill('SIGTERM')
+  await stream.text().catch(() => undefined)
+  await ended(child)
+  expect(child.exitCode).toBe(7)
+})
+
 test.for([{ NODE_ENV: 'development' }, { npm_lifecycle_script: 'nest start --watch' }])(
   'SIGTERM closes an event stream without waiting, with %o',
   async (variables) => {

@@ -51,4 +51,5 @@ function answer({ url = '' }: IncomingMessage, response: ServerResponse): void {
   process.send?.(url)
 }
 const server = protocol === 'HTTP/2' ? createHttp2Server(answer as never) : createServer(answer)
+if (others === 'code that closes the server') process.on('SIGTERM', () => server.close(() => process.exit(7)))
 server.listen(0, '127.0.0.1', () => process.send?.((server.address() as AddressInfo).port))
