@@ -191,6 +191,15 @@ export const postgresSessionMutants: readonly Mutant[] = [
     '',
     'a client that is destroyed > after set search_path to nowhere, public makes strict refuse the next statement',
   ),
+  {
+    ...layerRule(
+      'a client inherits the tenant of a destroyed one',
+      '!own?.has(statement)',
+      'false',
+      'would inherit the tenant',
+    ),
+    package: 'sql',
+  },
   layerRule(
     "a transaction skips the service's own connect",
     'if (session && !hasCustomConnect)',

@@ -434,6 +434,17 @@ describe('a wrapper that changes no result', () => {
     expect((await run('operation', code)).outcome).toBe('committed')
   })
 
+  test('is refused if the next client would inherit the tenant of a destroyed one', async () => {
+    const pool = poolOf(setting('set search_path = public,'))
+    const run = await startAsService(pool)
+    const { outcome } = await run('operation', async () => {
+      const client = await tenants.run('acme', () => pool.connect())
+      client.release(true)
+      await pool.query(insert)
+    })
+    expect(outcome).toContain('was then destroyed')
+  })
+
   test.for<[string, typeof logging, string]>([
     ['commits if it does not wait', logging, 'committed'],
     ['is refused if it waits', (query, text) => query(text).then(() => query(insert)), 'asks for the isolation'],
