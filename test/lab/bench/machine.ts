@@ -1,9 +1,20 @@
-import { closeSync, fdatasyncSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  fdatasyncSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 const ticksPerSecond = 100 // of /proc on Linux, on every architecture that Node runs on
 const probes = 200
+const maxReadings = 5
 
 interface Process {
   readonly parent: number
@@ -23,17 +34,21 @@ export class CpuTimes {
     this.#processes = processes
   }
 
-  static read(): CpuTimes {
+  static read(attempts: number = maxReadings): CpuTimes {
     const stat = readFileSync('/proc/stat', 'utf8')
     const [, user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0] = (stat.split('\n', 1)[0] ?? '')
       .split(/\s+/)
       .map(Number)
     const switches = Number(/^ctxt (\d+)$/m.exec(stat)?.[1])
     const processes = new Map<number, Process>()
-    for (const entry of readdirSync('/proc')) {
-      const found = /^\d+$/.test(entry) ? readStat(Number(entry)) : undefined
-      if (found !== undefined) processes.set(Number(entry), found)
+    const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
+    for (const pid of pids) {
+      const found = readStat(pid)
+      if (found !== undefined) processes.set(pid, found)
     }
+    // The time of an ended process moves to its parent, so one that ended during the reading may count twice or never.
+    const hasChanged = pids.some((pid) => !existsSync(`/proc/${pid}`))
+    if (hasChanged && attempts > 1) return CpuTimes.read(attempts - 1)
     return new CpuTimes((user + nice + system + irq + softirq) / ticksPerSecond, switches, processes)
   }
 

@@ -22,7 +22,7 @@ const columnLegend = `The figures are medians of the rounds. A ratio below them 
 relative: the rate as a share of the first row's. It is empty if --http runs without the row floor.
 CPU ms: the CPU time of one order or transfer, which the next five columns divide among the processes.
 switches: the context switches for one order or transfer. flush µs: the time of a disk flush.
-foreign CPU: the cores that other programs used meanwhile. Unless it is near 0, repeat the run on a quiet machine.
+foreign CPU: the cores that other programs and the kernel used. Above 0.2, repeat the run on a quiet machine.
 `
 
 /** Prints what the rows and columns mean, and the headings of the columns. */
