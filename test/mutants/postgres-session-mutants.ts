@@ -41,6 +41,30 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'locks the rows that are read after a later begin',
   ),
   rule(
+    'a single read of a lowered branch takes no locks',
+    'return this.#isLowered && this.#state.defaultLevel',
+    'return false && this.#state.defaultLevel',
+    'locks the rows that a later single statement reads',
+  ),
+  layerRule(
+    'a client inherits a tenant that was set after its reset',
+    'this.#state.reset.dueFor(client)',
+    'undefined',
+    'gives no client the tenant of another',
+  ),
+  layerRule(
+    'a client inherits a tenant because its reset was skipped',
+    'isSkipped ? request : ',
+    '',
+    'gives no client the tenant of another',
+  ),
+  layerRule(
+    'a client loses its own settings in a late reset',
+    '...this.#kept, ...own',
+    '...this.#kept',
+    'gives no client the tenant of another',
+  ),
+  rule(
     'a statement commits after its query_timeout',
     'this.#shared.refuse(new BranchMisuseError(message), true)',
     '',
@@ -48,7 +72,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     "RESET ALL removes another client's tenant",
-    ' || this.#checks.skipsReset(client)',
+    ' || this.#checks.skipsReset(turnOf)',
     '',
     'does not reset the settings of another client',
   ),

@@ -353,6 +353,47 @@ describe('a pool of pg with custom code', () => {
     expect([outcome, (await notes()).length]).toEqual(['committed', 2])
   })
 
+  // The first letter of a client takes it, the second writes, and the third releases it. Only T has a tenant.
+  const orders = Array.from({ length: 64 }, (_, bits) =>
+    bits.toString(2).padStart(6, '0').replaceAll('0', 'N').replaceAll('1', 'T'),
+  ).filter((order) => order.replaceAll('N', '') === 'TTT')
+
+  test.for([
+    ['reset all', 'select', 'NTTTNN'],
+    ['reset all', "set time zone 'Asia/Tokyo'", 'TTNTNN'],
+    ['discard all', 'set role clerk', 'TTNTNN'],
+  ] as const)('gives no client the tenant of another after %s and %s', async ([reset, common, mustCommit]) => {
+    const pool = poolOf(
+      preparing(async (client) => {
+        await client.query(reset)
+        if (tenants.getStore()) await client.query('set search_path = acme, public')
+        await client.query(common)
+        return client
+      }),
+    )
+    async function follow(order: string): Promise<void> {
+      async function* steps(tenant: string): AsyncGenerator<unknown> {
+        const client = await tenants.run(tenant, () => pool.connect())
+        yield
+        yield client.query(`insert into note select '${tenant}: ' || setting || ' ' || current_user from pg_settings
+          where name in ('search_path', 'TimeZone')`)
+        client.release()
+      }
+      const withTenant = steps('acme')
+      const without = steps('')
+      for (const letter of order) await (letter === 'T' ? withTenant : without).next()
+    }
+    const run = await start(pool)
+    const takeNotes = () => testDb.sql('with taken as (delete from note returning text) table taken order by text')
+    for (const order of orders) {
+      await follow(order)
+      const expected = await takeNotes()
+      const { outcome } = await run('operation', () => follow(order))
+      if (order === mustCommit) expect(outcome).toBe('committed')
+      expect(await takeNotes(), order).toEqual(outcome === 'committed' ? expected : [])
+    }
+  })
+
   test('may be an object that only imitates a pool', async () => {
     const real = poolOf()
     const imitation = { options: real.options, connect: real.connect.bind(real), query: real.query.bind(real) }

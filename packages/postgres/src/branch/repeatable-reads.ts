@@ -15,7 +15,8 @@ const mayBeStale =
 /**
  * Protects inner transactions that ask for REPEATABLE READ in a branch whose level was lowered (see `lowersLevel`).
  * Their reads lock the rows. After a read that cannot lock, such as a sum, the transaction gets a serialization failure
- * if it continues after any other transaction of the server has ended.
+ * if it continues after any other transaction of the server has ended. A single read is only locked if that is
+ * possible, because on a pool its read view would end with it.
  */
 export class RepeatableReads {
   readonly #connection: Connection
@@ -28,14 +29,14 @@ export class RepeatableReads {
 
   /** Calls `run` at once, and uses `send` for the statements around it. */
   async protect<T>(
-    transaction: Savepoint,
+    transaction: Savepoint | undefined,
     statement: Statement | ExtendedQuery,
     run: () => Promise<T>,
     send: Send,
   ): Promise<T> {
     const { text } = statement
     if (readsNothing(text)) return await run()
-    const snapshot = this.#snapshots.get(transaction)
+    const snapshot = transaction && this.#snapshots.get(transaction)
     const locking =
       snapshot === undefined && !writesOrLocks(text) ? this.#lock(transaction, statement, send) : undefined
     const answer = run()
@@ -45,7 +46,8 @@ export class RepeatableReads {
     return result
   }
 
-  async #lock(transaction: Savepoint, statement: Statement | ExtendedQuery, send: Send): Promise<void> {
+  async #lock(transaction: Savepoint | undefined, statement: Statement | ExtendedQuery, send: Send): Promise<void> {
+    if (transaction === undefined) return void (await this.#tryToLock(statement, send))
     const reading = this.#connection.query<{ snapshot: string }>({
       text: 'select pg_current_snapshot()::text as snapshot',
     })
