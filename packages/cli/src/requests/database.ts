@@ -27,7 +27,11 @@ export async function databaseClient(
     throw new CommandError('usage', `The variable ${variable} does not contain a database URL: ${fault}`)
   const { default: pg } = await import('pg').catch((cause: unknown) => {
     const [why] = messageOf(cause).split('\n')
-    throw new CommandError('failure', `The option --database needs the package pg: npm install pg (${why})`, { cause })
+    throw new CommandError(
+      'failure',
+      `The option --database needs the package pg: npm install pg, with --global if Verdict is installed globally (${why})`,
+      { cause },
+    )
   })
   try {
     const client = new (honouringClient(pg.Client))({
