@@ -6,7 +6,7 @@ import { defineParticipant, outside } from '@verdict/participant'
 import { type InProcess, startInProcess } from '@verdict/testing'
 import { Connection, createPool, type Pool, type PoolConnection, type PoolOptions } from 'mysql2'
 import type { Pool as PromisePool, RowDataPacket } from 'mysql2/promise'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { proxies } from './proxies.ts'
 
@@ -43,6 +43,12 @@ async function start(pool: Pool | PromisePool): Promise<void> {
   const participant = defineParticipant({ name: `shop${++services}`, resource: mysql(pool, { strict: true }) })
   const serving = await participant.serve({ world: verdict.world, onEvent() {} })
   cleanups.push(() => serving.stop())
+}
+
+/** Hides the expected warning about changed internals, because the runs with other versions of mysql2 fail on it. */
+async function startUnknownPool(pool: Pool): Promise<void> {
+  using _warnings = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  await start(pool)
 }
 
 async function inTransaction<T>(work: () => Promise<T>): Promise<T> {
@@ -376,7 +382,7 @@ describe.each([
     ]
     const methods = Object.fromEntries(names.map((name) => [name, methodOf(pool, name).bind(pool)]))
     const imitation = { ...methods, config: pool.config } as unknown as Pool
-    await start(imitation)
+    await startUnknownPool(imitation)
     await expectSameAsOutside((text) => byCallback(imitation, text))
   })
 
@@ -384,7 +390,7 @@ describe.each([
     const pool = create()
     Reflect.deleteProperty(pool, '_closed')
     replace(pool, 'query', promised)
-    await start(pool)
+    await startUnknownPool(pool)
     await expectSameAsOutside((text) => call(pool, 'query', text))
   })
 
