@@ -183,3 +183,17 @@ test('the compiler compares the parameters of a factory with what is injected', 
   // @ts-expect-error the factory takes a Shelf
   VerdictModule.forRootAsync({ owner: 'stock', inject: [Job], useFactory: defineStock })
 })
+
+test('two imports with the same options are one module if Nest compares their metadata, as Nest 10 does', async () => {
+  await using _ = await startInProcess()
+  const options = { owner: 'stock', participant: defineStock(new Shelf()) }
+  @Module({ imports: [VerdictModule.forRoot(options), VerdictModule.forRoot(options)], providers: [Job] })
+  class App {}
+  const app = await NestFactory.createApplicationContext(App, {
+    logger: false,
+    abortOnError: false,
+    moduleIdGeneratorAlgorithm: 'deep-hash',
+  })
+  await app.close()
+  expect(steps).toEqual(['1 left at the start'])
+})
