@@ -47,21 +47,9 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'locks the rows that a later single statement reads',
   ),
   layerRule(
-    'a client inherits a tenant that was set after its reset',
-    'this.#state.reset.dueFor(client)',
-    'undefined',
-    'gives no client the tenant of another',
-  ),
-  layerRule(
-    'a client inherits a tenant because its reset was skipped',
-    'isSkipped ? request : ',
-    '',
-    'gives no client the tenant of another',
-  ),
-  layerRule(
-    'a client loses its own settings in a late reset',
-    '...this.#kept, ...own',
-    '...this.#kept',
+    'a client inherits a tenant despite its reset',
+    'if (request.wasNeeded)',
+    'if (false)',
     'gives no client the tenant of another',
   ),
   rule(
@@ -72,7 +60,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     "RESET ALL removes another client's tenant",
-    ' || this.#checks.skipsReset(turnOf)',
+    ' || this.#checks.skipsReset(client)',
     '',
     'does not reset the settings of another client',
   ),

@@ -7,7 +7,7 @@ import { markAsOfService } from '@verdict/participant/internal'
 import { postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
-import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { copyOf } from '../../../packages/postgres/test/copies.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
@@ -353,25 +353,24 @@ describe('a pool of pg with custom code', () => {
     expect([outcome, (await notes()).length]).toEqual(['committed', 2])
   })
 
-  // The first letter of a client takes it, the second writes, and the third releases it. Only T has a tenant.
-  const orders = Array.from({ length: 64 }, (_, bits) =>
-    bits.toString(2).padStart(6, '0').replaceAll('0', 'N').replaceAll('1', 'T'),
-  ).filter((order) => order.replaceAll('N', '') === 'TTT')
+  describe('that resets each client, and gives only some a tenant', () => {
+    // The first letter of a client takes it, the second writes, and the third releases it. Only T has a tenant.
+    const orders = Array.from({ length: 64 }, (_, bits) =>
+      bits.toString(2).padStart(6, '0').replaceAll('0', 'N').replaceAll('1', 'T'),
+    ).filter((order) => order.replaceAll('N', '') === 'TTT')
+    const takeNotes = () => testDb.sql('with taken as (delete from note returning text) table taken order by text')
 
-  test.for([
-    ['reset all', 'select', 'NTTTNN'],
-    ['reset all', "set time zone 'Asia/Tokyo'", 'TTNTNN'],
-    ['discard all', 'set role clerk', 'TTNTNN'],
-  ] as const)('gives no client the tenant of another after %s and %s', async ([reset, common, mustCommit]) => {
-    const pool = poolOf(
-      preparing(async (client) => {
-        await client.query(reset)
-        if (tenants.getStore()) await client.query('set search_path = acme, public')
-        await client.query(common)
-        return client
-      }),
-    )
-    async function follow(order: string): Promise<void> {
+    const resetting = (reset: string, common: string): pg.Pool =>
+      poolOf(
+        preparing(async (client) => {
+          await client.query(reset)
+          if (tenants.getStore()) await client.query('set search_path = acme, public')
+          await client.query(common)
+          return client
+        }),
+      )
+
+    async function follow(pool: pg.Pool, order: string, otherTenant = ''): Promise<void> {
       async function* steps(tenant: string): AsyncGenerator<unknown> {
         const client = await tenants.run(tenant, () => pool.connect())
         yield
@@ -380,18 +379,39 @@ describe('a pool of pg with custom code', () => {
         client.release()
       }
       const withTenant = steps('acme')
-      const without = steps('')
-      for (const letter of order) await (letter === 'T' ? withTenant : without).next()
+      const other = steps(otherTenant)
+      for (const letter of order) await (letter === 'T' ? withTenant : other).next()
     }
-    const run = await start(pool)
-    const takeNotes = () => testDb.sql('with taken as (delete from note returning text) table taken order by text')
-    for (const order of orders) {
-      await follow(order)
-      const expected = await takeNotes()
-      const { outcome } = await run('operation', () => follow(order))
-      if (order === mustCommit) expect(outcome).toBe('committed')
-      expect(await takeNotes(), order).toEqual(outcome === 'committed' ? expected : [])
-    }
+
+    test.for([
+      ['reset all', 'select'],
+      ['discard all', "set time zone 'Asia/Tokyo'"],
+    ] as const)('gives no client the tenant of another after %s and %s', async ([reset, common]) => {
+      const pool = resetting(reset, common)
+      const run = await start(pool)
+      for (const order of orders) {
+        const code = () => follow(pool, 'TTT').then(() => follow(pool, order))
+        await code()
+        const expected = await takeNotes()
+        const { outcome } = await run('operation', code)
+        if (order === 'TTTNNN' || order === 'NNNTTT') expect(outcome).toBe('committed')
+        expect(await takeNotes(), order).toEqual(outcome === 'committed' ? expected : [])
+      }
+    })
+
+    test.for(['TTNTNN', 'NTTTNN'])('commits if both clients have the tenant, in the order %s', async (order) => {
+      const pool = resetting('reset all', "set time zone 'Asia/Tokyo'")
+      const run = await start(pool)
+      expect((await run('operation', () => follow(pool, order, 'acme'))).outcome).toBe('committed')
+    })
+
+    test('only warns if the reset came before all settings of the branch', async () => {
+      using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+      const pool = resetting('reset all', 'select')
+      const run = await start(pool)
+      expect((await run('operation', () => follow(pool, 'NTTTNN'))).outcome).toBe('committed')
+      expect(warn.mock.calls.join()).toContain('got a setting of another client')
+    })
   })
 
   test('may be an object that only imitates a pool', async () => {

@@ -1,8 +1,10 @@
+import { type PoolDifference, type SharedSession, warnOfDifference } from '@verdict/sql'
 import { quoted } from '../server/roles.ts'
 import type { SettingChanges } from './setting-changes.ts'
+import { writesOrLocks } from './statement.ts'
 
 /** The command tags of RESET ALL and DISCARD ALL. */
-type ResetCommand = 'RESET' | 'DISCARD'
+export type ResetCommand = 'RESET' | 'DISCARD'
 
 /** Returns the command of a statement that resets the whole session, as a pool wrapper does between two users. */
 export function resetCommand(text: string): ResetCommand | undefined {
@@ -22,13 +24,10 @@ const branchSettings = [
 /** The settings behind SET SESSION CHARACTERISTICS. */
 const characteristics = ['default_transaction_read_only', 'default_transaction_isolation']
 
-/** A client's reset, which is repeated if the client would otherwise get the settings of another one. */
-export interface ResetRequest {
-  readonly command: ResetCommand
-  /** The settings that the client has made since, while its reset had to wait. */
-  readonly own: readonly string[]
-  /** How many changes of the session the reset has removed. */
-  readonly changes: number
+const inheritedAfterReset: PoolDifference = {
+  problem:
+    'A client has reset its session, but got a setting of another client, such as a tenant. Both were checked out at the same time, and in a Verdict transaction they use one connection.',
+  remedy: 'Release one client before you take the next.',
 }
 
 /**
@@ -37,27 +36,39 @@ export interface ResetRequest {
  * operation has chosen through `sql`.
  */
 export class SessionReset {
-  /** How often clients have changed the session. */
-  #changes = 0
-  readonly #requests = new WeakMap<object, ResetRequest>()
+  /** Whether a client has changed the session. Otherwise there is nothing to reset. */
+  isNeeded = false
   /** Undefined once a setting that must be kept has an unknown name. */
   #kept: Set<string> | undefined = new Set(['default_transaction_read_only'])
+  /** The names of the settings that clients have made since the last reset that was sent. */
+  readonly #present = new Set<string>()
+  /** The names of the settings that each client has made. */
+  readonly #own = new WeakMap<object, ReadonlySet<string>>()
+  /** The clients that have asked for a reset. */
+  readonly #requests = new WeakMap<object, { readonly wasNeeded: boolean }>()
 
-  /** Whether a client has changed the session. Otherwise there is nothing to reset. */
-  get isNeeded(): boolean {
-    return this.#changes > 0
+  /** Records that a client expects no settings of other clients from now on. */
+  noteRequest(client: object): void {
+    this.#requests.set(client, { wasNeeded: this.isNeeded })
   }
 
-  /** Records that a client expects a clean session from now on. */
-  noteRequest(client: object, request: ResetRequest, isSkipped: boolean): void {
-    if (request.own.length > 0) this.#requests.delete(client)
-    else this.#requests.set(client, isSkipped ? request : { ...request, changes: this.#changes })
+  /** Records that the settings of all clients are removed. */
+  noteSent(): void {
+    this.#present.clear()
   }
 
-  /** The client's reset, if it must be repeated because the session has settings of other clients. */
-  dueFor(client: object): ResetRequest | undefined {
+  /**
+   * Reports a statement that uses tables under another client's setting, although its own client has asked for a reset.
+   * The reset is not repeated, because that would also remove those of the client's settings whose names are unknown.
+   * @throws BranchMisuseError in strict mode
+   */
+  checkInherited(client: object, text: string, shared: SharedSession): void {
     const request = this.#requests.get(client)
-    return request && request.changes < this.#changes ? request : undefined
+    if (request === undefined || [...this.#present].every((name) => this.#own.get(client)?.has(name))) return
+    if (!writesOrLocks(text) && !/\bfrom\b/i.test(text)) return
+    // The setting may be harmless, and 0.6.0 accepted a reset that came before all settings.
+    if (request.wasNeeded) shared.check(inheritedAfterReset)
+    else warnOfDifference(inheritedAfterReset, undefined)
   }
 
   /** Records what a statement or a function changes. Without a client, the operation has sent the statement. */
@@ -65,14 +76,12 @@ export class SessionReset {
     const { local, isComplete, isLocal } = changes
     const lasting = changes.lasting.flatMap((name) => (name === 'characteristics' ? characteristics : name))
     if (client !== undefined) {
-      if (!isLocal || local.length === 0) {
-        // A client with settings holds the session, so `SharingChecks` protects it from later changes by others.
-        const due = isComplete && this.dueFor(client)
-        if (due) this.#requests.set(client, { ...due, own: [...due.own, ...lasting] })
-        else this.#requests.delete(client)
-        this.#changes += 1
+      this.isNeeded ||= !isLocal || local.length === 0
+      for (const name of lasting) {
+        this.#kept?.delete(name)
+        this.#present.add(name)
+        this.#own.set(client, new Set(this.#own.get(client)).add(name))
       }
-      for (const name of lasting) this.#kept?.delete(name)
     }
     if (isInTransaction) return
     for (const name of client === undefined ? [...local, ...lasting] : local) this.#kept?.add(name)
@@ -80,9 +89,9 @@ export class SessionReset {
   }
 
   /** The statement to send in place of the command. Undefined if no statement can keep the settings of the branch. */
-  statementFor({ command, own }: ResetRequest, role: string): string | undefined {
+  statementFor(command: ResetCommand, role: string): string | undefined {
     if (this.#kept === undefined) return undefined
-    const names = [...branchSettings, ...this.#kept, ...own].join()
+    const names = [...branchSettings, ...this.#kept].join()
     return `do $verdict$
       declare kept jsonb := (select jsonb_object_agg(name, current_setting(name, true)) from unnest('{${names}}'::text[]) as name);
       begin
