@@ -75,7 +75,7 @@ describe('verdict status', () => {
   test('does not advise `group add` for a server that does not answer, because it may only be cut off', async () => {
     const reports = { n2: { silent: [{ replica: 'n1', silentMs: 61_000 }], isServer: true } } as const
     const { out, err } = await new FakeGroup({ leader: 'n2', silent: ['n1'], reports }).run('status')
-    expect(out).toContain('If n1 is running, check its disk and the network to its machine.')
+    expect(out).toContain('If n1 is running, check its disk and the network to its machine, including the MTU.')
     expect(out + err).not.toContain('group add')
   })
 

@@ -27,8 +27,8 @@ export const degradedScenarios: Scenarios = {
   },
   'leader-loses-large-packets': {
     ...lossy,
-    // If the others have elected a new leader, status reports the links of c as broken, and names the MTU as a cause.
-    statusSays: /(network of the server c|and c cannot reach each other).* MTU/,
+    // If the others have elected a new leader, status reports that c has broken links or does not answer.
+    statusSays: /(network of the server c|and c cannot reach each other|If c\S* is running).* MTU/,
     load: { kinds: ['route', 'large-route'], pace: { perSecond: 5 } },
     begin: ({ network, c }) => network.loseLargePackets(c),
   },

@@ -214,7 +214,7 @@ function silentReplica(
     data: 'Safe.',
     recovery: `Once ${replica} is back, it catches up.`,
     action: deployment.isServer
-      ? `If ${replica} is running, check its disk and the network to its machine. Otherwise start it.`
+      ? `If ${replica} is running, check its disk and the network to its machine, including the MTU. Otherwise start it.`
       : `Start ${replica}.`,
     manual: 'docs/operate/runbooks/replica-silent.md',
     command: startReplica(
