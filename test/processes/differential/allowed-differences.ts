@@ -286,7 +286,8 @@ function sitesOf(units: readonly Step[], strand: number, parallel: readonly Step
     if (step.kind === 'notify' || step.kind === 'spawn' || step.kind === 'late') return // the code continues at once
     if (step.kind !== 'client') followsWait = false // a checkout sends no statement
     for (const inner of step.steps) visit(inner, [...around, step])
-    if (step.kind !== 'client') followsWait = waits.includes(step.kind)
+    // pg-cursor delivers its rows by setImmediate.
+    if (step.kind !== 'client') followsWait = waits.includes(step.kind) || step.variant === 'library'
   }
   for (const unit of units) visit(unit, [])
   return sites
