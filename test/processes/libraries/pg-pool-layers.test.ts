@@ -476,6 +476,18 @@ describe('a wrapper that changes no result', () => {
     expect(await notes()).toHaveLength(places.length * (1 + logs))
   })
 
+  test('commits if it checks the health of a client and sets it up while another one is in use', async () => {
+    const pool = onCheckout('select 1', timeout)
+    const run = await start(pool)
+    const { outcome } = await run('operation', async () => {
+      const client = await pool.connect()
+      await client.query(insert)
+      await pool.query('select from note')
+      client.release()
+    })
+    expect(outcome).toBe('committed')
+  })
+
   async function startAsService(pool: pg.Pool): Promise<Places['run']> {
     const resource = postgres(pool, { strict: true })
     markAsOfService(resource)

@@ -75,9 +75,10 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
  * Two aborts in docs/operate/upgrading.md#compatibility, where 0.5.0 and 0.6.0 need opposite things. Wrong data is
  * never accepted.
  */
-function isDocumented({ release, finding, detail = '', program: { setup } }: Regression, start: Start): boolean {
+function isDocumented({ release, finding, detail = '', program }: Regression, start: Start): boolean {
   if (release.version !== '0.5.0') return false
-  if (finding === 'conflict') return start === 'strict' && setup.poolLevel === 'serializable'
+  const { setup, branchLevel = setup.poolLevel } = program
+  if (finding === 'conflict') return start === 'strict' && branchLevel === 'serializable'
   return finding === 'refused' && setup.layers.includes('unawaited-log') && detail.includes('lastval or currval')
 }
 
