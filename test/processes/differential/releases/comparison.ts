@@ -2,7 +2,7 @@ import type { Campaign } from '../campaign.ts'
 import type { CheckResult } from '../check.ts'
 import { setupOf } from '../generator.ts'
 import { parse, show } from '../notation.ts'
-import type { Traits } from '../programs.ts'
+import { levelsIn, type Traits } from '../programs.ts'
 import type { Start } from '../subject.ts'
 import { type Checker, type Diagnosis, diagnose, kindOf, type Regression, shrinkRegression } from './regressions.ts'
 import type { Runner } from './runner.ts'
@@ -71,12 +71,17 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
   return { counts, failures }
 }
 
+/** A difference in nothing but the isolation level that the database reports. */
+const onlyLoweredLevel =
+  /^only on the pool: \[(?:step \d+ gives "repeatable read",? ?)+\], only in the branch: \[(?:step \d+ gives "read committed",? ?)+\]$/
+
 /**
- * Two aborts in docs/operate/upgrading.md#compatibility, where 0.5.0 and 0.6.0 need opposite things. Wrong data is
- * never accepted.
+ * The cases in docs/operate/upgrading.md#compatibility, where 0.5.0 and 0.6.0 need opposite things. Wrong data is never
+ * accepted.
  */
 function isDocumented({ release, finding, detail = '', program }: Regression, start: Start): boolean {
-  if (release.version !== '0.5.0') return false
+  if (release.version !== '0.5.0')
+    return start === 'strict' && levelsIn(program).includes('read committed') && onlyLoweredLevel.test(detail)
   const { setup, branchLevel = setup.poolLevel } = program
   if (finding === 'conflict') return start === 'strict' && branchLevel === 'serializable'
   return finding === 'refused' && setup.layers.includes('unawaited-log') && detail.includes('lastval or currval')
