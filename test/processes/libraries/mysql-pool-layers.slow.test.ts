@@ -368,6 +368,25 @@ describe.each([
     },
   )
 
+  test('a checkout may check the health of a connection and set it up while another one is in use', async () => {
+    const pool = create()
+    replace(pool, 'getConnection', (getConnection) => (callback: Checkout) => {
+      getConnection.call(pool, (_: unknown, connection: PoolConnection) =>
+        connection.query('select 1', () =>
+          connection.query("set time_zone = '+00:00'", (error) => callback(error, connection)),
+        ),
+      )
+    })
+    await start(pool)
+    await inTransaction(async () => {
+      const connection = await pool.promise().getConnection()
+      await connection.query(insert)
+      await pool.promise().query('select * from log')
+      connection.release()
+    })
+    expect(await countRows()).toBe(1)
+  })
+
   test('an object that imitates a pool takes part', async () => {
     const pool = create()
     const names = [

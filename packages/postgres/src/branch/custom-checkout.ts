@@ -19,8 +19,7 @@ export function isCleanupOfCheckout(text: string): boolean {
 
 /**
  * The result of SELECT 1, if a custom `connect` is checking its connection with it. Any query would fix the isolation
- * level of the branch, which the caller of `connect` may be about to choose. It would also count as work under the
- * settings of another client, although the checkout may be about to make the same settings.
+ * level of the branch, which the caller of `connect` may be about to choose.
  */
 export function resultOfHealthCheck(text: string): QueryResult<object> | undefined {
   const found = customCheckout.getStore()?.isOver === false && /^\s*select\s+1(?:\s+as\s+(\w+))?\s*;?\s*$/i.exec(text)
