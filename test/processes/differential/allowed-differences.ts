@@ -270,6 +270,11 @@ export function mayWaitForItself(program: Program, traits: Traits): boolean {
   return sitesIn(program).some((site) => usesPoolUnseen(site, traits) && contains(site.step.steps, ['transaction']))
 }
 
+/** Whether the program writes or locks in a read-only transaction or session, which fails on a pool. */
+export function writesWhileReadOnly(program: Program): boolean {
+  return sitesIn(program).some((site) => isReadOnly(site) && writes.includes(site.step.kind))
+}
+
 function usesPoolUnseen({ step, around, followsWait }: Site, traits: Traits): boolean {
   return usesPool(step) && followsWait && around.some((outer) => isHidden(outer, traits))
 }

@@ -1,3 +1,4 @@
+import { writesWhileReadOnly } from '../allowed-differences.ts'
 import type { Campaign } from '../campaign.ts'
 import type { CheckResult } from '../check.ts'
 import { setupOf } from '../generator.ts'
@@ -55,7 +56,10 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
   const kinds: string[] = []
   for (const { name, program } of entries) {
     firstResults.clear()
-    const result = await diagnose(program, candidate, releases)
+    // On MySQL, 0.4.0 could not begin these read-only transactions at all, which looks as if it had refused the write.
+    const misleads = !traits.isPostgres && writesWhileReadOnly(program)
+    const compared = releases.filter(({ version }) => !misleads || version !== '0.4.0')
+    const result = await diagnose(program, candidate, compared)
     const found = typeof result !== 'string' && isDocumented(result, start) ? 'documented' : result
     const diagnosis = typeof found === 'string' ? found : 'regressed'
     counts[diagnosis] = (counts[diagnosis] ?? 0) + 1
