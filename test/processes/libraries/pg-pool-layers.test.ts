@@ -410,7 +410,7 @@ describe('a pool of pg with custom code', () => {
       const pool = resetting('reset all', 'select')
       const run = await start(pool)
       expect((await run('operation', () => follow(pool, 'NTTTNN'))).outcome).toBe('committed')
-      expect(warn.mock.calls.join()).toContain('got a setting of another client')
+      expect(JSON.stringify(warn.mock.calls)).toContain('got a setting of another client')
     })
   })
 
