@@ -50,7 +50,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a client inherits a tenant despite its reset',
     'if (request.wasNeeded)',
     'if (false)',
-    'gives no client the tenant of another',
+    'a pool of pg with custom code > that resets each client, and gives only some a tenant > gives no client the tenant of another after reset all and select',
   ),
   rule(
     'a statement commits after its query_timeout',
@@ -208,7 +208,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
       'a client inherits the tenant of a destroyed one',
       '!own?.has(statement)',
       'false',
-      'would inherit the tenant',
+      'a wrapper that changes no result > is refused if the next client would inherit the tenant of a destroyed one',
     ),
     package: 'sql',
   },
