@@ -66,6 +66,10 @@ const constructs: Readonly<Record<string, Construct>> = {
   'a use of the pool by code whose client has changed a setting': ({ step, around }) =>
     usesPool(step) && around.some((outer) => contains(outer.steps, ['setLocal', 'variable'])),
 
+  'a use of the pool by code whose client has changed the defaults of its session, and has restored them': (site) =>
+    usesPool(site.step) &&
+    site.around.some(({ steps }) => steps.some((other) => other.kind === 'defaults' && site.earlier.includes(other))),
+
   'a setting on a reserved connection of postgres.js, whose release Verdict cannot see': (
     { step },
     { strands },
