@@ -186,6 +186,12 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'the isolation level > that one operation has chosen does not pass to the next operation',
   ),
   rule(
+    "a chosen level hides a request for the pool's SERIALIZABLE",
+    "this.#sessionLevel === 'serializable'",
+    'false',
+    "the isolation level > after a choice, if code repeats the pool's level for its session, > rises to SERIALIZABLE before the first query",
+  ),
+  rule(
     'a function releases its advisory lock before the outcome',
     'if (facts.releasesSessionLock) this.#shared.check(unlockInFunction)',
     'void unlockInFunction',

@@ -15,6 +15,7 @@ export const postgresFaults: readonly string[] = [
   ...onEveryServer,
   'local, pool at read-committed: transaction.repeatable-read(survey) transaction.read-committed(guard.forUpdate withdraw.statement)',
   'local, pool at read-committed: client(defaults.serializable(own(withdraw.statement)))',
+  'local, pool at serializable, branch at repeatable-read: client(defaults.serializable(own(withdraw.statement)))',
   'local, pool at read-committed: client(advisory.statement(withdraw.cte))',
   'local, pool at repeatable-read: client(advisory.statement(withdraw.statement))',
   'operation, pool at read-committed: client(advisory.function(withdraw.function))',
@@ -35,6 +36,8 @@ export const postgresFaults: readonly string[] = [
  * result differ after a warning.
  */
 export const postgresWarnings: readonly string[] = [
+  'local, pool at serializable, branch at repeatable-read: note client(defaults.serializable(own(withdraw.statement)))',
+  'local, pool at read-committed, branch at repeatable-read: client(defaults.read-committed(own(level)))',
   'local, pool at read-committed: transaction(setLocal.statement(lookup pool(lookup)))',
   'local, pool at read-committed: transaction(lookup setLocal.function(pool(lookup)))',
 ]
