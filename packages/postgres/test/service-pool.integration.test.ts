@@ -424,3 +424,22 @@ test('a checkout that still waits for a listener refuses the branch, because its
   await expect(committing).rejects.toThrow('was waiting for a connection of the pool')
   listening.resolve()
 })
+
+test("a listener that repeats the pool's level for each client keeps the level that the operation has chosen", async () => {
+  const pool = poolOf({ options: '-c default_transaction_isolation=serializable' })
+  const repeatLevel = vi.fn((client: pg.PoolClient): unknown =>
+    client.query('set session characteristics as transaction isolation level serializable'),
+  )
+  pool.on('acquire', repeatLevel)
+  await inBranch(await started(pool), async ({ sql, db }) => {
+    await sql.query('set transaction isolation level repeatable read')
+    repeatLevel.mockClear()
+    const client = await db.connect()
+    expect(repeatLevel).toHaveBeenCalledOnce()
+    await client.query('begin')
+    const { rows } = await client.query("select current_setting('transaction_isolation') as level")
+    await client.query('commit')
+    client.release()
+    expect(rows).toEqual([{ level: 'repeatable read' }])
+  })
+})
