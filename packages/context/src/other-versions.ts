@@ -1,4 +1,4 @@
-import { version } from '@verdict/protocol/internal'
+import { loadedVersions, version } from '@verdict/protocol/internal'
 import { currentContext } from './current.ts'
 
 /**
@@ -15,10 +15,7 @@ interface LoadedVersion {
   outside<T>(work: () => T): T
 }
 
-const key = Symbol.for('verdict: the versions that this process has loaded')
-
-const versions: Map<string, LoadedVersion> = Reflect.get(globalThis, key) ?? new Map()
-Object.defineProperty(globalThis, key, { value: versions, configurable: true })
+const versions = loadedVersions as Map<string, LoadedVersion>
 
 /** Announces this version to the others, with its way to leave a transaction. */
 export function announceVersion(outside: LoadedVersion['outside']): void {

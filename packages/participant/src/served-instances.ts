@@ -11,8 +11,6 @@ interface ServedInstance {
 const key = Symbol.for('@verdict/participant: instances that this process serves')
 
 /** Hot reloading may load this module again. The set belongs to the process, and stays. */
-const instances: Set<ServedInstance> = instancesOfProcess()
-
 function instancesOfProcess(): Set<ServedInstance> {
   const globals = globalThis as typeof globalThis & { [key]?: Set<ServedInstance> }
   globals[key] ??= new Set()
@@ -28,6 +26,7 @@ export async function startInstance<Started extends AsyncDisposable & { stop(): 
   takeOver: boolean,
   start: () => Promise<Started>,
 ): Promise<Started> {
+  const instances = instancesOfProcess()
   const earlier = [...instances].filter((instance) => instance.name === name)
   if (earlier.length > 0 && !takeOver) warn(name)
   const starting = takeOver ? Promise.all(earlier.map((instance) => instance.stop())).then(start) : start()
@@ -68,7 +67,7 @@ export async function startInstance<Started extends AsyncDisposable & { stop(): 
  */
 export async function stopInstances(): Promise<void> {
   const stopping: Promise<void>[] = []
-  for (const { isStarting, stop } of instances) {
+  for (const { isStarting, stop } of instancesOfProcess()) {
     const stopped = stop()
     if (isStarting) stopped.catch(() => undefined)
     else stopping.push(stopped)

@@ -3,6 +3,15 @@
 // that describes transactions.
 import { version } from './version.ts'
 
+const globalKey = Symbol.for('verdict: the versions that this process has loaded')
+
+/**
+ * The global map in which all versions find each other. Shared values are properties of this map, because some test
+ * runners fail for each global that the user has not listed.
+ */
+export const loadedVersions: Map<string, unknown> = Reflect.get(globalThis, globalKey) ?? new Map()
+Object.defineProperty(globalThis, globalKey, { value: loadedVersions, configurable: true })
+
 /** Returns a symbol that is the same in all copies of this version. */
 export function sharedSymbol(name: string): symbol {
   return Symbol.for(`verdict ${version}: ${name}`)
@@ -11,8 +20,8 @@ export function sharedSymbol(name: string): symbol {
 /** Returns a value that is the same in all copies of this version. The first copy that needs it creates it. */
 export function sharedValue<T extends object>(name: string, create: () => T): T {
   const key = sharedSymbol(name)
-  if (!Object.hasOwn(globalThis, key)) Object.defineProperty(globalThis, key, { value: create(), configurable: true })
-  return Reflect.get(globalThis, key)
+  if (!Object.hasOwn(loadedVersions, key)) Object.defineProperty(loadedVersions, key, { value: create() })
+  return Reflect.get(loadedVersions, key)
 }
 
 /**

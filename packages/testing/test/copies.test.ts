@@ -34,6 +34,14 @@ beforeAll(async () => {
 })
 afterAll(() => resources.disposeAsync())
 
+test('the globals have the names that released versions use and that the manual lists', () => {
+  const names = Reflect.ownKeys(globalThis).map(String)
+  expect(names.filter((name) => name.includes('verdict')).toSorted()).toEqual([
+    'Symbol(@verdict/runtime: what surrounds the roles of this process)',
+    'Symbol(verdict: the versions that this process has loaded)',
+  ])
+})
+
 describe('a second copy of the same version', () => {
   let second: Copy
   beforeAll(async () => {
