@@ -14,6 +14,7 @@ afterAll(() => cleanup.disposeAsync())
 const stub: http.RequestListener = (request, response) => {
   const { method, url = '', headers } = request
   if (url === '/silent') return void response.destroy()
+  if (url === '/endless') return void response.write(Buffer.alloc(1024 * 1024))
   void text(request).then((body) =>
     response
       .writeHead(Number.parseInt(url.slice(1), 10), {
@@ -43,6 +44,11 @@ test('a mock receives the request at its origin, and the caller receives the res
 
 test('a mocked 409 aborts the transaction', async () => {
   expect(await reasonOf(client.transaction(() => send(`${stock}/409`)))).toMatchObject({ code: 'http-409' })
+})
+
+test('a mocked response is refused at the size limit, before it has ended', async () => {
+  const reason = await reasonOf(client.transaction(() => send(`${stock}/endless`)))
+  expect(reason?.message).toContain('has more than 524288 bytes')
 })
 
 test('a mocked service accepts every caller, and a service with an empty list accepts none', async () => {

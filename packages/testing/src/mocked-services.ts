@@ -4,6 +4,7 @@ import { declarations } from '@verdict/context'
 import { defineParticipant, outside, Refusal, type Serving } from '@verdict/participant'
 import { everyCaller } from '@verdict/participant/internal'
 import { describeError, kindOf, reasonCodes } from '@verdict/protocol'
+import { maxHttpBytes } from '@verdict/protocol/internal'
 import { memoryResource } from './memory-resource.ts'
 
 /** Headers that describe one connection, and that `fetch` or the server sets itself. */
@@ -41,12 +42,27 @@ async function forward(name: string, request: IncomingMessage, response: ServerR
     .map(([header, value]): [string, string] => [header, String(value)])
   const init = { method: request.method ?? 'GET', headers, body: sent.length > 0 ? sent : null }
   const answer = await outside(() => fetch(`${originOf(name, request)}${request.url}`, { ...init, redirect: 'manual' }))
-  const body = Buffer.from(await answer.arrayBuffer())
   for (const [header, value] of answer.headers)
     if (!connectionHeaders.includes(header)) response.appendHeader(header, value)
   response.removeHeader('content-encoding') // `fetch` has decompressed the body
   response.statusCode = answer.status
-  response.end(body)
+  await copyBody(answer, response)
+}
+
+/** Stops reading above the limit, where the participant refuses the response as it refuses that of a real route. */
+async function copyBody(answer: Response, response: ServerResponse): Promise<void> {
+  const { body } = answer
+  // The response of a replaced `fetch` may have no stream.
+  const source = body?.[Symbol.asyncIterator] ? body : [Buffer.from(await answer.arrayBuffer())]
+  const chunks: Uint8Array[] = []
+  let length = 0
+  for await (const chunk of source) {
+    chunks.push(chunk)
+    length += chunk.length
+    // Leaving the loop waits for the stream to be cancelled, which never happens while a mock holds a clone of it.
+    if (length > maxHttpBytes) return void response.end(Buffer.concat(chunks))
+  }
+  response.end(Buffer.concat(chunks))
 }
 
 /** A service may be declared under several origins. The `Host` header only chooses among those. */
