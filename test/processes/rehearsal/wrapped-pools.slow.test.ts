@@ -8,7 +8,7 @@ import { drizzle } from 'drizzle-orm/node-postgres'
 import { createPool } from 'mysql2/promise'
 import pLimit from 'p-limit-3'
 import pg from 'pg'
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test, vi } from 'vitest'
 import { mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 
@@ -70,10 +70,12 @@ interface Program extends Partial<Rehearsal> {
   readonly statements?: readonly string[]
   readonly wrapsAfterStart?: boolean
   readonly checksThroughPool?: boolean
+  readonly warns?: boolean
 }
 
 async function rehearseOrders(open: Open, wrapper: Wrapper, program: Program = {}): Promise<RehearsalReport> {
-  const { statements = [take, read], wrapsAfterStart, checksThroughPool, ...options } = program
+  const { statements = [take, read], wrapsAfterStart, checksThroughPool, warns = false, ...options } = program
+  using warn = vi.spyOn(process, 'emitWarning')
   await using service = new AsyncDisposableStack()
   const [pool, join] = service.adopt(open(), ([opened]) => opened.end())
   await pool.query('create table if not exists item as select 100 as free')
@@ -97,6 +99,7 @@ async function rehearseOrders(open: Open, wrapper: Wrapper, program: Program = {
     ...options,
   })
   expect(pool.query).toBe(query)
+  expect(JSON.stringify(warn.mock.calls).includes('VERDICT_POOL_LIMIT')).toBe(warns)
   return report
 }
 
@@ -112,7 +115,11 @@ describe.each([...drivers])('above a pool of %s', (_, open) => {
   )
 
   test.each([{}, { wrapsAfterStart: true }])('a limit that causes lock timeouts is found, with %o', async (program) => {
-    expect((await rehearseOrders(open, limited, program)).faults).toMatchObject([limitFault])
+    expect((await rehearseOrders(open, limited, { ...program, overlapping: 10 })).faults).toMatchObject([limitFault])
+  })
+
+  test('a limit that only the added runs reach causes a warning', async () => {
+    expect((await rehearseOrders(open, limited, { warns: true })).faults).toEqual([])
   })
 
   test('a cache and a limit that transactions bypass pass', async () => {
