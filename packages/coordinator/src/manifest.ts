@@ -8,6 +8,7 @@ import {
   maxReplicas,
   ProtocolError,
 } from '@verdict/protocol'
+import { testGroupPrefix } from '@verdict/protocol/internal'
 import type { ReplicaId } from '@verdict/raft'
 import type { Random } from '@verdict/runtime'
 import { z } from 'zod'
@@ -58,7 +59,9 @@ export function makeManifest(
   random: Random,
   keptEpochs: number = defaultKeptEpochs,
 ): Manifest {
-  const incarnation = makeIncarnation(random.bytes(8))
+  const drawn = makeIncarnation(random.bytes(8))
+  // Participants skip some checks for the group of a test, and later tests roll back its branches.
+  const incarnation = drawn.startsWith(testGroupPrefix) ? `a${drawn.slice(1)}` : drawn
   return checkManifest({ version: 1, name, incarnation, replicas: [...replicas], keptEpochs, format: newestFormat })
 }
 

@@ -1,3 +1,4 @@
+import { makeIncarnation } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
 import { newestFormat } from '../src/core/machine/format.ts'
 import { groupIdOf, ManifestError, makeManifest, parseManifest } from '../src/manifest.ts'
@@ -14,6 +15,12 @@ test('a manifest reads back from its JSON', () => {
 test('a group that is made again under its old name is another group (R15)', () => {
   const other = { ...random, bytes: (length: number): Uint8Array => new Uint8Array(length).fill(8) }
   expect(groupIdOf(makeManifest('main', replicas, random))).not.toBe(groupIdOf(makeManifest('main', replicas, other)))
+})
+
+test('a real group never gets the id of a test group', () => {
+  const bytes = (): Uint8Array => Uint8Array.of(0x99, 0x25, 0x30, 0, 0, 0, 0, 0)
+  expect(makeIncarnation(bytes())).toMatch(/^test/)
+  expect(makeManifest('main', replicas, { ...random, bytes }).incarnation).not.toMatch(/^test/)
 })
 
 test('a group retains settled transactions for an hour, unless its manifest sets another time (R11)', () => {
