@@ -21,6 +21,20 @@ const usualHistories: Mutant['caughtBy'] = [
 /** What belongs to a service is used as the service made it, and is clean when it comes back. */
 export const serviceMutants: readonly Mutant[] = [
   {
+    fault: 'a real group may get the id of a test group',
+    package: 'coordinator',
+    code: 'drawn.startsWith(testGroupPrefix)',
+    replacement: 'false',
+    caughtBy: [test('coordinator/manifest', 'a real group never gets the id of a test group')],
+  },
+  {
+    fault: 'a service accepts a database without fsync outside a test',
+    package: 'participant',
+    code: '...(cleanup && { isTest: true }),',
+    replacement: 'isTest: true,',
+    caughtBy: [test('testing/real-database', 'a database without fsync is accepted only under startInProcess')],
+  },
+  {
     fault: 'a test rolls back the branch of another test that is running',
     package: 'testing',
     code: '.filter(({ id }) => isStale(groupOf(id)))',

@@ -28,7 +28,7 @@ export interface MysqlOptions extends Address {
    * `'weak'` accepts a server that may lose a prepared transaction in a power failure. Every vote is then marked as
    * weak. `'trust-storage'` declares that the storage prevents torn pages although `innodb_doublewrite` is off, as with
    * Amazon RDS Optimized Writes. All other checks still apply: docs/start/requirements.md#durable-storage.
-   * @default 'full'
+   * @default `'full'`, or `'weak'` under `startInProcess` and `crashTest`
    */
   readonly durability?: Durability | 'trust-storage'
   /**

@@ -3,11 +3,14 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { connect } from '@verdict/client'
+import { defineParticipant } from '@verdict/participant'
+import { postgres } from '@verdict/postgres'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, expect, expectTypeOf, test, vi } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { ended } from '../../../infra/servers/process.ts'
 import { startInProcess } from '../src/index.ts'
+import { MemoryBus } from '../src/memory-bus.ts'
 
 let server: PostgresServer
 let sql: pg.Client
@@ -112,4 +115,21 @@ test('a test that was killed leaves neither locks nor deferred calls to the next
   await verdict.idle()
   expect([await readBen(), (await sql.query('select from verdict.call')).rowCount]).toEqual([before, 0])
   await sql.query("rollback prepared 'another one'")
+})
+
+test('a database without fsync is accepted only under startInProcess', async () => {
+  await using fast = await startPostgres({ settings: { fsync: 'off' } })
+  const define = (options: { durability?: 'full' } = {}) =>
+    defineParticipant({
+      name: 'fast',
+      resource: postgres({ connectionString: fast.url, ...options }),
+      operations: { write: async (_: null, { sql }) => void (await sql.query('create table item ()')) },
+    })
+  await using verdict = await startInProcess({ participants: { fast: define() } })
+  expect((await verdict.client.transaction((tx) => tx.on('fast').write(null))).outcome).toBe('committed')
+  const { world } = verdict
+  await expect(define({ durability: 'full' }).serve({ world })).rejects.toThrow('fsync is off')
+  await expect(define().serve({ world: { ...world, bus: new MemoryBus() } })).rejects.toThrow(
+    "database: postgres(pool, { strict: true, durability: 'weak' })",
+  )
 })

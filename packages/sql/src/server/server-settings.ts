@@ -31,9 +31,10 @@ export function durabilityDespite(
 ): Durability {
   if (weaknesses.length === 0) return 'full'
   if (allowed === 'weak') return 'weak'
+  const resource = product === 'PostgreSQL' ? 'postgres' : 'mysql'
   throw unfitServer(
     product,
-    `${weaknesses.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak'.`,
+    `${weaknesses.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak' of ${resource}(). With startService, pass database: ${resource}(pool, { strict: true, durability: 'weak' }).`,
   )
 }
 

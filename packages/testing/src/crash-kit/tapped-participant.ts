@@ -53,7 +53,7 @@ export function tapParticipant(tested: TestedParticipant, probe: Probe): TappedP
 function tapResource(resource: Resource<object>, probe: Probe, open: Set<Open>): Resource<object> {
   return overrideMembers(resource, {
     async start(context) {
-      const { calls, ...facts } = await resource.start(context)
+      const { calls, ...facts } = await resource.start({ ...context, isTest: true })
       return calls === undefined ? facts : { ...facts, calls: tapCalls(calls, probe, open) }
     },
     open: (options) =>
