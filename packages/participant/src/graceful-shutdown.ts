@@ -5,6 +5,7 @@ import { sharedValue } from '@verdict/protocol/internal'
 import { systemClock, timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
 import { isInDevelopment } from './development.ts'
+import { whenIdle } from './idle-process.ts'
 import { keepProcessAlive } from './instance-connections.ts'
 import { OpenRequests } from './open-requests.ts'
 import { stopInstances } from './served-instances.ts'
@@ -19,6 +20,18 @@ type Exit = (this: void, ...args: Parameters<typeof process.exit>) => never
 
 /** How long after the signal services keep running for the application's listener. Kubernetes allows 30 s in all. */
 const applicationMs = 20_000
+
+/**
+ * How long after the signal the process ends if the application has outlasted `applicationMs`. A worker may begin its
+ * clean-up only when a transaction fails with `closed`.
+ */
+const overdueMs = 28_000
+
+/**
+ * How long after the signal event streams are closed. Docker and `close-with-grace` end the process after 10 s, and an
+ * application with its own listener often begins its clean-up only when its server has no connection left.
+ */
+const streamsMs = { alone: 9_500, withListener: 8_000 }
 
 /** How long other listeners of the signal may take after the shutdown is complete. Some never end the process. */
 const othersMs = 10_000
@@ -65,7 +78,7 @@ export function stopAtShutdown(service: Service): () => void {
 /**
  * Shuts the process down in order. It waits for everything that may still need an instance: HTTP requests, the
  * application's listener, and the transactions of all clients. Then it stops the instances, and sends the last
- * telemetry.
+ * telemetry. `test/compatibility/shutdown` lists the applications that any change must keep working.
  */
 class GracefulShutdown {
   readonly #requests = new OpenRequests()
@@ -114,7 +127,7 @@ class GracefulShutdown {
     if (!isAlone) return
     this.#isRepeated = true
     this.#applicationEnd.resolve()
-    if (this.#progress === 'done') this.#exitSoon()
+    if (this.#progress === 'done') exitAfter(repeatedMs)
   }
 
   /**
@@ -138,10 +151,12 @@ class GracefulShutdown {
   async #shutDown(signal: EndSignal, isAlone: boolean): Promise<void> {
     this.#progress = 'underway'
     this.#releaseExit = holdExit(this.#applicationEnd.resolve)
-    const deadlineMs = systemClock.nowMs() + applicationMs
+    const signalledAtMs = systemClock.nowMs()
+    const deadlineMs = signalledAtMs + applicationMs
+    const closeStreamsAfterMs = isInDevelopment(signal) ? 0 : streamsMs[isAlone ? 'alone' : 'withListener']
     try {
       for (const service of services) service.pause()
-      await waitFor(() => this.#requests.describe(), this.#requests.end({ closesStreams: isInDevelopment(signal) }))
+      await waitFor(() => this.#requests.describe(), this.#requests.end({ closeStreamsAfterMs }))
       if (!isAlone && services.size > 0) await waitFor(() => otherListener, this.#awaitApplication(deadlineMs))
       const closing = forAllServices((service) => service.closeClient?.())
       const stopping = closing.then(() => forAllServices((service) => service.stop()))
@@ -152,9 +167,10 @@ class GracefulShutdown {
       this.#progress = 'done'
       this.#releaseExit()
     }
-    if (isAlone || this.#isOverdue) process.exit()
+    if (isAlone) process.exit()
     if (!this.#isRepeated) logIfSlow(() => otherListener)
-    this.#exitSoon()
+    if (this.#isOverdue) exitAfter(Math.max(0, signalledAtMs + overdueMs - systemClock.nowMs()))
+    exitAfter(this.#isRepeated ? repeatedMs : othersMs)
   }
 
   /** Waits until the application calls `process.exit`, repeats the signal, or has nothing left to do. */
@@ -163,11 +179,11 @@ class GracefulShutdown {
     const timer = systemClock.after(deadlineMs - systemClock.nowMs(), () => {
       this.#isOverdue = true
       process.stderr.write(
-        `Verdict ends the process, because it is still running ${applicationMs / 1_000} s after the signal. If your shutdown code needs more time, pass signals: [] to startService, and call stop() yourself.\n`,
+        `Verdict stops, and will then end the process, because the application is still running ${applicationMs / 1_000} s after the signal. If your shutdown code needs more time, pass signals: [] to startService, and call stop() yourself.\n`,
       )
       end()
     })
-    process.once('beforeExit', () => end())
+    const stopWatching = whenIdle(end)
     // Other processes wait for the locks, and the application may finish only when it loses them. The whole client
     // closes, so that a job cannot begin a transaction after it has lost its lock.
     await forAllServices((service) => (service.isCoordinating?.() ? service.closeClient?.() : undefined))
@@ -176,13 +192,14 @@ class GracefulShutdown {
     keepProcessAlive(false)
     await ended
     keepProcessAlive(true)
+    stopWatching()
     timer.cancel()
   }
+}
 
-  /** Ends the process after a delay. Without remaining work it ends by itself before that. */
-  #exitSoon(): void {
-    timers.setTimeout(() => process.exit(), this.#isRepeated ? repeatedMs : othersMs).unref()
-  }
+/** Ends the process after a delay. Without remaining work it ends by itself before that. */
+function exitAfter(delayMs: number): void {
+  timers.setTimeout(() => process.exit(), delayMs).unref()
 }
 
 async function forAllServices(step: (service: Service) => Promise<void> | undefined): Promise<void> {

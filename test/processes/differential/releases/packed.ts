@@ -1,15 +1,17 @@
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempDisposableSync, renameSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { commits, type ReleasedVersion } from '../../../compatibility/data/released-sources.ts'
 
 export type Release = ReleasedVersion
+/** A packed release, or the sources of this clone. */
+export type Version = Release | 'sources'
 /** The releases that programs are compared with, from the newest. */
 export const releases = Object.keys(commits).toReversed() as [Release, ...Release[]]
 
-export const root: string = join(import.meta.dirname, '..', '..', '..', '..')
+const root: string = join(import.meta.dirname, '..', '..', '..', '..')
 const tools = join(root, '.tools')
 const run = promisify(execFile)
 
@@ -32,4 +34,13 @@ export async function unpackedRelease(release: Release): Promise<string> {
     if (!existsSync(folder)) throw error // otherwise another process was quicker
   }
   return folder
+}
+
+/** Returns the flags and variables with which a program of this clone imports the given version as `verdict`. */
+export async function loadingOf(version: Version): Promise<{ execArgv: string[]; env: NodeJS.ProcessEnv }> {
+  const folder = version === 'sources' ? undefined : await unpackedRelease(version)
+  const loader = folder ? `--import=${new URL('use-release.ts', import.meta.url).href}` : '--conditions=@verdict/source'
+  // A release uses the libraries of this clone, so that it gets the same copy of each driver as the programs.
+  const libraries = [join(root, 'test', 'node_modules'), join(root, 'node_modules')].join(delimiter)
+  return { execArgv: ['--no-warnings', loader], env: { RELEASE_FOLDER: folder, NODE_PATH: libraries } }
 }

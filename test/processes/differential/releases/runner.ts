@@ -1,13 +1,10 @@
 import { type ChildProcess, fork } from 'node:child_process'
-import { delimiter, join } from 'node:path'
+import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { ended, lineOf } from '../../../../infra/servers/process.ts'
 import type { ServerName } from '../database.ts'
-import { type Release, root, unpackedRelease } from './packed.ts'
+import { loadingOf, type Version } from './packed.ts'
 import type { Reply, Request } from './worker.ts'
-
-/** A packed release, or the sources of this clone. */
-export type Version = Release | 'sources'
 
 /** For a service that hangs while it starts or stops. The worker itself detects a program that hangs. */
 const replyMs = 60_000
@@ -44,15 +41,10 @@ export class Runner implements AsyncDisposable {
   }
 
   async #start(): Promise<ChildProcess> {
-    const folder = this.version === 'sources' ? undefined : await unpackedRelease(this.version)
-    const loader = folder
-      ? `--import=${new URL('use-release.ts', import.meta.url).href}`
-      : '--conditions=@verdict/source'
-    // A release uses the libraries of this clone, so that it gets the same copy of each driver as the programs.
-    const libraries = [join(root, 'test', 'node_modules'), join(root, 'node_modules')].join(delimiter)
+    const { execArgv, env } = await loadingOf(this.version)
     this.#child = fork(join(import.meta.dirname, 'worker.ts'), [this.server], {
-      execArgv: ['--no-warnings', loader],
-      env: { ...process.env, RELEASE_FOLDER: folder, NODE_PATH: libraries },
+      execArgv,
+      env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
     })
     await lineOf(this.#child.stdout as Readable, /^ready$/, `the worker for ${this.version}`)
