@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const tools = join(root, '.tools')
-const shell = process.platform === 'win32'
+const isWindows = process.platform === 'win32'
 const { engines, packageManager } = JSON.parse(readFileSync(join(root, 'infra', 'package.json'), 'utf8'))
 
 const wanted = engines.node.match(/\d+/g).map(Number)
@@ -36,7 +36,11 @@ function fetched(spec, source, commands, program, ...args) {
   console.error(`bootstrap: fetching ${spec} from ${source}`)
   mkdirSync(tools, { recursive: true })
   const draft = mkdtempSync(join(tools, 'draft-'))
-  const { status, error } = spawnSync(program, [...args, spec], { cwd: draft, stdio: ['ignore', 'ignore', 2], shell })
+  const options = { cwd: draft, stdio: ['ignore', 'ignore', 2] }
+  // On Windows, the program is always npm. Only a shell can start it there, and none of its arguments needs quotes.
+  const { status, error } = isWindows
+    ? spawnSync([program, ...args, spec].join(' '), { ...options, shell: true })
+    : spawnSync(program, [...args, spec], options)
   if (status !== 0) {
     rmSync(draft, { recursive: true })
     console.error(
@@ -68,7 +72,7 @@ function fromNpm(spec, remedy) {
 
 /** Node as conda-forge builds it, or undefined if micromamba is not installed or cannot fetch it. */
 function nodeFromCondaForge(major) {
-  const has = !spawnSync('micromamba', ['--version'], { stdio: 'ignore', shell }).error && !shell
+  const has = !isWindows && !spawnSync('micromamba', ['--version'], { stdio: 'ignore' }).error
   if (!has) return undefined
   const spec = `nodejs=${major}`
   const prefix = ['--prefix', './env', '--relocate-prefix', join(homeOf(spec), 'env')]
@@ -97,7 +101,8 @@ function nodeFromNpm(major) {
 }
 
 const pnpm = fromNpm(packageManager, 'Is the npm registry reachable (`npm ping`)?')
-// The native binary first: with npm's install scripts switched off, .bin/pnpm is a slow stand-in for it.
+// The native binary first: with npm's install scripts switched off, .bin/pnpm is a slow stand-in for it. The binary
+// also starts on Windows without a shell, which would split arguments at their spaces.
 const path = [join(pnpm, '..', '@pnpm', `exe.${process.platform}-${process.arch}`), pnpm]
 if (nodeIsOld) path.unshift(nodeFromCondaForge(wanted[0]) ?? nodeFromNpm(wanted[0]))
 process.env.PATH = [join(root, 'infra', 'node_modules', '.bin'), ...path, process.env.PATH].join(delimiter)
@@ -107,12 +112,11 @@ if (!existsSync(join(root, 'node_modules'))) console.error('bootstrap: installin
 const install = spawnSync('pnpm', ['install', '--loglevel=error'], {
   cwd: root,
   stdio: ['ignore', 2, 2],
-  shell,
   env: { ...process.env, VERDICT_CLONE: '1' }, // nothing to prepare: sources are run as they are
 })
 if (install.status !== 0) fail('pnpm install failed; its reason stands above. Nothing was run.')
 
-const child = spawn('pnpm', ['exec', ...process.argv.slice(2)], { cwd: root, stdio: 'inherit', shell })
+const child = spawn('pnpm', ['exec', ...process.argv.slice(2)], { cwd: root, stdio: 'inherit' })
 process.on('SIGINT', () => {}) // a terminal sends it to the child too
 for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal))
 child.on('exit', (code, signal) => {

@@ -9,11 +9,12 @@ import { fileURLToPath } from 'node:url'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const rolldown = join(root, 'packages/entries/node_modules/rolldown/bin/cli.mjs')
 
+/** Without `args`, a shell runs the command. Windows needs one for npx, but it would split a path at its spaces. */
 function run(command, args) {
-  const { status, error } = spawnSync(command, args, {
+  const { status, error } = spawnSync(command, args ?? [], {
     cwd: root,
     stdio: ['ignore', 'ignore', 2], // `npm pack` prints the name of a file, and nothing else
-    shell: process.platform === 'win32',
+    shell: args === undefined,
     env: { ...process.env, VERDICT_CLONE: '1' },
   })
   if (status === 0) return
@@ -31,7 +32,7 @@ if (!process.env.VERDICT_CLONE) {
   }
   if (!existsSync(rolldown)) {
     const { packageManager } = JSON.parse(readFileSync(join(root, 'infra/package.json'), 'utf8'))
-    run('npx', ['--yes', packageManager, 'install', '--ignore-scripts', '--config.confirmModulesPurge=false'])
+    run(`npx --yes ${packageManager} install --ignore-scripts --config.confirmModulesPurge=false`)
   }
   run(process.execPath, [rolldown, '--config', 'packages/entries/rolldown.config.mjs'])
 }

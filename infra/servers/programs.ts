@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, execSync } from 'node:child_process'
 import {
   existsSync,
   mkdirSync,
@@ -141,13 +141,15 @@ function installedOrFetched(program: string, condaPackage: string): string | und
 }
 
 /**
- * The folder of a package from npm's registry that only some machines need, cached in .tools/.
+ * The folder of a package from npm's registry that only some machines need, cached in .tools/. Its install scripts do
+ * not run, so that every version of npm gives the same result.
  * @throws Error when it cannot be fetched.
  */
 export function npmPackage(name: string, version: string): string {
   const home = cached(name.replace(/^@/, '').replace('/', '-'), "npm's registry", (draft) => {
-    const flags = ['--prefix', '.', '--no-save', '--no-package-lock', '--no-audit', '--no-fund', '--loglevel=error']
-    run(draft, 'npm', 'install', ...flags, `${name}@${version}`)
+    const flags = '--prefix . --ignore-scripts --no-save --no-package-lock --no-audit --no-fund --loglevel=error'
+    // On Windows, only a shell can start npm.
+    execSync(`npm install ${flags} "${name}@${version}"`, { cwd: draft, stdio: 'pipe', timeout: maxStepMs })
     return join(draft, 'node_modules')
   })
   return join(home, name)
@@ -196,7 +198,7 @@ function apt(draft: string, options: readonly string[], ...args: string[]): void
 }
 
 function run(cwd: string, program: string, ...args: string[]): void {
-  execFileSync(program, args, { cwd, stdio: 'pipe', timeout: maxStepMs, shell: process.platform === 'win32' })
+  execFileSync(program, args, { cwd, stdio: 'pipe', timeout: maxStepMs })
 }
 
 function lastLine(error: unknown): string | undefined {

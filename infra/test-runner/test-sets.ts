@@ -21,6 +21,7 @@ export function testFiles(...sets: readonly TestSet[]): string[] {
   // The install test copies this project, and runs its tests there.
   const exclude = ['**/node_modules', 'test/processes/install/project']
   return globSync(['{packages,services}/*/test/**/*.test.ts', 'test/**/*.test.ts'], { cwd: root, exclude })
+    .map((file) => file.replaceAll('\\', '/'))
     .filter((file) => sets.includes(setOf(file)))
     .sort()
 }
