@@ -22,6 +22,8 @@ const slowFolders = {
   chart: 'test/deployment/chart/',
   upgrades: 'test/compatibility/data/',
   trial: 'test/processes/trial/',
+  readme: 'test/processes/install/readme-commands.',
+  npm: 'test/processes/install/npm-versions.',
 }
 
 /** Searches that the candidate's check has no time for. */
@@ -67,6 +69,12 @@ function slowFolder(name: keyof typeof slowFolders): Part {
     name,
     filesOf('slow').filter((file) => file.startsWith(slowFolders[name])),
   )
+}
+
+/** Tests that hide this machine's servers. Their result also depends on the tests that they run in their clone. */
+function onNewMachine(name: 'readme' | 'npm', innerTests: readonly string[] = []): Part {
+  const part = slowFolder(name)
+  return { ...part, entries: [...part.entries, ...innerTests], needs: [], maySkip: false }
 }
 
 /** The tests that use pages are kept apart, so that a changed page leaves the results of the others valid. */
@@ -118,6 +126,8 @@ function properties(tree: Tree): Part {
 export function candidateParts(tree: Tree): Part[] {
   return [
     previous('npm'),
+    onNewMachine('readme', filesOf('quick')),
+    onNewMachine('npm'),
     { ...tests('image', filesOf('image')), maySkip: false },
     { ...slowFolder('chart'), maySkip: false },
     { ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration')), maySkip: false },

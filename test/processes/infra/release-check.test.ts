@@ -106,7 +106,8 @@ test.each([
 test('a changed page invalidates the part that runs it, but no search, scenario or other slow test', () => {
   const stale = candidate.filter(({ entries }) => countsFor(tree, entries, 'docs/guides/outbox.md'))
   expect(argsOf(stale, 'manual')).toContain('test/processes/readme/after-commit.slow.test.ts')
-  expect(stale.map(({ name }) => name).filter((name) => !/^(?:alerts|manual|nats|previous)\b/.test(name))).toEqual([])
+  const readsPages = /^(?:alerts|readme|manual|nats|previous)\b/
+  expect(stale.map(({ name }) => name).filter((name) => !readsPages.test(name))).toEqual([])
 })
 
 test('the requirements fail on a machine that cannot get MySQL', () => {
@@ -157,12 +158,20 @@ test('the summary of each command gives its counts', () => {
 })
 
 test('the two checks together run each test that CI leaves out once, and both installers', () => {
-  const files = argsOf(both, 'slow', 'manual', 'chart', 'upgrades', 'trial', 'versions', 'image')
+  const files = argsOf(both, 'slow', 'manual', 'chart', 'upgrades', 'trial', 'versions', 'image', 'readme', 'npm')
   expect(files.toSorted()).toEqual(testFiles('slow', 'versions', 'image'))
   expect(argsOf(both, 'previous')).toEqual(['npm', 'pnpm'])
 })
 
-test('a new major version of a package cannot block a candidate', () => {
+test.each(['readme', 'npm'])("the candidate's part %s fails if it cannot simulate a new machine", (name) => {
+  expect(named(candidate, name)).toMatchObject([{ maySkip: false }])
+})
+
+test.each(['ci', 'release'])('the workflow %s requires all servers before it runs the tests', (name) => {
+  expect(readFileSync(`.github/workflows/${name}.yml`, 'utf8')).toMatch(/requirements\.ts servers\n.*\.ci\/run/s)
+})
+
+test('a new major version of a library cannot block a candidate', () => {
   const args = argsOf(candidate, '')
   expect(testFiles('versions').filter((file) => args.includes(file))).toEqual([])
 })

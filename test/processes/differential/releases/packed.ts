@@ -25,7 +25,8 @@ export async function unpackedRelease(release: Release): Promise<string> {
   await run('git', ['archive', '--output', join(cwd, 'release.tar'), commits[release]], { cwd: root })
   await run('tar', ['-xf', 'release.tar'], { cwd })
   symlinkSync(tools, join(cwd, '.tools'))
-  await run('npm', ['run', 'pack'], { cwd, env: { ...process.env, NODE_PATH: undefined } })
+  // Releases up to 0.7.0 cannot be packed with npm 12.
+  await run('npx', ['--yes', 'npm@11', 'run', 'pack'], { cwd, env: { ...process.env, NODE_PATH: undefined } })
   using draft = mkdtempDisposableSync(join(tools, 'draft-'))
   await run('tar', ['-xzf', join('packed', `verdict-${release}.tgz`), '-C', draft.path], { cwd })
   try {
