@@ -1,3 +1,4 @@
 export type { TelemetryOptions } from './environment.ts'
 export { createLog, type Log, type LogOptions } from './log.ts'
-export { startTelemetry, type Telemetry } from './start.ts'
+export { startTelemetry } from './start.ts'
+export type { Telemetry } from './telemetry.ts'

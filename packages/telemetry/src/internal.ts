@@ -1,2 +1,2 @@
 export { sdkInFolder } from './sdk-source.ts'
-export { startTelemetryFrom } from './start.ts'
+export { startTelemetryFrom } from './start-from.ts'

@@ -1,12 +1,43 @@
+import { readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import manifest from 'verdict/package.json' with { type: 'json' }
 import { expect, test } from 'vitest'
 import { newProject, packAll } from './new-project.ts'
 import { statusOfNewReplica } from './start-replica.ts'
+
+/** Returns the packages that an entry point's declarations import, and that are not installed with Verdict. */
+function missingTypes(entryFile: string): string[] {
+  const files = new Set([entryFile])
+  const missing = new Set<string>()
+  for (const file of files) {
+    const text = readFileSync(file.replace(/\.cjs$/, '.d.cts'), 'utf8').replaceAll(/\/\*[\s\S]*?\*\//g, '')
+    for (const [, name = ''] of text.matchAll(/(?:from |import |import\()["']([^"']+)["']/g)) {
+      const isInstalled =
+        name.startsWith('node:') || name in manifest.dependencies || `@types/${name}` in manifest.dependencies
+      if (name.startsWith('.')) files.add(join(dirname(file), name))
+      else if (!isInstalled) missing.add(name)
+    }
+  }
+  return [...missing].sort()
+}
+
+/** Any addition breaks the projects that lack the package and do not set `skipLibCheck`. */
+const optionalTypes: Readonly<Record<string, readonly string[]>> = {
+  './http': ['undici'],
+  './mysql': ['mysql2', 'mysql2/promise'],
+  './nestjs': ['@nestjs/common'],
+}
 
 // install.slow.test.ts tries other installers, test runners and missing packages.
 test('the packed file installs with npm, loads little, commits a transaction and starts a replica', async () => {
   using packed = packAll()
   using user = newProject()
   await user.run('npm', 'install', '--no-audit', '--no-fund', `${packed.tarballs.get('verdict')}`, 'zod')
+  for (const [entry, target] of Object.entries(manifest.exports)) {
+    if (typeof target === 'string' || /\/(bin|internal)$/.test(entry)) continue
+    const missing = missingTypes(user.path(join('node_modules/verdict', target.default)))
+    expect(missing, `the types of ${entry}`).toEqual(optionalTypes[entry] ?? [])
+  }
   const loaded = JSON.parse(await user.run('node', 'loaded.cjs')) as Record<'packages' | 'sources', string[]>
   expect(new Set(loaded.packages)).toEqual(new Set(['verdict', '@nats-io', '@opentelemetry', 'croner', 'tweetnacl']))
   expect(loaded.sources.filter((file) => file.includes('/locales/'))).toEqual([expect.stringContaining('/en.js')])
