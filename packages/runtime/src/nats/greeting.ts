@@ -25,6 +25,17 @@ export function hostAndPortOf(address: string): string {
 
 /** Returns the name of the NATS server at an address, or undefined if none answers in time. */
 export async function readGreeting(address: string, options: GreetingOptions): Promise<string | undefined> {
+  return await findInGreeting(address, /^INFO .*"server_name":"([\w-]{1,100})"/, options)
+}
+
+/** Returns the hosts and ports that the NATS server at an address announces, or none if it does not answer in time. */
+export async function readAnnouncedServers(address: string, options: GreetingOptions): Promise<string[]> {
+  const list = await findInGreeting(address, /^INFO .*"connect_urls":\["(.*?)"\]/, options)
+  return list?.split('","').filter((each) => /^[\w.:[\]-]+$/.test(each) && URL.canParse(`http://${each}`)) ?? []
+}
+
+/** Returns what the first group of a pattern matches in the greeting. */
+async function findInGreeting(address: string, pattern: RegExp, options: GreetingOptions): Promise<string | undefined> {
   const { hostname, port } = new URL(address)
   const host = hostname.replaceAll(/[[\]]/g, '')
   const late = new AbortController()
@@ -32,10 +43,12 @@ export async function readGreeting(address: string, options: GreetingOptions): P
   const timer = setTimeout(() => setImmediate(() => late.abort()), options.limitMs).unref()
   const signal = AbortSignal.any([options.signal ?? [], late.signal].flat())
   const greet = (at: string): Promise<string | undefined> =>
-    readFrom(at, Number(port || defaultPort), signal, options.keepsAlive === true)
+    readFrom(at, Number(port || defaultPort), signal, options.keepsAlive === true).then(
+      (text) => pattern.exec(text)?.[1],
+    )
   try {
-    const name = await greet(host)
-    if (name !== undefined || signal.aborted || isIP(host) !== 0 || host === 'localhost') return name
+    const found = await greet(host)
+    if (found !== undefined || signal.aborted || isIP(host) !== 0 || host === 'localhost') return found
     // The client library asks DNS before the hosts file, in which a machine's own name often leads to a loopback
     // address.
     const inDns = await resolveInDns(host, signal)
@@ -59,21 +72,17 @@ export async function firstToGreet(addresses: readonly string[], limitMs: number
   return first
 }
 
-function readFrom(host: string, port: number, signal: AbortSignal, keepsAlive: boolean): Promise<string | undefined> {
-  const { promise, resolve } = Promise.withResolvers<string | undefined>()
+function readFrom(host: string, port: number, signal: AbortSignal, keepsAlive: boolean): Promise<string> {
+  const { promise, resolve } = Promise.withResolvers<string>()
   const socket = connect({ host, port, signal }).setEncoding('latin1')
   if (!keepsAlive) socket.unref()
   let text = ''
-  socket.on('error', () => undefined).on('close', () => resolve(nameIn(text)))
+  socket.on('error', () => undefined).on('close', () => resolve(text))
   socket.on('data', (more: string) => {
     text += more
     if (text.includes('\r\n') || text.length > maxGreetingLength) socket.destroy()
   })
   return promise
-}
-
-function nameIn(greeting: string): string | undefined {
-  return /^INFO .*"server_name":"([\w-]{1,100})"/.exec(greeting)?.[1]
 }
 
 async function resolveInDns(host: string, signal: AbortSignal): Promise<string | undefined> {
