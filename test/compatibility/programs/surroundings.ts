@@ -15,6 +15,7 @@ export { startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 export { makeCertificates, makeNkey, makeOperator } from '../../../infra/servers/nats-keys.ts'
 export { freePort, freePorts } from '../../../infra/servers/port.ts'
 export { postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
+export { loadPrisma8 } from '../../processes/libraries/prisma/prisma-8-client.ts'
 
 const replicaProgram = [
   '--conditions=@verdict/source',
