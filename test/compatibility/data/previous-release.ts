@@ -1,5 +1,5 @@
 /**
- * A replica and the service `old` in one process. `previous-release.test.ts` runs this file on the sources of the last
+ * A replica and the service `old` in one process. `mixed-group-suite.ts` runs this file on the sources of an earlier
  * release.
  */
 import { makeManifest } from '@verdict/coordinator'

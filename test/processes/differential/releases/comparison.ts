@@ -84,8 +84,9 @@ const onlyLoweredLevel =
  * accepted.
  */
 function isDocumented({ release, finding, detail = '', program }: Regression, start: Start): boolean {
-  if (release.version !== '0.5.0')
+  if (release.version === '0.4.0' || release.version === '0.6.0')
     return start === 'strict' && levelsIn(program).includes('read committed') && onlyLoweredLevel.test(detail)
+  if (release.version !== '0.5.0') return false
   const { setup, branchLevel = setup.poolLevel } = program
   if (finding === 'conflict') return start === 'strict' && branchLevel === 'serializable'
   return finding === 'refused' && setup.layers.includes('unawaited-log') && detail.includes('lastval or currval')
