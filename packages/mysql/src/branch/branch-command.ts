@@ -14,8 +14,8 @@ interface Sender {
 }
 
 /**
- * What `query` and `execute` return besides calling back: events for each row, and a stream. The rows are in memory at
- * once.
+ * The object that `query` and `execute` of the callback API return. It emits an event for each row and offers a stream,
+ * but unlike the driver's command it first loads all rows into memory.
  */
 export class BranchCommand extends EventEmitter {
   readonly #answer: Promise<Answer>
@@ -29,7 +29,7 @@ export class BranchCommand extends EventEmitter {
     void answer.then(
       (result) => this.#deliver(this.#succeed(result, callback)),
       async (error: unknown) => {
-        // A refusal comes before the caller can listen.
+        // Verdict may refuse a statement at once, so the caller needs time to add its error listener.
         if (callback === undefined) await new Promise(timers.setImmediate)
         await this.#deliver([() => this.#fail(error, callback)])
       },

@@ -2,7 +2,7 @@ import { behindProxy } from '@verdict/sql'
 
 export type Method = (...args: readonly unknown[]) => unknown
 
-/** Methods of Verdict that have only the driver's own method below them. */
+/** Verdict's replacements that wrap the driver's own method, with no code of the service in between. */
 const substitutes = new WeakSet<object>()
 
 /**

@@ -12,7 +12,7 @@ import { operations } from '../tracing.ts'
 // outcome, and it holds a lock under the name of the transaction: if that lock has no owner, the session has ended.
 
 const killPauseMs = 50
-// How long after its session a transaction can be ended by others; one in a thousand needs a moment.
+// The wait between the end of a session and ending its transaction elsewhere. One in a thousand needs this time.
 const detachDelayMs = 250
 
 const maxNames = 10_000 // the names of older branches are read from the server
@@ -50,7 +50,7 @@ export class PreparedBranches {
     return name
   }
 
-  /** Keeps the session of a prepared branch until that has ended, or the session has. */
+  /** Reserves the session of a prepared branch until the branch ends or the connection closes. */
   tie(xa: string, connection: Connection): void {
     this.#tied.set(xa, { connection, isEnding: false })
     connection.onClose(() => this.#free(xa, connection))

@@ -33,7 +33,7 @@ export class RowLocks {
     this.#hasQueried = false
   }
 
-  /** Records a statement, and returns whether it is such a read. */
+  /** Records a statement, and returns whether it is a read that the rule above refuses. */
   note(client: object | undefined, statement: Statement): boolean {
     const { text } = statement
     const transaction = client && this.#transactions.get(client)

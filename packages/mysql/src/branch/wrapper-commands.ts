@@ -1,6 +1,7 @@
-// A wrapper that a listener of the pool has put on a connection may call a method of the driver's class that it saved
-// before the start. That method hands its command straight to `addCommand`, where it would pass the checks of the
-// branch. So the command is led back to the client that called the wrapper.
+// A wrapper on a connection may call a method of the driver's class that the service saved before startup:
+//   pool.on('connection', (one) => { one.query = (...args) => savedQuery.apply(one, args) })
+// That method passes its command straight to `addCommand`, and would bypass the checks of the branch. So the command is
+// redirected to the client that called the wrapper.
 import { hasWrappers, methodForWrapper } from '@verdict/sql'
 import { methodOfCommand } from './client-call.ts'
 import type { Method } from './driver-methods.ts'

@@ -1,13 +1,13 @@
+// A queue in a custom method could start a query in the transaction of another caller (see `CustomCalls`):
+//   pool.query = (...args) => limit(() => originalQuery(...args))
+
 import type { CustomCalls } from '@verdict/sql'
 import { firstOwnerOf, isUnchanged, type Method } from '../branch/driver-methods.ts'
 import { isPlainRead } from '../branch/statement.ts'
 
 const marked = new WeakSet<object>()
 
-/**
- * Marks the calls of the methods that the service has put above a pool, so that a queue in them cannot move a statement
- * into another transaction.
- */
+/** Applies `CustomCalls.marking` to each method of the pool that the service has wrapped or overridden. */
 export function markCustomMethods(pool: object, hasPromises: boolean, calls: CustomCalls): void {
   if (marked.has(pool)) return
   marked.add(pool)

@@ -9,7 +9,7 @@ import { typeOrm } from './typeorm.ts'
 
 const branches = new WeakMap<object, CallerBranch>()
 
-/** A pool with callbacks and the same one with promises have one branch. */
+/** A pool and its promise wrapper, `pool.promise()`, share one `CallerBranch`. */
 function branchOf(object: object): CallerBranch {
   const key = isPool(object) ? corePoolOf(object) : object
   const branch = branches.get(key) ?? new CallerBranch()

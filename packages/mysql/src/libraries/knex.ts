@@ -1,3 +1,7 @@
+// Verdict opens the connections of branches itself, so they would miss Knex's options and its hook:
+//   knex({ client: 'mysql2', connection, pool: { afterCreate } })
+// A stand-in pool passes both on to Verdict. The shared patches of Knex are in the package `sql`.
+
 import { promisify } from 'node:util'
 import { ResourceUnfitError } from '@verdict/participant'
 import {

@@ -1,3 +1,5 @@
+// A method that the service has saved before startup would lend connections that work outside the transaction:
+//   const getConnection = promisify(pool.getConnection.bind(pool))
 // A subclass, a wrapper or a bound copy of `getConnection` ends in the driver's own method, which has no hook. That
 // method passes its callback on in only one place: it puts the callback into a queue if the pool is full. So the pool
 // appears full to a request that may belong to a branch, and the queue diverts it.
@@ -115,7 +117,7 @@ function divertRequests(pool: Pool, diversion: Diversion): void {
       isPassing = wasPassing
     }
   }
-  /** A socket that the driver opens would keep the context of the running code. */
+  /** Calls the driver outside the transaction, because a new socket would keep the context of the running code. */
   const proceed = (callback: Callback): void => void pass(() => outside(() => requestFromDriver(pool, callback)))
 
   intercept(pool, '_closed', (isClosed) => {
@@ -137,8 +139,8 @@ function divertRequests(pool: Pool, diversion: Diversion): void {
   }
   // The other methods that read the state of the pool must see it as it is.
   surround(pool, 'end', pass)
-  // After a lost connection these repeat the waiting request of other code, which must not get the branch of the
-  // running code.
+  // After a connection is lost, these methods retry a queued request of another caller, which must not get the branch
+  // of the running code.
   for (const name of ['releaseConnection', '_removeConnection'])
     surround(pool, name, (call) => pass(() => outside(call)))
 }

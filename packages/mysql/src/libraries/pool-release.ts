@@ -1,11 +1,13 @@
+// A client of a branch never returns to the real pool, so this override would not run, and its permits would run out:
+//   releaseConnection(connection) { permits.release(); super.releaseConnection(connection) }
+
 import type { BranchClient } from '../branch/branch-client.ts'
 import type { BranchSession } from '../branch/session.ts'
 
 /**
- * Makes a client return through the service's own `releaseConnection`, as a connection of the pool does. That code may
- * undo what the service's `getConnection` has done, such as taking a permit. The driver's method below it first reads
- * `_pool`, and keeps no connection that has none.
- *
+ * Makes `client.release()` call the service's own `releaseConnection`, as a connection of the pool does. The driver's
+ * method first reads `connection._pool`, and does not keep a connection without one. So a getter of `_pool` detects
+ * that the call has reached the driver, and returns the client to the branch.
  * @param releaseConnection must run outside of the transaction, because the driver may repeat a waiting request of
  *   other code
  */

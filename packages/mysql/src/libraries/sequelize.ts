@@ -1,3 +1,7 @@
+// Verdict opens the connections of branches itself, so they would miss Sequelize's options and hooks:
+//   sequelize.beforeConnect(async (config) => { config.password = await fetchToken() })
+// `poolLike` passes both on to Verdict. The shared patches of Sequelize are in the package `sql`.
+
 import { ResourceUnfitError } from '@verdict/participant'
 import {
   connectBy,

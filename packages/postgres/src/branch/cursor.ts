@@ -1,5 +1,6 @@
-// `pg-cursor` and `pg-query-stream` keep a portal open, which needs the connection for itself. In a branch they get an
-// SQL cursor instead, so that pages are fetched as they are read, and other statements can run in between.
+// `pg-cursor` and `pg-query-stream` keep a portal open, which would block the branch's only connection:
+//   for await (const row of client.query(new QueryStream(text))) await pool.query(update, [row.id])
+// In a branch they get an SQL cursor instead, so that other statements can run between two pages.
 
 import { EventEmitter } from 'node:events'
 import { expectMembers } from '@verdict/protocol/internal'
@@ -27,7 +28,7 @@ const asText = { rowMode: 'array', types: { getTypeParser: () => (text: string) 
 
 let cursors = 0
 
-/** Serves a cursor by statements of its client. */
+/** Runs a cursor with DECLARE, FETCH and CLOSE statements, which it sends through `run`. */
 export function serveCursor(cursor: Cursor, client: pg.Client, run: (statement: Statement) => Promise<unknown>): void {
   // As `pg` does for each query, so that the type parsers of the service's pool apply.
   const result = Reflect.get(cursor, '_result') as { _types?: unknown } | undefined

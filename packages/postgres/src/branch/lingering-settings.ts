@@ -20,8 +20,8 @@ export function warnOfLingering(subject: string, { local, isComplete, isLocal }:
 }
 
 /**
- * Does the same for the functions of a statement that was just sent. The values are read from the server, because a
- * function may restore a setting itself. Never rejects.
+ * Warns about the local settings that the functions of the last statement have left behind. The values are read from
+ * the server, because a function may restore a setting itself. Never rejects.
  */
 export async function checkFunctionSettings(
   connection: Connection,

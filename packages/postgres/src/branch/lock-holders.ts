@@ -31,7 +31,7 @@ export async function tagSession(
   await connection.query({ text, values: [tagOf(participant), tagOf(id)] })
 }
 
-// Null if the role may not see it.
+// Each column is null if the role may not see it.
 const sessionColumns = `substring(session.query from '/\\* verdict: ([a-z0-9_-]+) \\*/$') as marked, session.application_name as application,
     session.usename as role, host(session.client_addr) || ':' || session.client_port as address`
 
@@ -148,9 +148,7 @@ async function holdersInDeadlock(
   })
 }
 
-/**
- * Describes a lock. A changed row is locked by the transaction that changed it, and others wait for the end of that.
- */
+/** Names what is locked. The server shows a wait for a row as a wait for the transaction that has changed the row. */
 function whatIs(locked: string): string {
   return locked.startsWith('transaction') ? 'a row' : locked
 }

@@ -3,8 +3,8 @@ import type pg from 'pg'
 type Callback = (error?: Error | null) => void
 
 /**
- * A copy of `pg` for a library that makes connections by itself: its class `Client` gives this client, which is
- * connected already. So the library sets up the session as it does with its own.
+ * Returns a stand-in for the module `pg`, whose `new Client()` returns the given, already connected client. Knex or
+ * Sequelize then sets up Verdict's connection as if it had opened that connection itself.
  */
 export function withConnected<Driver extends object>(driver: Driver, client: pg.Client): Driver {
   const connect = (callback?: Callback): unknown => (callback ? callback(null) : Promise.resolve())

@@ -1,3 +1,6 @@
+// Sequelize runs this insert in a temporary function, after which PostgreSQL could not prepare the transaction:
+//   await User.findOrCreate({ where: { email } })
+
 import { isBranchClient } from '@verdict/sql'
 import { readCall } from '../branch/client-call.ts'
 import { sqlStates } from '../connection/error-reason.ts'
@@ -24,9 +27,8 @@ const savepoint = 'verdict_find_or_create'
 const inserting = new WeakMap<Client, Promise<void>>()
 
 /**
- * `findOrCreate` catches a duplicate key in a temporary function, and a transaction that has used one cannot be
- * prepared. In a branch the insert runs in a savepoint instead, so that Sequelize gets the same details of the
- * duplicate from the server.
+ * Makes the insert of `findOrCreate` use a savepoint in a branch. Like the temporary function, the savepoint keeps a
+ * duplicate key from failing the transaction, and Sequelize gets the same details of the duplicate from the server.
  */
 export function joinFindOrCreate(queries: QueryInterface): void {
   const insert = queries.insert.bind(queries)

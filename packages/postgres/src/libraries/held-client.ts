@@ -1,3 +1,7 @@
+// An operation may leave code running that uses the client of `follow` before the outcome is known:
+//   setTimeout(async () => await prisma.audit.create({ data }))
+// This *late query* must not be stored if the transaction aborts, so it waits for the commit.
+
 import { extend } from './prisma-extensions.ts'
 
 type Method = (...call: readonly unknown[]) => unknown

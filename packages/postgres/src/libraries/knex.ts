@@ -1,3 +1,7 @@
+// Verdict opens the connections of branches itself, so they would lack what Knex sets up on its own connections:
+//   knex({ client: 'pg', connection, searchPath: ['shop'], pool: { afterCreate } })
+// `sourceOf` runs that set-up for them. The shared patches of Knex are in the package `sql`.
+
 import { promisify } from 'node:util'
 import {
   type DatabaseLibrary,

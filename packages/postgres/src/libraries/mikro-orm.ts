@@ -1,3 +1,6 @@
+// Joins the pools of MikroORM and its read replicas. In a transaction, this write would otherwise commit separately:
+//   await em.persist(order).flush()
+
 import { ResourceUnfitError } from '@verdict/participant'
 import { expectMembers } from '@verdict/protocol/internal'
 import { type DatabaseLibrary, databaseLibrary, type FindSource } from '@verdict/sql'

@@ -11,7 +11,7 @@ export interface Prisma8 {
     readonly target: { readonly sessionSettings?: Readonly<Record<string, string>> }
     readonly driver: { create(): Driver }
   }
-  /** The serverless client has none. */
+  /** Missing in the serverless client. */
   runtime?(): Runtime
 }
 

@@ -1,3 +1,7 @@
+// Prisma 8 keeps its pool in a private field, so the queries of this client would commit separately:
+//   const db = postgres({ contract, url }) // from @prisma/orm-postgres/runtime
+// This file joins that pool. In a branch, it also turns off Prisma's cursors and its checks of connections.
+
 import { currentContext, outside } from '@verdict/context'
 import {
   behindProxy,

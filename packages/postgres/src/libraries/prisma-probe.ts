@@ -1,3 +1,7 @@
+// A Prisma client that has connected before startup does not expose the pool that Verdict must join:
+//   await prisma.$connect()
+// So the adapter's `startTransaction` is patched, and a probe transaction reveals the adapter and its pool.
+
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { outside } from '@verdict/context'
 import { findDefiningPrototype, unseen } from '@verdict/sql'
@@ -31,7 +35,7 @@ export async function probe({ root, factory }: PrismaParts): Promise<Adapter> {
 
 /** The class of adapters is not exported, so this creates one. Its pool never connects. */
 async function adapterPrototype(factory: AdapterFactory): Promise<Adapter> {
-  // Not a subclass, which may take other arguments.
+  // Finds PrismaPg itself, because the constructor of a subclass may take other arguments.
   const PrismaPg = findDefiningPrototype(factory, 'connectToShadowDb')?.constructor
   if (PrismaPg === undefined || PrismaPg === Object) throw unknownPrisma()
   const sample = await (Reflect.construct(PrismaPg, [{}]) as AdapterFactory).connect()

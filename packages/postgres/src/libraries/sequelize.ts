@@ -1,3 +1,7 @@
+// Verdict opens the connections of branches itself, so they would miss Sequelize's options and hooks:
+//   sequelize.afterConnect((client) => client.query('set search_path = shop'))
+// `sourceOf` applies both. The shared patches of Sequelize are in the package `sql`.
+
 import {
   type ConnectionManager,
   connectBy,
@@ -47,7 +51,7 @@ async function sourceOf(sequelize: Sequelize): Promise<ClientSource> {
   }
   const { password, ...options } = await currentOptions()
   return {
-    options: { ...options, ...(password && { password }) }, // without one it is null
+    options: { ...options, ...(password && { password }) }, // a missing password is null
     currentOptions,
     async setUp(client) {
       await connectBy(sequelize, withConnected(manager.lib, client))

@@ -21,15 +21,15 @@ export type Ended<K extends string> = { readonly kind: K | 'read-only' | 'exists
 export interface EndingSession {
   /** Accepts no more statements of the operation. */
   close(): void
-  /** Closes the connection at once. What waits for it fails. */
+  /** Closes the connection at once. Its pending statements fail. */
   destroy(): void
   /** Gives the connection back. */
   release(): void
 }
 
 /**
- * The end of a branch, which comes once, and within a time limit. First its session is closed to the operation. When
- * the end has its result, the connection goes back, and only then may another branch use it.
+ * Ends a branch exactly once, and within a time limit. The session first stops accepting the operation's statements.
+ * The connection returns to its pool only after the final command has finished or failed.
  */
 export class BranchEnd {
   readonly #session: EndingSession
@@ -47,7 +47,7 @@ export class BranchEnd {
     return result
   }
 
-  /** Ends the branch by `work`. */
+  /** Ends the branch by running `work`, which prepares, commits or rolls back. */
   by<T>(work: () => Promise<T>): Promise<T> {
     if (this.#ending !== undefined) throw new Error('broken invariant: a branch ends once')
     this.#session.close()
@@ -66,7 +66,7 @@ export class BranchEnd {
     }
   }
 
-  /** Ends the branch by `undo`, unless it ends already. Resolves when it has ended. */
+  /** Ends the branch by running `undo`, unless it is already ending. Resolves when the branch has ended. */
   async rollback(undo: () => Promise<void>): Promise<void> {
     this.#session.close()
     // Without an inspection the rollback is sent at once, while the span of the call is open.

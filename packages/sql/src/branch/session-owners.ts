@@ -3,7 +3,7 @@ import { type LockHolder, parseId, type TransactionId } from '@verdict/protocol'
 /** The transaction that each session of this instance works for, by the session's id at the server. */
 export type SessionOwners = ReadonlyMap<number, TransactionId>
 
-/** By database. Services in one process may share one, and wait for each other's branches. */
+/** The session owners of each database. Services in one process may share a database, and block each other there. */
 const owners = new Map<string, Map<number, TransactionId>>()
 
 /**
@@ -18,9 +18,9 @@ export function ownersAt(place: string, address: string): Map<number, Transactio
   return found
 }
 
-/** The server's description of a session. Null is what the role may not see. */
+/** The server's description of a session. A field is null if the role may not see it. */
 export interface DescribedSession {
-  /** The transaction that its tag names. */
+  /** The transaction id with which `SessionTag` has labelled the session. */
   readonly marked: string | null
   readonly application: string | null
   readonly role: string | null

@@ -1,3 +1,6 @@
+// The clients of a branch do not come from the real pool, so this listener would not run for them:
+//   pool.on('acquire', (client) => client.query("select set_config('app.tenant', $1, false)", [tenant()]))
+
 import { AsyncLocalStorage } from 'node:async_hooks'
 
 /**
@@ -23,7 +26,7 @@ const running = new AsyncLocalStorage<ListenerCall>()
  */
 export class PoolListeners {
   readonly #listenersOf: ListenersOf
-  /** The clients for which `acquire` was emitted, each with the guests that it still has to emit `release` for. */
+  /** The clients for which `acquire` was emitted, each with the guests whose `release` event waits for its own. */
   readonly #acquired = new WeakMap<object, (readonly [client: object, error: unknown])[]>()
 
   constructor(listenersOf: ListenersOf) {

@@ -7,18 +7,16 @@ import { timers } from '@verdict/runtime'
 // So there are two sources of evidence: the reply that has resumed the code, and the callback of a library's
 // transaction that surrounds it.
 
-/** One checkout of a client, as far as it identifies code. */
+/** The part of a checkout that is needed to decide whether the running code works for it. */
 export interface CodeOwner {
-  /** The checkouts that held the session when this one was let in. Its code is their code, too. */
+  /** The checkouts that held the session when this one got its turn. Its code counts as their code too. */
   readonly hosts: readonly CodeOwner[]
   /**
    * Whether a callback surrounds all of its transaction, so that code outside the callback is known not to belong to
    * it.
    */
   hasCallback: boolean
-  /**
-   * Whether its transaction has only just begun. A callback that starts later belongs to a part of that transaction.
-   */
+  /** Whether its transaction has just begun. A callback that starts later covers only a part of the transaction. */
   isAtBegin: boolean
 }
 

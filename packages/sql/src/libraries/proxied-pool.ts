@@ -18,7 +18,7 @@ export function behindProxy<Pool extends object>(pool: Pool): Pool {
 /** The object on which a replaced method calls the original one. If it was called on a Proxy, the traps still apply. */
 export function receiverOf(receiver: unknown, pool: object): object {
   if (receiver === pool) return pool
-  // Only that has a subclass's private fields.
+  // Only the real pool has the private fields of a subclass.
   const isRealPool = types.isProxy(pool) && receiver instanceof EventEmitter
   return isRealPool || types.isProxy(receiver) ? (receiver as object) : pool
 }
@@ -29,7 +29,7 @@ function unwrap(proxy: object): object {
   const bound: unknown = proxy.valueOf?.()
   if (bound !== proxy && typeof Object(bound).query === 'function') return behindProxy(bound as object)
   if (descriptorOf(proxy, 'query') === undefined) return proxy
-  // Descriptors are read past the trap `get`.
+  // Reading property descriptors bypasses the `get` trap.
   return new Proxy(proxy, {
     get(_, name, self): unknown {
       const descriptor = descriptorOf(proxy, name)

@@ -12,7 +12,7 @@ export function findReplicas<Replica>(pick: () => Replica): readonly Replica[] {
   const { random } = Math
   const replicas = new Set<Replica>()
   for (let step = 0; step < maxReplicas; step += 1) {
-    // Only the first is fixed, because a custom function may draw until it finds a healthy replica.
+    // Only the first random number is fixed, because a custom function may draw until it finds a healthy replica.
     const numbers = [(step + 0.5) / maxReplicas]
     Reflect.set(Math, 'random', () => numbers.pop() ?? random())
     try {

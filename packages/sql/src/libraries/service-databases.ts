@@ -28,25 +28,25 @@ function replicaPoolsOf<Pool>(db: Drizzle<Pool>, isPool: (value: unknown) => val
   return findReplicas(() => db.select().session.client).filter(isPool)
 }
 
-/** What one kind of database takes. */
+/** Describes the database objects that `postgres()` or `mysql()` accepts. */
 export interface DatabaseKind<Source, Branch, Pool> {
-  /** The function that makes its resource. */
+  /** The name of that function, for error messages. */
   readonly resource: string
   readonly libraries: readonly DatabaseLibrary<Source, Branch>[]
-  /** Members by which database objects are known that cannot be joined by themselves, and what to do instead. */
+  /** For each kind of object that cannot be joined, a member that identifies it, and the error message. */
   readonly others: readonly (readonly [member: string, advice: string])[]
   /** Called once for each object. */
   branchOf(object: object): Branch
   readonly isPool: (value: unknown) => value is Pool
   joinPool(pool: Pool, branch: Branch): void
-  /** Whether options have an address. */
+  /** Whether an options object contains the address of a database. */
   isAddressed(options: object): boolean
 }
 
 /** The database objects of services, for one kind of database. */
 export class ServiceDatabases<Source, Branch, Pool extends object> {
   readonly #kind: DatabaseKind<Source, Branch, Pool>
-  /** An object is changed once, however many resources it gets. */
+  /** Each object is patched only once, even if several resources use it. */
   readonly #joined = new WeakMap<object, JoinedDatabase<Source, Branch>>()
 
   constructor(kind: DatabaseKind<Source, Branch, Pool>) {
@@ -83,9 +83,9 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
   }
 
   /**
-   * Checks an object that no library has, before it is taken for options: these may all be missing, and another
-   * database would be used.
-   * @throws ResourceUnfitError if it is another database object, or has one in it
+   * Checks an unrecognized object before it is treated as options. Every option is optional, so the resource would
+   * otherwise connect to the default database.
+   * @throws ResourceUnfitError if it is an unsupported database object, or has a database object as a property
    */
   #refuseOthers(object: object): void {
     const { resource, others } = this.#kind
@@ -95,8 +95,7 @@ export class ServiceDatabases<Source, Branch, Pool extends object> {
       isObject(value) && (this.#isDrizzle(value) || this.#libraryOf(value)) ? [name] : [],
     )
     const [name] = databases
-    // With an address it is an unknown option, and the resource does not miss it.
-    // `pool` is an option, too.
+    // If the options have an address, the resource does not need the database object. `pool` is a valid option.
     if (name === undefined || databases.includes('pool') || this.#kind.isAddressed(object)) return
     throw new ResourceUnfitError(
       `${resource} was given an object that has the database in its property ${name}. Pass that property instead, as in ${resource}(${name}).`,

@@ -1,3 +1,6 @@
+// TypeORM does not know that a branch is a transaction, so it would reject this query for lack of one:
+//   await accounts.findOne({ where: { id }, lock: { mode: 'pessimistic_write' } })
+
 import { surroundingWork } from '@verdict/participant/internal'
 import { isBranchClient } from './branch-clients.ts'
 
