@@ -8,9 +8,15 @@ import {
   participantName,
   type Reason,
 } from '@verdict/protocol'
-import { type ActivityReport, maxActivityEntries, maxLabelledPerReport, otherAborts } from '@verdict/protocol/internal'
+import {
+  type ActivityReport,
+  abortCount,
+  maxActivityEntries,
+  maxLabelledPerReport,
+  otherAborts,
+} from '@verdict/protocol/internal'
 import { type Clock, noopBus, PayloadTooLargeError, systemRandom } from '@verdict/runtime'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { ClientError, CommittedWithHazards, InDoubt, TransactionAborted } from '../src/core/errors.ts'
 import type { Receipt } from '../src/core/receipt.ts'
 import { ActivityReporter, describeReach } from '../src/health/activity-reporter.ts'
@@ -263,4 +269,22 @@ test('a service that is not running is listed as unreachable, even if the budget
   expect(reportOf((reporter) => reporter.threw(error, undefined))?.transactions).toMatchObject([
     { code: 'budget-spent', hint: 'unreachable', participant: 'payments' },
   ])
+})
+
+test('a report counts overload by route, and counts the routes that do not fit without their names', () => {
+  const report = reportOf((reporter) => {
+    repeat(maxActivityEntries + 300, (number) => reporter.overloaded(`POST /${number}`))
+    reporter.overloaded('POST /0')
+    reporter.overloaded(undefined)
+  })
+  expect(report?.overloads).toHaveLength(maxActivityEntries + 1)
+  expect(report?.overloads?.at(0)).toEqual({ route: 'POST /0', count: 2 })
+  expect(report?.overloads?.at(-1)).toEqual({ count: 301 })
+})
+
+test('a repeated abort reason is validated once for each report', () => {
+  using parse = vi.spyOn(abortCount, 'safeParse')
+  const report = reportOf((reporter) => repeat(100, () => reporter.threw(aborted('overloaded'), undefined)))
+  expect(report?.aborts).toMatchObject([{ code: 'overloaded', count: 100 }])
+  expect(parse).toHaveBeenCalledTimes(1)
 })

@@ -95,6 +95,11 @@ export const labels = {
    * rest.
    */
   participant: 'verdict.participant',
+  /**
+   * Method and pattern of the route that began the transaction, such as `POST /orders/:id`. It is `_OTHER` outside a
+   * known route, and for all routes after the first 100.
+   */
+  route: 'verdict.route',
   /** Name of the replica. */
   replica: 'verdict.replica',
   /** Name of a server in `--peers`. */
@@ -272,6 +277,7 @@ export type MetricKey =
   | 'clientWaiting'
   | 'clientResults'
   | 'clientLockTimeouts'
+  | 'clientOverloads'
   | 'coordinatorCommit'
   | 'coordinatorDecisions'
   | 'coordinatorVotes'
@@ -325,6 +331,11 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'verdict.client.lock.timeouts',
     '{attempt}',
     'Attempts to acquire a lock that waited and timed out.',
+  ),
+  clientOverloads: amount(
+    'verdict.client.overloads',
+    '{transaction}',
+    'Transactions that the queue has refused, or whose HTTP client left while they waited.',
   ),
 
   coordinatorCommit: duration('verdict.coordinator.commit.duration', 'Time from the commit request to the decision.'),
