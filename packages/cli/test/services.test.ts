@@ -17,6 +17,7 @@ import { describe, expect, test } from 'vitest'
 import type { DoctorReport } from '../src/commands/doctor.ts'
 import type { ServiceStatus } from '../src/commands/service-status.ts'
 import type { GroupStatus } from '../src/commands/status.ts'
+import { overviewPage } from '../src/console/overview-page.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import { leaderReport } from '../src/findings/observation.ts'
 import { FakeGroup, type FakeGroupOptions, group as groupId, noServices, type ReportedServices } from './fake-group.ts'
@@ -70,9 +71,27 @@ const { branches: _, ...earlier } = instance()
 const retried = (tries: number): ReportedServices =>
   running({ calls: { failed: 0, dueForMs: 0, failing: { key: 'k.1', operation: 'send', tries, code: 'timeout' } } })
 
+function overloaded(count: number, more: Partial<ActivitySummary> = {}): ReportedServices {
+  const overloads = [{ owner: ownerName(participant), route: 'POST /pay/:id', count }]
+  return { ...running(), ...activity({ overloads, ...more }) }
+}
+
 /** What the leader reports, the health of the service, and the level and key of each finding. */
 const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['health'] | undefined, ...string[]]>> = {
   'a healthy service': [running(), 'healthy'],
+  'an impatient customer': [overloaded(9), 'healthy'],
+  'a queue that customers leave': [overloaded(10), 'degraded', 'wait overloaded payments'],
+  'a queue that refuses many transactions': [
+    overloaded(50, { recent: failures(50, 'overloaded') }),
+    'unhealthy',
+    'act overloaded payments',
+  ],
+  'overload beside another failure': [
+    overloaded(10, { recent: failures(50, 'in-doubt') }),
+    'degraded',
+    'act errors',
+    'wait overloaded payments',
+  ],
   'a stopped service': [service([]), 'unhealthy', 'act stopped payments'],
   'a service that may be restarting': [service([], { heardMs: 2_000 }), 'degraded', 'wait stopped payments'],
   'a restart that fails transactions': [
@@ -361,4 +380,22 @@ test.each<[string, string, ReportedServices, RegExp]>([
   const replicas = down.replicas.map((each) => (each.report ? { ...each, report: { ...each.report, awaited } } : each))
   const findings = diagnose({ ...down, replicas, ...reported })
   expect(findings.find((finding) => finding.key === `${key} payments`)?.action).toMatch(advice)
+})
+
+test('each overloaded service has one finding, which names its three most affected routes', () => {
+  const owner = ownerName('shop')
+  const routes = [1_200, 3, 2, 1].map((count, at) => ({ owner, route: `POST /${at}`, count }))
+  const overloads = [...routes, { owner, count: 1 }, { owner: ownerName('import'), count: 10 }]
+  expect(diagnose({ ...situations.well, ...activity({ overloads }) }).map(({ summary }) => summary)).toEqual([
+    'The shop service is overloaded: 1,207 transactions waited in vain in the last 45 s. Most affected: POST /0 (1,200), POST /1 (3) and POST /2 (2).',
+    'The import service is overloaded: 10 transactions waited in vain in the last 45 s.',
+  ])
+})
+
+test('verdict status and the console name an overloaded service and its route', async () => {
+  const reported = overloaded(10)
+  const finding = /The payments service is overloaded.*POST \/pay\/:id \(10\)/
+  expect((await groupWith(reported).run('status')).out).toMatch(finding)
+  expect((await groupWith(reported).run('status', '--json')).out).toMatch(finding)
+  expect(overviewPage('main', { ...situations.well, ...reported }).main.text).toMatch(finding)
 })

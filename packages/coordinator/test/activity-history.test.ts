@@ -106,3 +106,27 @@ test('a client that cannot reach a server is listed until it reaches all again, 
   history.add(5_000, activity({ reach: whole, process: 'one' }), owner)
   expect(history.reaches.list(5_000)).toEqual([])
 })
+
+test('overload is summed by owner and route, and is forgotten after 45 s', () => {
+  const history = new ActivityHistory(0)
+  const [shop, admin, route] = [ownerName('shop'), ownerName('admin'), 'POST /orders']
+  history.add(0, activity({ overloads: [{ count: 1 }, { route, count: 2 }] }), shop)
+  history.add(0, activity({ overloads: [{ route, count: 4 }] }), admin)
+  history.add(15_000, activity({ overloads: [{ route, count: 3 }] }), shop)
+  expect(history.summary(44_999).overloads).toEqual([
+    { owner: shop, route, count: 5 },
+    { owner: admin, route, count: 4 },
+    { owner: shop, count: 1 },
+  ])
+  expect(history.summary(45_000).overloads).toEqual([{ owner: shop, route, count: 3 }])
+  expect(history.summary(60_000).overloads).toBeUndefined()
+})
+
+test('the summary lists a limited number of overloaded routes', () => {
+  const history = new ActivityHistory(0)
+  for (let count = 1; count <= 1_000; count += 1)
+    history.add(0, activity({ overloads: [{ route: `GET /${count}`, count }] }), ownerName('shop'))
+  const { overloads } = activitySummary.parse(history.summary(0))
+  expect(overloads).toHaveLength(maxActivityEntries)
+  expect(overloads?.[0]?.count).toBe(1_000)
+})

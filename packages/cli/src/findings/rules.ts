@@ -7,7 +7,7 @@ import type { Finding } from './finding.ts'
 import { checkClocks, checkDisks, checkMembers, checkNats, checkVersions } from './group-checks.ts'
 import { leaderReport } from './observation.ts'
 import { silentReplicas } from './replicas.ts'
-import { failingTransactions, lockTimeouts, serviceFindings } from './services.ts'
+import { failingTransactions, lockTimeouts, overloadedServices, serviceFindings } from './services.ts'
 import { checkDatabases, checkOrphans, checkWaiting } from './store-checks.ts'
 import { refusedStores } from './stores.ts'
 import { missingVotes, stalledDisks } from './tolerance.ts'
@@ -41,6 +41,7 @@ export const rules: readonly Rule[] = [
   { detect: withLeader(lateVotes) },
   { detect: withLeader((leader, observed) => silentReplicas(observed, leader)) },
   { detect: missingVotes },
+  { detect: overloadedServices },
   { detect: failingTransactions },
   { detect: commitFindings },
   { detect: backupFindings },

@@ -25,6 +25,12 @@ const urgentShare = 0.25
  */
 const overMs = 20_000
 
+/** Fewer transactions that waited in vain may be those of one impatient customer. */
+const minOverloads = 10
+
+/** Routes that a finding names. */
+const maxRoutes = 3
+
 /** A deferred call that has failed this often is reported. */
 const noticedTries = 3
 
@@ -447,10 +453,37 @@ function unknown(key: string, summary: string, advice: Pick<Finding, 'action'>):
   return { key, level: 'wait', isUnknown: true, summary, ...advice, manual: 'docs/operate/monitoring.md' }
 }
 
+/** Services whose queue refuses transactions, or makes them wait until their HTTP clients leave. */
+export function overloadedServices({ activity }: Observation): readonly Finding[] {
+  if (activity?.overloads === undefined) return []
+  const { overloads, recent } = activity
+  const isUrgent =
+    isFailing(recent) && recent.cause?.code === reasonCodes.overloaded && recent.failed >= urgentShare * recent.total
+  return [...Map.groupBy(overloads, ({ owner }) => owner)].flatMap(([owner, counts]) => {
+    const total = counts.reduce((sum, each) => sum + each.count, 0)
+    if (total < minOverloads) return []
+    const routes = counts.flatMap((each) => (each.route ? `${each.route} (${each.count.toLocaleString('en')})` : []))
+    const where = routes.length === 0 ? '' : ` Most affected: ${list(routes.slice(0, maxRoutes), 'and')}.`
+    return {
+      key: `overloaded ${owner}`,
+      level: isUrgent ? 'act' : 'wait',
+      services: [owner],
+      summary: `The ${owner} service is overloaded: ${count(total, 'transaction')} waited in vain in the last 45 s.${where}`,
+      data: 'Safe. A transaction changes nothing while it waits in the queue.',
+      blocked: 'Callers wait, and then get errors or give up.',
+      recovery: 'The queue empties once the load falls or transactions become faster.',
+      action: `Check whether a slow service or database holds up ${owner}. If many transactions need the same row, set queue: { key, limit }. Otherwise add capacity. See docs/guides/overload.md.`,
+      manual: 'docs/operate/runbooks/transactions-failing.md',
+    }
+  })
+}
+
 /** Failures that name no service, such as transactions in doubt. */
-export function failingTransactions({ activity }: Observation): readonly Finding[] {
+export function failingTransactions(observed: Observation): readonly Finding[] {
+  const { activity } = observed
   if (activity?.recent.cause === undefined || !isFailing(activity.recent)) return []
   const { failed, total, cause } = activity.recent
+  if (cause.code === reasonCodes.overloaded && overloadedServices(observed).length > 0) return []
   return [
     {
       key: 'errors',

@@ -31,6 +31,11 @@ export const maxLabelled = 50_000
 /** The commits that the console lists. It lists as many other results, and all must fit into the leader's status. */
 export const maxListed = 100
 
+/** Overload is summed over this many periods, the last of which has not ended yet. */
+const overloadPeriods = 3
+
+type Overload = NonNullable<ActivitySummary['overloads']>[number]
+
 const inDoubtCause: FailureCause = {
   code: 'in-doubt',
   message: 'The client did not learn the outcome within the time limit of the transaction.',
@@ -47,6 +52,7 @@ class Period {
   readonly counts = { logged: 0, onePhase: 0, readOnly: 0, inDoubt: 0 }
   readonly latencies = Array.from({ length: latencyClasses }, () => 0)
   readonly aborts = new Map<string, ActivityPeriod['aborts'][number]>()
+  readonly overloads = new BoundedMap<string, Overload>(maxSubjects)
 
   add(
     counts: Period['counts'],
@@ -61,6 +67,11 @@ class Period {
       const key = keyOf(reason)
       this.aborts.set(key, { ...reason, count: abort.count + (this.aborts.get(key)?.count ?? 0) })
     }
+  }
+
+  addOverload(overload: Overload): void {
+    const key = `${overload.owner} ${overload.route ?? ''}`
+    this.overloads.set(key, { ...overload, count: overload.count + (this.overloads.get(key)?.count ?? 0) })
   }
 
   summary(): ActivityPeriod {
@@ -94,6 +105,7 @@ export class ActivityHistory {
     if (owner !== undefined) {
       this.#commits.add(nowMs, owner, report)
       this.reaches.add(nowMs, owner, report)
+      for (const overload of report.overloads ?? []) this.#periodAt(nowMs).addOverload({ ...overload, owner })
     }
     const { logged, onePhase, readOnly, inDoubt, latencies, aborts, commits, lockTimeouts, labelled } = report
     const reasons = aborts.map(({ code, count, cause }) => ({ code, count, isFailure: cause !== undefined }))
@@ -120,6 +132,9 @@ export class ActivityHistory {
     const periods = Array.from({ length }, (_, at) => this.#periods.get(last - length + 1 + at) ?? new Period())
     const total = new Period()
     for (const { counts, latencies, aborts } of periods) total.add(counts, latencies, aborts.values())
+    for (const period of periods.slice(-overloadPeriods))
+      for (const overload of period.overloads.values()) total.addOverload(overload)
+    const overloads = [...total.overloads.values()].toSorted((one, other) => other.count - one.count)
     return {
       periodMs,
       periods: periods.map((period) => period.summary()),
@@ -130,6 +145,7 @@ export class ActivityHistory {
       transactions: this.#listed
         .list()
         .flatMap(({ reportedAtMs, ...listed }) => (nowMs - reportedAtMs < historyMs ? [listed] : [])),
+      ...(overloads.length > 0 && { overloads: overloads.slice(0, maxActivityEntries) }),
       ...this.#commits.summary(nowMs),
     }
   }
