@@ -20,13 +20,13 @@ export class ScarceConnectionsError extends Error {
   }
 }
 
-/** The limits of which so much is used that new branches are refused, for an operator. */
+/** The limits of which so much is used that new branches may wait or be refused, for an operator. */
 export function findScarceConnections(limits: readonly ConnectionLimit[]): readonly StoreFinding[] {
   return limits
     .filter(({ taken, most }) => taken > most - most / 5)
     .map(({ what, taken, most }) => ({
       severity: 'warning',
-      what: `${taken} of ${most} connections are in use. A fifth is reserved for finishing prepared branches, so new branches are refused.`,
+      what: `${taken} of ${most} connections are in use. A fifth is reserved for finishing prepared branches, so new branches may wait or be refused.`,
       cure: `Raise ${what}, or run fewer instances.`,
     }))
 }
