@@ -1,6 +1,6 @@
 import { TransactionAborted } from '@verdict/client'
 import { describe, expect, test } from 'vitest'
-import { maxWaitingForOne, maxWaitingForSilent, silentMs, WaitLimit } from '../src/requests/wait-limit.ts'
+import { maxWaitingForSilent, silentMs, WaitLimit } from '../src/requests/wait-limit.ts'
 import { type Payments, ScriptedPeers } from './scripted-peers.ts'
 
 /** A wait limit, and a clock that the test sets. */
@@ -9,9 +9,9 @@ function crowdAt(): { readonly waitLimit: WaitLimit; readonly clock: { ms: numbe
   return { waitLimit: new WaitLimit({ nowMs: () => clock.ms }), clock }
 }
 
-/** How many more requests may wait. */
+/** How many more requests may wait. Infinity if there is no limit. */
 function freeSlots(waitLimit: WaitLimit, target: string): number {
-  for (let joined = 0; ; joined += 1) {
+  for (let joined = 0; joined < 5_000; joined += 1) {
     try {
       waitLimit.acquire(target)
     } catch (error) {
@@ -19,16 +19,15 @@ function freeSlots(waitLimit: WaitLimit, target: string): number {
       return joined
     }
   }
+  return Infinity
 }
 
 describe('requests that wait for one participant', () => {
-  test('are limited, and leave room for those of other participants', () => {
-    const { waitLimit } = crowdAt()
-    expect([freeSlots(waitLimit, 'a'), freeSlots(waitLimit, 'a'), freeSlots(waitLimit, 'b')]).toEqual([
-      maxWaitingForOne,
-      0,
-      maxWaitingForOne,
-    ])
+  test('are limited once it is silent, and leave room for those of other participants', () => {
+    const { waitLimit, clock } = crowdAt()
+    expect(freeSlots(waitLimit, 'a')).toBe(Infinity)
+    clock.ms = silentMs + 1
+    expect([freeSlots(waitLimit, 'a'), freeSlots(waitLimit, 'b')]).toEqual([0, Infinity])
   })
 
   test('are few while it does not reply', () => {
@@ -41,7 +40,7 @@ describe('requests that wait for one participant', () => {
     for (const one of leave.splice(0, 2)) one(false)
     expect(freeSlots(waitLimit, 'a')).toBe(1)
     leave.shift()?.(true)
-    expect(freeSlots(waitLimit, 'a')).toBe(maxWaitingForOne - maxWaitingForSilent + 1)
+    expect(freeSlots(waitLimit, 'a')).toBe(Infinity)
   })
 
   test('are forgotten when the last one ends', () => {
@@ -49,7 +48,7 @@ describe('requests that wait for one participant', () => {
     const leave = waitLimit.acquire('a')
     clock.ms = 2 * silentMs
     leave(false)
-    expect(freeSlots(waitLimit, 'a')).toBe(maxWaitingForOne)
+    expect(freeSlots(waitLimit, 'a')).toBe(Infinity)
   })
 })
 
@@ -67,14 +66,14 @@ test('a participant without replies leaves room in the client for transactions w
           () => 'committed',
           (error: unknown) => (error instanceof TransactionAborted ? error.message.replace(/.*\): /, '') : 'other'),
         )
-    const silent = Array.from({ length: maxWaitingForOne + 10 }, () => call('silent'))
+    const silent = Array.from({ length: 1_034 }, () => call('silent'))
     return [await call('payments'), ...new Set(await Promise.all(silent))]
   })
   expect(outcomes[0]).toBe('committed')
-  expect(outcomes.join()).toContain('1024 transactions of this client are already waiting for silent,')
+  expect(outcomes.join()).toContain('for earlier calls to silent,')
 })
 
-test('every limit of the client reports overload, and answers with 503', async () => {
+test('a transaction that waits in vain reports overload, and answers with 503', async () => {
   const peers = new ScriptedPeers()
   peers.participant('payments', () => 'silence')
   const errors = await peers.run((verdict) => {
@@ -82,10 +81,9 @@ test('every limit of the client reports overload, and answers with 503', async (
       verdict
         .transaction((tx) => tx.on<Payments>('payments').debit({ account: 'ada', cents: 5 }), { budgetMs: 100 })
         .catch((error: unknown) => error)
-    return Promise.all(Array.from({ length: 4_097 }, order))
+    return Promise.all(Array.from({ length: 1_025 }, order))
   })
   const answer = { status: 503, retryable: true, answer: { code: 'unavailable' } }
-  const reason = { code: 'overloaded', message: expect.stringMatching(/^1024 transactions .* more\.$/) }
-  expect(errors[maxWaitingForOne]).toMatchObject({ ...answer, reason })
-  expect(errors.at(-1)).toMatchObject({ ...answer, code: 'overloaded', limit: 'maxTransactions' })
+  const reason = { code: 'overloaded', message: expect.stringMatching(/^This service is overloaded\./) }
+  expect(errors.at(-1)).toMatchObject({ ...answer, reason })
 })

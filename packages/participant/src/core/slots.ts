@@ -56,6 +56,17 @@ export function totalSlots({ capacity, extraCapacity = 0 }: Room): number {
   return capacity + Math.min(extraCapacity, reservedSlots(capacity))
 }
 
+/**
+ * The limits for the queue of a client in the instance's process. Its spare slots are the lower half of the reserved
+ * ones. If reserved slots are part of the capacity, the instance keeps them free only while it sees more demand than
+ * its capacity, so the client must not hide all of that demand.
+ */
+export function clientLimitsOf(room: Room): { readonly slots: number; readonly spareSlots: number } {
+  const reserved = reservedSlots(room.capacity)
+  const hasRoomOnTop = totalSlots(room) === room.capacity + reserved
+  return { slots: room.capacity + (hasRoomOnTop ? 0 : 2 * reserved), spareSlots: Math.floor(reserved / 2) }
+}
+
 /** The slots that an owner holds. */
 export function heldBy(shares: readonly Share[], owner: OwnerName): number {
   return shares.reduce((sum, share) => (share.owner === owner ? sum + share.held : sum), 0)

@@ -1,0 +1,204 @@
+import type { LocalInstance } from '@verdict/context'
+import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
+import type { Timer } from '@verdict/runtime'
+import { anySignal } from '../abort-signal.ts'
+import { InDoubt, isTransactionAborted, TransactionAborted } from '../core/errors.ts'
+import { cancelled, type Plan } from '../core/options.ts'
+import { onClientLeft } from '../health/current-route.ts'
+import type { ClientContext } from '../requests/group.ts'
+import type { Limits, SlotResult } from './core/slot-queue.ts'
+import type { SlotClaim, Target } from './transaction-queue.ts'
+
+/**
+ * The first calls that may wait for a reply of one other service, whose capacity a client does not know. By default one
+ * instance runs the lower number of branches, and lets the higher number wait.
+ */
+const remoteLimits: Limits = { slots: 1_024, spareSlots: 3, minSlots: 64 }
+
+/** How long a callback keeps a slot that it got in advance without using it. */
+const unusedSlotMs = 50
+
+/** Resolves with the reason if the transaction gets no slot. Undefined if it need not wait. */
+type Turn = Promise<Reason | undefined> | undefined
+
+/**
+ * Takes one attempt of a transaction through the queues. It needs a slot of its key if it has the option `queue`, and
+ * a slot of the first database or service that it uses. It has no branch while it waits for either.
+ */
+export class Ticket {
+  /** Added to the rank of each branch. It lets the holder of a spare slot pass the branches that fill an instance. */
+  addedRank = 0
+  /** Why the transaction got no slot. */
+  refusal: Reason | undefined
+  readonly #context: ClientContext
+  readonly #plan: Plan
+  readonly #lane: string
+  readonly #claims = new Set<SlotClaim>()
+  /** The claim at the first database or service. */
+  #first: SlotClaim | undefined
+  #hasCalled = false
+  #isReported = false
+  #firstTurn: Turn
+  #unusedTimer: Timer | undefined
+  #stopWaiting: ((reason?: Reason) => void) | undefined
+  #stopWatching: (() => void) | undefined
+
+  /** @param code tells apart the kinds of transaction within one route, or without any */
+  constructor(context: ClientContext, plan: Plan, code: string) {
+    this.#context = context
+    this.#plan = plan
+    this.#lane = `${plan.route} ${code}`
+  }
+
+  /** Waits for the slots that are needed in advance, runs the attempt, and frees all slots. */
+  async run<T>(attempt: () => Promise<T>): Promise<T> {
+    const { queue: option } = this.#plan
+    try {
+      if (option !== undefined) {
+        const name = option.key === undefined ? `lane ${this.#lane}` : `key ${option.key}`
+        const target = { kind: 'key', name, limits: { slots: option.limit, spareSlots: 0 } } as const
+        if (await this.#waitFor(this.#claim(target))) throw this.error()
+      }
+      const crowded = this.#context.queue.crowdedTarget(this.#lane)
+      if (crowded !== undefined) {
+        this.#first = this.#claim(crowded)
+        if (await this.#waitFor(this.#first)) throw this.error()
+        this.#unusedTimer = this.#context.world.clock.after(unusedSlotMs, () => this.#release(this.#first, 'unused'))
+      }
+      const result = await attempt()
+      this.end('success')
+      return result
+    } catch (error) {
+      this.end(isTransactionAborted(error) ? resultOf(error.reason) : 'other')
+      throw error
+    }
+  }
+
+  /**
+   * Called before each call. The first call claims a slot, and parallel calls wait for the same slot.
+   * @param name the participant, or all participants of a `submit`
+   * @param own the instance, if the branch will be in this process
+   */
+  beforeCall(name: string, own?: LocalInstance): Turn {
+    if (this.#hasCalled) return this.#firstTurn
+    this.#hasCalled = true
+    this.#unusedTimer?.cancel()
+    const kind = own === undefined ? 'remote' : 'own'
+    const early = this.#first
+    if (early?.target.kind === kind && early.target.name === name && this.#claims.has(early)) return undefined
+    this.#release(early, 'unused')
+    // A transaction that has had its turn does not go to the end of the queue again.
+    this.#first = this.#claim({ kind, name, limits: own?.limits ?? remoteLimits }, early && 'first')
+    this.#firstTurn = this.#waitFor(this.#first)
+    return this.#firstTurn
+  }
+
+  /** Frees the slot of another service at its first reply, because from then on its own capacity is the limit. */
+  replied(participant: ParticipantName, failure: Reason | undefined): void {
+    if (this.#first?.target.kind === 'remote' && this.#first.target.name === participant)
+      this.#release(this.#first, resultOf(failure))
+  }
+
+  /** Frees the slot of a database in this process, whose branch may end long before the transaction returns. */
+  branchEnded(participant: ParticipantName, failure: Reason | undefined): void {
+    if (this.#first?.target.name === participant) this.#release(this.#first, resultOf(failure))
+  }
+
+  /** Frees all slots. Idempotent. */
+  end(result: SlotResult): void {
+    this.#hasCalled = true
+    this.#stopWaiting?.(cancelled)
+    this.#stopWatching?.()
+    this.#unusedTimer?.cancel()
+    for (const claim of this.#claims) this.#release(claim, result)
+  }
+
+  /** Returns the error for a transaction that got no slot. Another attempt with the same id may have committed. */
+  error(): TransactionAborted | InDoubt {
+    const { id, hasIdempotencyKey, signal } = this.#plan
+    if (this.refusal === undefined) return new TransactionAborted(id, cancelled, false, { cause: signal?.reason })
+    const cause = new TransactionAborted(id, this.refusal, false)
+    if (!hasIdempotencyKey) return cause
+    return new InDoubt(id, 'this service is overloaded and did not run it, but another attempt may have', { cause })
+  }
+
+  #claim(target: Target, position?: 'first'): SlotClaim {
+    const { begunAtMs, budgetMs } = this.#plan
+    const claim = this.#context.queue.claim(target, this.#lane, begunAtMs + budgetMs, position)
+    this.#claims.add(claim)
+    return claim
+  }
+
+  #release(claim: SlotClaim | undefined, result: SlotResult): void {
+    if (claim !== undefined && this.#claims.delete(claim)) this.#context.queue.release(claim, result)
+  }
+
+  #waitFor(claim: SlotClaim): Turn {
+    if (this.#takeSlot(claim)) return undefined
+    const { clock } = this.#context.world
+    const { promise, resolve } = Promise.withResolvers<Reason | undefined>()
+    const cancellation = this.#plan.signal && anySignal(this.#plan.signal)
+    const stop = (reason?: Reason): void => {
+      timer.cancel()
+      cancellation?.dispose()
+      claim.onSlot = this.#stopWaiting = undefined
+      if (reason === undefined) this.#takeSlot(claim)
+      else this.#release(claim, resultOf(reason))
+      resolve(reason)
+    }
+    const check = (): void => {
+      const leftMs = claim.queue.latestStartMs(claim) - clock.nowMs()
+      if (leftMs >= 1) timer = clock.after(leftMs, check)
+      else stop(this.#refuse(claim))
+    }
+    let timer = clock.after(Math.max(0, claim.endsAtMs - claim.enteredAtMs) / 2, check)
+    claim.onSlot = this.#stopWaiting = stop
+    this.#stopWatching ??= onClientLeft(() => this.#abandon())
+    cancellation?.signal.addEventListener('abort', () => stop(cancelled))
+    if (cancellation?.signal.aborted) stop(cancelled)
+    return promise
+  }
+
+  /** Returns whether the claim has a slot, and sets the rank that goes with the slot. */
+  #takeSlot(claim: SlotClaim): boolean {
+    const slot = claim.queue.slotOf(claim)
+    this.addedRank = slot === 'spare' ? claim.target.limits.spareSlots : 0
+    return slot !== undefined
+  }
+
+  #abandon(): void {
+    if (this.#stopWaiting !== undefined) this.#reportOverload()
+    for (const claim of this.#claims) claim.queue.abandon(claim)
+  }
+
+  /** The reason reaches logs and the console, so it must not contain the user's key. */
+  #refuse({ target: { kind, name, limits }, enteredAtMs }: SlotClaim): Reason {
+    const { route, budgetMs } = this.#plan
+    const waitedMs = Math.round(this.#context.world.clock.nowMs() - enteredAtMs)
+    const awaited = {
+      key: `others with the same option queue, whose limit is ${limits.slots}`,
+      own: `a free slot in the database of ${name} (capacity of the resource)`,
+      remote: `earlier calls to ${name}`,
+    }[kind]
+    this.#reportOverload()
+    this.refusal = {
+      code: reasonCodes.overloaded,
+      message: `${route ?? 'This service'} is overloaded. The transaction waited ${waitedMs} ms for ${awaited}, and could no longer finish within its budget of ${budgetMs} ms. Try again later, or increase budgetMs for a batch.`,
+      retryable: true,
+      ...(kind !== 'key' && !name.includes(',') && { participant: name as ParticipantName }),
+    }
+    return this.refusal
+  }
+
+  #reportOverload(): void {
+    if (this.#isReported) return
+    this.#isReported = true
+    this.#context.activity?.overloaded(this.#plan.route)
+    this.#context.instrumentation.metrics.overloaded(this.#plan.route)
+  }
+}
+
+function resultOf(failure: Reason | undefined): SlotResult {
+  if (failure === undefined) return 'success'
+  return failure.code === reasonCodes.overloaded || failure.code === reasonCodes.budgetSpent ? 'too-slow' : 'other'
+}

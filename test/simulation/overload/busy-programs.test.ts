@@ -1,0 +1,88 @@
+// Programs that look like overload, but succeed without the client's queue. The queue must not refuse them.
+import { expect, test } from 'vitest'
+import { atOnce, capacity, resultsOf, Shop, type Visit } from './shop.ts'
+
+type Program = (shop: Shop) => readonly Promise<Visit | Visit[]>[]
+
+/** Returns a function that resolves once it has been called this many times. */
+function barrier(count: number): () => Promise<void> {
+  const all = Promise.withResolvers<void>()
+  let arrived = 0
+  return () => {
+    if (++arrived === count) all.resolve()
+    return all.promise
+  }
+}
+
+const long = { budgetMs: 60_000 }
+const tightBurst = (shop: Shop) => atOnce(100, () => shop.order(1_080))
+const almostFull = (shop: Shop) => atOnce(390, (n) => shop.sleep(129.2 * n).then(() => shop.order(2_000)))
+
+test.for<readonly [string, Program]>([
+  ['a burst that needs 7 s', (shop) => [atOnce(250, () => shop.order(420))]],
+  ['a burst with a long budget', (shop) => [atOnce(100, () => shop.order(2_000, undefined, long))]],
+  ['a tight burst beside quick reviews', (shop) => [tightBurst(shop), shop.arrivals(3, 7_000, () => shop.review())]],
+  ['a tight burst before a long batch', (shop) => [tightBurst(shop), atOnce(100, () => shop.review(1_000, long))]],
+  ['a burst for one row', (shop) => [atOnce(100, () => shop.order(40, 'hot'))]],
+  ['callbacks that wait for each other', (shop, meet = barrier(3_000)) => [atOnce(3_000, () => shop.transact(meet))]],
+  [
+    'branches that wait for each other, after a review',
+    (shop, meet = barrier(capacity)) => [
+      shop.review(),
+      atOnce(capacity, () => shop.transact(() => shop.insert().then(meet))),
+    ],
+  ],
+  [
+    'slow callbacks without a branch, behind the same callback with branches',
+    (shop) => [
+      atOnce(500, (n) =>
+        shop.transact(() => (n < 60 ? shop.insert().then(() => shop.sleep(1_500)) : shop.sleep(9_500))),
+      ),
+    ],
+  ],
+  [
+    'callbacks that use the database only after a slow step',
+    (shop) => [atOnce(200, () => shop.transact(() => shop.sleep(8_000).then(() => shop.insert())))],
+  ],
+])('all commit: %s', async ([, program]) => {
+  expect(resultsOf((await Shop.run((shop) => Promise.all(program(shop)))).flat())).toEqual(['ok'])
+})
+
+test.for<readonly [string, number, number, Program]>([
+  ['workers on one row', 5, 16, (shop) => [shop.workers(38, 22_000, () => shop.order(60, 'hot'))]],
+  ['workers', 5, 14, (shop) => [shop.workers(52, 22_000, () => shop.order(700 + 400 * shop.random()))]],
+  ['workers', 14, 26, (shop) => [shop.workers(45, 38_000, () => shop.order(900))]],
+  [
+    'workers that call first',
+    5,
+    14,
+    (shop) => [shop.workers(45, 20_000, () => shop.transact((tx) => shop.take(tx, 900).then(() => shop.insert())))],
+  ],
+  [
+    'workers behind HTTP with a timeout',
+    5,
+    22,
+    (shop) => [
+      shop.workers(45, 32_000, () => shop.request('/orders', 6_000, () => shop.order(700 + 400 * shop.random()))),
+    ],
+  ],
+  ['workers that retry', 5, 0, (shop) => [shop.workers(45, 12_000, () => shop.persist(() => shop.order(900)))]],
+  [
+    'a burst with retry',
+    4,
+    0,
+    (shop) => [atOnce(150, () => shop.order(900, undefined, { ...long, retry: 'retryable' }))],
+  ],
+  [
+    '98 % of the capacity, and reviews',
+    5,
+    30,
+    (shop) => [almostFull(shop), shop.arrivals(1, 50_000, () => shop.review())],
+  ],
+])('%s: after a stall of %i s, all commit from second %i', async ([, stallS, fromS, program]) => {
+  const visits = await Shop.run((shop) => {
+    shop.stall(2_000, 2_000 + 1_000 * stallS)
+    return Promise.all(program(shop))
+  })
+  expect(resultsOf(visits.flat(), 1_000 * fromS)).toEqual(['ok'])
+})
