@@ -168,7 +168,7 @@ export class Ticket {
 
   #abandon(): void {
     if (this.#stopWaiting !== undefined) this.#reportOverload()
-    for (const claim of this.#claims) claim.queue.abandon(claim)
+    for (const claim of this.#claims) claim.queue.abandon(claim, this.#context.world.clock.nowMs())
   }
 
   /** The reason reaches logs and the console, so it must not contain the user's key. */

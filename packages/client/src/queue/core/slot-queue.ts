@@ -47,6 +47,8 @@ class Lane<E> {
   newestTurns = 0
   /** The shortest time for which a success held its slot, since the lane last had no waiter. */
   shortestMs: number | undefined
+  /** A moving average of the time for which a success holds its slot. */
+  usualMs: number | undefined
   /** Whether its callbacks have so far used the slot at once when they got it in advance. */
   isPredictable = true
 
@@ -56,6 +58,16 @@ class Lane<E> {
 
   get oldest(): E | undefined {
     return this.waiting.first ?? this.abandoned.first
+  }
+
+  /** How long a new transaction would take if all were served in the order of arrival. */
+  get expectedMs(): number {
+    return (this.usualMs ?? Infinity) * (1 + this.waiting.size / Math.max(1, this.held))
+  }
+
+  noteSuccess(heldMs: number): void {
+    this.shortestMs = Math.min(this.shortestMs ?? Infinity, heldMs)
+    this.usualMs = 0.9 * (this.usualMs ?? heldMs) + 0.1 * heldMs
   }
 }
 
@@ -114,11 +126,15 @@ export class SlotQueue<E extends Entry> {
     return entry.endsAtMs - Math.min(neededMs, leftMs / 2)
   }
 
-  /** Records that the HTTP client of a waiter or a holder has left. */
-  abandon(entry: E): void {
+  /**
+   * Records that the HTTP client of a waiter or a holder has left. The order stays as it is if it now serves others in
+   * half of the time that this client has waited.
+   */
+  abandon(entry: E, nowMs: number): void {
     const lane = this.#laneOf(entry)
     if (lane.waiting.delete(entry)) lane.abandoned.add(entry)
-    addNewestTurns(lane, newestTurnsFor['client-left'])
+    const isTooSlow = lane.expectedMs > (nowMs - entry.enteredAtMs) / 2
+    addNewestTurns(lane, isTooSlow ? newestTurnsFor['client-left'] : 0)
   }
 
   /**
@@ -135,7 +151,7 @@ export class SlotQueue<E extends Entry> {
       this.#holders.delete(entry)
       lane.held -= 1
       if (holder.isSpare) this.#sparesHeld -= 1
-      if (result === 'success') lane.shortestMs = Math.min(lane.shortestMs ?? Infinity, nowMs - holder.sinceMs)
+      if (result === 'success') lane.noteSuccess(nowMs - holder.sinceMs)
       if (result === 'unused') lane.isPredictable = false
     }
     addNewestTurns(lane, result === 'too-slow' ? newestTurnsFor['budget-spent'] : 0)

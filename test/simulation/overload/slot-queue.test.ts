@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Entry, SlotQueue } from '../src/queue/core/slot-queue.ts'
+import { type Entry, SlotQueue } from '../../../packages/client/src/queue/core/slot-queue.ts'
 
 const entry = (lane = 'a'): Entry => ({ lane, enteredAtMs: 0, endsAtMs: 10_000 })
 
@@ -26,7 +26,7 @@ test('the queue keeps its limits, leaves no slot unused, and loses no entry', ()
         const added = entry(what)
         present.add(added)
         if (queue.enter(added)) holders.add(added)
-      } else if (chosen && what === 'abandon') queue.abandon(chosen)
+      } else if (chosen && what === 'abandon') queue.abandon(chosen, 1)
       else if (chosen && what !== 'abandon') leave(chosen, what)
       const spare = [...holders].filter((one) => queue.slotOf(one) === 'spare').length
       expect(spare).toBeLessThanOrEqual(2)
@@ -48,7 +48,7 @@ test('a loss gives three turns to the newest, and a waiter whose client has left
     return served.map((one) => entries.indexOf(one))
   }
   expect(order((queue, second) => queue.leave(second, 'too-slow', 1))).toEqual([0, 6, 5, 4, 2, 3])
-  expect(order((queue, second) => queue.abandon(second))).toEqual([0, 6, 5, 4, 3, 2, 1])
+  expect(order((queue, second) => queue.abandon(second, 1))).toEqual([0, 6, 5, 4, 3, 2, 1])
 })
 
 test('failures lower an adapting limit to its minimum, and successes raise it again', () => {
