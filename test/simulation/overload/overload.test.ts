@@ -41,6 +41,17 @@ test('an overloaded route refuses transactions before their callback runs', asyn
   expect(wasted).toBe(0)
 })
 
+test('a queue that is too long for the budget refuses on arrival, but accepts a longer budget', async () => {
+  await Shop.run(async (shop) => {
+    const run = (budgetMs: number) => shop.transact(() => shop.sleep(100), { queue: { limit: 1 }, budgetMs })
+    const crowd = atOnce(1_300, () => run(10_000))
+    await shop.sleep(2_000)
+    expect(await run(10_000)).toMatchObject({ result: 'overloaded', tookMs: 0 })
+    expect(await run(200_000)).toMatchObject({ result: 'ok' })
+    await crowd
+  })
+})
+
 test('after a pause, customers who leave and try again are served normally within 15 s', async () => {
   const orders = await Shop.run((shop) => {
     shop.stall(2_000, 6_000)

@@ -20,6 +20,8 @@ export interface Visit {
   readonly result: string
 }
 
+export type Program = (shop: Shop) => readonly Promise<Visit | Visit[]>[]
+
 /** Three services on virtual time. `orders` has the client. An order needs `stock`, and a review needs `points`. */
 export class Shop {
   verdict!: Verdict

@@ -2,12 +2,13 @@ import type { LocalInstance } from '@verdict/context'
 import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
 import type { Timer } from '@verdict/runtime'
 import { anySignal } from '../abort-signal.ts'
-import { InDoubt, isTransactionAborted, TransactionAborted } from '../core/errors.ts'
+import { isTransactionAborted, TransactionAborted } from '../core/errors.ts'
 import { cancelled, type Plan } from '../core/options.ts'
 import { onClientLeft } from '../health/current-route.ts'
 import type { ClientContext } from '../requests/group.ts'
 import type { Limits, SlotResult } from './core/slot-queue.ts'
-import type { SlotClaim, Target } from './transaction-queue.ts'
+import { refusalError, refusalReason, reportOverload } from './refusal.ts'
+import { keyTarget, type SlotClaim, type Target } from './transaction-queue.ts'
 
 /**
  * The first calls that may wait for a reply of one other service, whose capacity a client does not know. By default one
@@ -32,7 +33,6 @@ export class Ticket {
   refusal: Reason | undefined
   readonly #context: ClientContext
   readonly #plan: Plan
-  readonly #lane: string
   readonly #claims = new Set<SlotClaim>()
   /** The claim at the first database or service. */
   #first: SlotClaim | undefined
@@ -43,23 +43,17 @@ export class Ticket {
   #stopWaiting: ((reason?: Reason) => void) | undefined
   #stopWatching: (() => void) | undefined
 
-  /** @param code tells apart the kinds of transaction within one route, or without any */
-  constructor(context: ClientContext, plan: Plan, code: string) {
+  constructor(context: ClientContext, plan: Plan) {
     this.#context = context
     this.#plan = plan
-    this.#lane = `${plan.route} ${code}`
   }
 
   /** Waits for the slots that are needed in advance, runs the attempt, and frees all slots. */
   async run<T>(attempt: () => Promise<T>): Promise<T> {
-    const { queue: option } = this.#plan
+    const keyed = keyTarget(this.#plan)
     try {
-      if (option !== undefined) {
-        const name = option.key === undefined ? `lane ${this.#lane}` : `key ${option.key}`
-        const target = { kind: 'key', name, limits: { slots: option.limit, spareSlots: 0 } } as const
-        if (await this.#waitFor(this.#claim(target))) throw this.error()
-      }
-      const crowded = this.#context.queue.crowdedTarget(this.#lane)
+      if (keyed !== undefined && (await this.#waitFor(this.#claim(keyed)))) throw this.error()
+      const crowded = this.#context.queue.crowdedTarget(this.#plan.lane)
       if (crowded !== undefined) {
         this.#first = this.#claim(crowded)
         if (await this.#waitFor(this.#first)) throw this.error()
@@ -113,18 +107,15 @@ export class Ticket {
     for (const claim of this.#claims) this.#release(claim, result)
   }
 
-  /** Returns the error for a transaction that got no slot. Another attempt with the same id may have committed. */
-  error(): TransactionAborted | InDoubt {
-    const { id, hasIdempotencyKey, signal } = this.#plan
-    if (this.refusal === undefined) return new TransactionAborted(id, cancelled, false, { cause: signal?.reason })
-    const cause = new TransactionAborted(id, this.refusal, false)
-    if (!hasIdempotencyKey) return cause
-    return new InDoubt(id, 'this service is overloaded and did not run it, but another attempt may have', { cause })
+  /** Returns the error for a transaction that was refused or cancelled while it waited. */
+  error(): Error {
+    if (this.refusal !== undefined) return refusalError(this.#plan, this.refusal)
+    return new TransactionAborted(this.#plan.id, cancelled, false, { cause: this.#plan.signal?.reason })
   }
 
   #claim(target: Target, position?: 'first'): SlotClaim {
-    const { begunAtMs, budgetMs } = this.#plan
-    const claim = this.#context.queue.claim(target, this.#lane, begunAtMs + budgetMs, position)
+    const { lane, begunAtMs, budgetMs } = this.#plan
+    const claim = this.#context.queue.claim(target, lane, begunAtMs + budgetMs, position)
     this.#claims.add(claim)
     return claim
   }
@@ -171,30 +162,15 @@ export class Ticket {
     for (const claim of this.#claims) claim.queue.abandon(claim, this.#context.world.clock.nowMs())
   }
 
-  /** The reason reaches logs and the console, so it must not contain the user's key. */
-  #refuse({ target: { kind, name, limits }, enteredAtMs }: SlotClaim): Reason {
-    const { route, budgetMs } = this.#plan
-    const waitedMs = Math.round(this.#context.world.clock.nowMs() - enteredAtMs)
-    const awaited = {
-      key: `others with the same option queue, whose limit is ${limits.slots}`,
-      own: `a free slot in the database of ${name} (capacity of the resource)`,
-      remote: `earlier calls to ${name}`,
-    }[kind]
+  #refuse({ target }: SlotClaim): Reason {
     this.#reportOverload()
-    this.refusal = {
-      code: reasonCodes.overloaded,
-      message: `${route ?? 'This service'} is overloaded. The transaction waited ${waitedMs} ms for ${awaited}, and could no longer finish within its budget of ${budgetMs} ms. Try again later, or increase budgetMs for a batch.`,
-      retryable: true,
-      ...(kind !== 'key' && !name.includes(',') && { participant: name as ParticipantName }),
-    }
+    this.refusal = refusalReason(target, this.#plan)
     return this.refusal
   }
 
   #reportOverload(): void {
-    if (this.#isReported) return
+    if (!this.#isReported) reportOverload(this.#context, this.#plan.route)
     this.#isReported = true
-    this.#context.activity?.overloaded(this.#plan.route)
-    this.#context.instrumentation.metrics.overloaded(this.#plan.route)
   }
 }
 

@@ -1,5 +1,6 @@
 import type { Clock } from '@verdict/runtime'
 import { pause } from '../abort-signal.ts'
+import type { Plan } from '../core/options.ts'
 import { type Entry, type Limits, SlotQueue, type SlotResult } from './core/slot-queue.ts'
 
 /** While a client has more transactions than this, at most this many begin in one turn of the event loop. */
@@ -10,6 +11,13 @@ export interface Target {
   readonly kind: 'key' | 'own' | 'remote'
   readonly name: string
   readonly limits: Limits
+}
+
+/** Returns the target of a transaction's option `queue`. */
+export function keyTarget({ queue, lane }: Pick<Plan, 'queue' | 'lane'>): Target | undefined {
+  if (queue === undefined) return undefined
+  const name = queue.key === undefined ? `lane ${lane}` : `key ${queue.key}`
+  return { kind: 'key', name, limits: { slots: queue.limit, spareSlots: 0 } }
 }
 
 /** The claim of one transaction to one slot. */
@@ -48,9 +56,20 @@ export class TransactionQueue {
 
   /** Returns the database or service for which the transactions of a lane are waiting in a crowd, if there is one. */
   crowdedTarget(lane: string): Target | undefined {
+    return this.#findTarget((queue) => queue.isCrowded(lane))
+  }
+
+  /** Returns the target for which a new transaction would wait in vain, if there is one. */
+  hopelessTarget(plan: Pick<Plan, 'lane' | 'queue' | 'budgetMs' | 'begunAtMs'>): Target | undefined {
+    const isHopeless = (queue?: SlotQueue<SlotClaim>): boolean =>
+      queue?.isHopeless(plan.lane, plan.budgetMs, plan.begunAtMs) === true
+    const keyed = keyTarget(plan)
+    return keyed && isHopeless(this.#queues.key.get(keyed.name)) ? keyed : this.#findTarget(isHopeless)
+  }
+
+  #findTarget(matches: (queue: SlotQueue<SlotClaim>) => boolean): Target | undefined {
     for (const kind of ['own', 'remote'] as const)
-      for (const [name, queue] of this.#queues[kind])
-        if (queue.isCrowded(lane)) return { kind, name, limits: queue.limits }
+      for (const [name, queue] of this.#queues[kind]) if (matches(queue)) return { kind, name, limits: queue.limits }
     return undefined
   }
 

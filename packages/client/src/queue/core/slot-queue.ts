@@ -14,6 +14,9 @@ const smallShare = 1 / 8
 /** From this many waiters on, a lane counts as crowded although it has lost nothing. */
 const crowdedWaiters = 1_024
 
+/** With fewer waiters, a lane refuses nothing on arrival. The margin keeps a lane that does so crowded. */
+const hopelessWaiters = crowdedWaiters + 128
+
 /** A transaction must be able to finish this share of its budget before the end, but at most `maxMarginMs` before. */
 const marginShare = 0.1
 const maxMarginMs = 2_000
@@ -114,6 +117,17 @@ export class SlotQueue<E extends Entry> {
     if (lane.size === 0) lane.shortestMs = undefined
     lane.waiting.add(entry, position)
     return false
+  }
+
+  /**
+   * Whether a transaction should be refused at once, because its lane already has more than it can serve within the
+   * given budget. Keeping thousands of requests until they expire would take the time that the commits need. The
+   * start of a batch is slow, so the estimate counts only after the oldest has waited for a tenth of that budget.
+   */
+  isHopeless(name: string, budgetMs: number, nowMs: number): boolean {
+    const lane = this.#lanes.get(name)
+    if (lane === undefined || lane.waiting.size < hopelessWaiters) return false
+    return nowMs - (lane.oldest?.enteredAtMs ?? nowMs) > budgetMs / 10 && lane.expectedMs > budgetMs
   }
 
   /**
