@@ -33,10 +33,12 @@ export function installedProgram(program: string): string | undefined {
  */
 export function debianProgram(packageName: string, path: string): string {
   const program = basename(path)
+  const installed = installedProgram(program)
+  if (installed !== undefined) return installed
+  if (!existsSync(join(tools, program)) && installedProgram('apt-get') === undefined)
+    throw new Error(`There is no ${program} on PATH.`)
   try {
-    return (
-      installedProgram(program) ?? cached(program, "Debian's packages", (draft) => unpacked(packageName, draft, path))
-    )
+    return cached(program, "Debian's packages", (draft) => unpacked(packageName, draft, path))
   } catch (error) {
     throw new Error(`There is no ${program} on PATH, and it could not be fetched from Debian (${lastLine(error)}).`)
   }

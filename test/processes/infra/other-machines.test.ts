@@ -1,9 +1,10 @@
 import { mkdirSync, mkdtempDisposableSync, readlinkSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
-import { withoutMissingFiles } from '../../../infra/release/pack.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { describeTarballs, withoutMissingFiles } from '../../../infra/release/pack.ts'
 import { linkLibraries } from '../../../infra/servers/postgres.ts'
+import { debianProgram } from '../../../infra/servers/programs.ts'
 
 test('a cached download of PostgreSQL gets the links that it lacks', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-download-'))
@@ -20,4 +21,20 @@ test('a cached download of PostgreSQL gets the links that it lacks', () => {
 test('a packed page keeps its links if its path has the separators of Windows', () => {
   const text = '[Requirements](requirements)'
   expect(withoutMissingFiles('docs\\start\\page', text, (path) => path === 'docs/start/requirements')).toBe(text)
+})
+
+test('without apt, a missing program is not reported as a failed download', () => {
+  using log = vi.spyOn(console, 'error')
+  vi.stubEnv('PATH', '')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  expect(() => debianProgram('absent', 'usr/bin/absent')).toThrow(/^There is no absent on PATH\.$/)
+  expect(log).not.toHaveBeenCalled()
+})
+
+test('packing names the file to install, in quotes because its path may contain spaces', () => {
+  const tarballs = new Map([
+    ['verdict', '/my clone/verdict.tgz'],
+    ['@verdict/cli', '/my clone/verdict-cli.tgz'],
+  ])
+  expect(describeTarballs(tarballs).match(/npm install.*/g)).toEqual(['npm install "/my clone/verdict.tgz"'])
 })
