@@ -86,6 +86,17 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
     'unhealthy',
     'act overloaded payments',
   ],
+  'a queue for the database that refuses many transactions': [
+    overloaded(50, { participants: [{ participant, ...failures(50, 'overloaded') }] }),
+    'unhealthy',
+    'act overloaded payments',
+  ],
+  'overload beside another failure in the same service': [
+    overloaded(10, { participants: [{ participant, ...failures(50) }] }),
+    'unhealthy',
+    'act errors payments',
+    'wait overloaded payments',
+  ],
   'overload beside another failure': [
     overloaded(10, { recent: failures(50, 'in-doubt') }),
     'degraded',

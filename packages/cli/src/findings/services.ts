@@ -99,9 +99,13 @@ export function serviceFindings(observed: Observation): readonly Finding[] {
     ]
   // A service that is refused for its store has a more exact finding.
   const refused = leaderReport(observed)?.refusedStores?.map(({ participant }) => participant) ?? []
+  // So has a service whose queue refuses transactions.
+  const overloaded = overloadedServices(observed).flatMap((finding) => finding.services ?? [])
+  const repeated = overloaded.flatMap((name) => overloadErrors(services, name)).map(({ key }) => key)
   const found = services
     .filter(({ participant, reporting }) => reporting > 0 || !refused.includes(participant))
     .flatMap(findingsOfService)
+    .filter(({ key }) => !repeated.includes(key))
   const unlisted = (observed.survey?.known ?? 0) - (observed.survey?.services.length ?? 0)
   const summary = `${count(unlisted, 'service')} could not be checked, because a report is limited to ${observed.survey?.services.length}.`
   return unlisted > 0 ? [...found, unknown('services', summary, { action: 'Monitor them with the metrics.' })] : found
@@ -453,10 +457,18 @@ function unknown(key: string, summary: string, advice: Pick<Finding, 'action'>):
   return { key, level: 'wait', isUnknown: true, summary, ...advice, manual: 'docs/operate/monitoring.md' }
 }
 
+/** The general finding about the failures in the named service, if overload is their cause. */
+function overloadErrors(services: readonly ObservedService[], name: string): readonly Finding[] {
+  const service = services.find(({ participant }) => participant === name)
+  return service && failuresOf(service)?.cause?.code === reasonCodes.overloaded ? failing(service) : []
+}
+
 /** Services whose queue refuses transactions, or makes them wait until their HTTP clients leave. */
-export function overloadedServices({ activity }: Observation): readonly Finding[] {
+export function overloadedServices(observed: Observation): readonly Finding[] {
+  const { activity } = observed
   if (activity?.overloads === undefined) return []
   const { overloads, recent } = activity
+  const services = servicesOf(observed) ?? []
   const isUrgent =
     isFailing(recent) && recent.cause?.code === reasonCodes.overloaded && recent.failed >= urgentShare * recent.total
   return [...Map.groupBy(overloads, ({ owner }) => owner)].flatMap(([owner, counts]) => {
@@ -466,7 +478,7 @@ export function overloadedServices({ activity }: Observation): readonly Finding[
     const where = routes.length === 0 ? '' : ` Most affected: ${list(routes.slice(0, maxRoutes), 'and')}.`
     return {
       key: `overloaded ${owner}`,
-      level: isUrgent ? 'act' : 'wait',
+      level: isUrgent || overloadErrors(services, owner).some(({ level }) => level === 'act') ? 'act' : 'wait',
       services: [owner],
       summary: `The ${owner} service is overloaded: ${count(total, 'transaction')} waited in vain in the last 45 s.${where}`,
       data: 'Safe. A transaction changes nothing while it waits in the queue.',
