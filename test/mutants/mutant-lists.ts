@@ -25,6 +25,7 @@ import { prismaMutants } from './prisma-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
 import { protocolMutants } from './protocol/protocol-mutants.ts'
+import { queueMutants } from './queue-mutants.ts'
 import { readReplicaMutants } from './read-replica-mutants.ts'
 import { rehearsalMutants } from './rehearsal-mutants.ts'
 import { releaseMutants } from './release-mutants.ts'
@@ -54,6 +55,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...rehearsalMutants,
     ...releaseMutants,
     ...admissionMutants,
+    ...queueMutants,
     ...postgresTlsMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],

@@ -83,7 +83,7 @@ async function startWarm(stack: AsyncDisposableStack, variant: Variant): Promise
   const isPlain = variant === 'plain'
   const shop = await startShop(stack, { ...options, isPlain, sharesServer: false })
   await beginTurn(shop, 'warm-up', variant)
-  await shop.customers.rate(64, (isPlain ? 2 : 10) * scale)
+  await shop.customers.rate(64, (isPlain ? 2 : 30) * scale)
   return shop
 }
 
