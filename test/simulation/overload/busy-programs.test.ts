@@ -44,3 +44,33 @@ test.for<readonly [string, Program]>([
 ])('all commit: %s', async ([, program]) => {
   expect(resultsOf((await Shop.run((shop) => Promise.all(program(shop)))).flat())).toEqual(['ok'])
 })
+
+test.for<readonly [string, (shop: Shop) => Promise<Visit[]>]>([
+  [
+    'a query beside a slow call',
+    (shop) => atOnce(100, () => shop.transact((tx) => Promise.all([shop.insert(), shop.take(tx, 2_000)]))),
+  ],
+  [
+    'a burst of slow calls after one timeout',
+    async (shop) => {
+      const call = (budgetMs: number) => shop.transact((tx) => shop.take(tx, 5_000), { budgetMs })
+      await Promise.race([call(200), call(10_000)])
+      return await atOnce(80, () => call(10_000))
+    },
+  ],
+])('all commit if the called service has a large capacity: %s', async ([, program]) => {
+  expect(resultsOf(await Shop.run(program, 256))).toEqual(['ok'])
+})
+
+test('a webhook commits on a busy route although its sender has left', async () => {
+  await Shop.run(async (shop) => {
+    const work = () => shop.transact(() => shop.insert().then(() => shop.sleep(1_000)))
+    const workers = shop.workers(48, 11_000, () => shop.request('/hook', 20_000, work))
+    const webhook = Promise.withResolvers<Visit>()
+    await shop.request('/hook', 500, () => {
+      webhook.resolve(work())
+      return webhook.promise
+    })
+    expect(resultsOf([await webhook.promise, ...(await workers)])).toEqual(['ok'])
+  })
+})

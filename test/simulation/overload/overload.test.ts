@@ -129,6 +129,14 @@ describe('the option queue', () => {
     expect(visits.map(({ tookMs }) => Math.round(tookMs / 1_000))).toEqual([1, 1, 2, 2, 3, 3])
   })
 
+  test('without a key, limits each callback of join separately', async () => {
+    const visit = await Shop.run((shop) => {
+      void shop.verdict.join(() => shop.sleep(5_000), { queue: { limit: 1 } })
+      return shop.visit(() => shop.verdict.join(() => shop.insert(), { queue: { limit: 1 } }))
+    })
+    expectUnharmed([visit])
+  })
+
   test('refuses with status 503, and without the key', async () => {
     await Shop.run(async (shop) => {
       block(shop)

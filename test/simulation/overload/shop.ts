@@ -31,10 +31,10 @@ export class Shop {
   #stall = { fromMs: 0, untilMs: 0 }
   #rows = 0
 
-  static async run<T>(program: (shop: Shop) => Promise<T>): Promise<T> {
+  static async run<T>(program: (shop: Shop) => Promise<T>, calledCapacity = capacity): Promise<T> {
     const shop = new Shop()
     try {
-      await shop.#open()
+      await shop.#open(calledCapacity)
       let isDone = false
       const result = shop.sleep(0).then(() => program(shop))
       void Promise.allSettled([result]).then(() => (isDone = true))
@@ -45,7 +45,7 @@ export class Shop {
     }
   }
 
-  async #open(): Promise<void> {
+  async #open(calledCapacity: number): Promise<void> {
     const simulation = this.#simulation
     for (const replica of new Group(simulation, 'main', 'n', { hasBatches: true }).replicas) replica.start()
     const starting = new Set(['orders', 'stock', 'points'])
@@ -55,7 +55,11 @@ export class Shop {
         const database = new SimulatedDatabase({ clock, random, values: {} })
         const participant = defineParticipant({
           name,
-          resource: simulatedResource(database, { clock, instance: name, capacity }),
+          resource: simulatedResource(database, {
+            clock,
+            instance: name,
+            capacity: name === 'orders' ? capacity : calledCapacity,
+          }),
           operations: {
             take: async ({ row, holdMs }: { row: string; holdMs: number }, { table }) => {
               const { fromMs, untilMs } = this.#stall

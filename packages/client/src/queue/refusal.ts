@@ -13,7 +13,7 @@ export function refusalReason({ kind, name, limits }: Target, plan: Pick<Plan, '
   }[kind]
   return {
     code: reasonCodes.overloaded,
-    message: `${plan.route ?? 'This service'} is overloaded. The transaction had to wait for ${awaited}, and could not have finished within its budget of ${plan.budgetMs} ms. Try again later, or increase budgetMs for a batch.`,
+    message: `${plan.route ?? 'This service'} is overloaded. The transaction had to wait for ${awaited}, and would probably not have finished within its budget of ${plan.budgetMs} ms. Try again later, or increase budgetMs for a batch.`,
     retryable: true,
     ...(kind !== 'key' && !name.includes(',') && { participant: name as ParticipantName }),
   }

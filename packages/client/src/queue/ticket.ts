@@ -40,7 +40,8 @@ export class Ticket {
   #isReported = false
   #firstTurn: Turn
   #unusedTimer: Timer | undefined
-  #stopWaiting: ((reason?: Reason) => void) | undefined
+  /** Set during a wait. The turn then resolves with the result of the callback. */
+  #endWait: ((result: () => Reason | Turn) => void) | undefined
   #stopWatching: (() => void) | undefined
 
   constructor(context: ClientContext, plan: Plan) {
@@ -74,6 +75,8 @@ export class Ticket {
    * @param own the instance, if the branch will be in this process
    */
   beforeCall(name: string, own?: LocalInstance): Turn {
+    // A parallel call may be slow, and the own database would be occupied for longer if both began only at its turn.
+    if (own === undefined && this.#first?.target.kind === 'own') this.#endWait?.(() => this.#claimFirst(name, own))
     if (this.#hasCalled) return this.#firstTurn
     this.#hasCalled = true
     this.#unusedTimer?.cancel()
@@ -82,9 +85,14 @@ export class Ticket {
     if (early?.target.kind === kind && early.target.name === name && this.#claims.has(early)) return undefined
     this.#release(early, 'unused')
     // A transaction that has had its turn does not go to the end of the queue again.
-    this.#first = this.#claim({ kind, name, limits: own?.limits ?? remoteLimits }, early && 'first')
-    this.#firstTurn = this.#waitFor(this.#first)
+    this.#firstTurn = this.#claimFirst(name, own, early && 'first')
     return this.#firstTurn
+  }
+
+  #claimFirst(name: string, own: LocalInstance | undefined, position?: 'first'): Turn {
+    this.#release(this.#first, 'other')
+    this.#first = this.#claim({ kind: own ? 'own' : 'remote', name, limits: own?.limits ?? remoteLimits }, position)
+    return this.#waitFor(this.#first)
   }
 
   /** Frees the slot of another service at its first reply, because from then on its own capacity is the limit. */
@@ -101,7 +109,7 @@ export class Ticket {
   /** Frees all slots. Idempotent. */
   end(result: SlotResult): void {
     this.#hasCalled = true
-    this.#stopWaiting?.(cancelled)
+    this.#endWait?.(() => cancelled)
     this.#stopWatching?.()
     this.#unusedTimer?.cancel()
     for (const claim of this.#claims) this.#release(claim, result)
@@ -129,13 +137,15 @@ export class Ticket {
     const { clock } = this.#context.world
     const { promise, resolve } = Promise.withResolvers<Reason | undefined>()
     const cancellation = this.#plan.signal && anySignal(this.#plan.signal)
-    const stop = (reason?: Reason): void => {
+    const end = (result: () => Reason | Turn): void => {
       timer.cancel()
       cancellation?.dispose()
-      claim.onSlot = this.#stopWaiting = undefined
-      if (reason === undefined) this.#takeSlot(claim)
-      else this.#release(claim, resultOf(reason))
-      resolve(reason)
+      claim.onSlot = this.#endWait = undefined
+      resolve(result())
+    }
+    const stop = (reason: Reason): void => {
+      end(() => reason)
+      this.#release(claim, resultOf(reason))
     }
     const check = (): void => {
       const leftMs = claim.queue.latestStartMs(claim) - clock.nowMs()
@@ -143,7 +153,8 @@ export class Ticket {
       else stop(this.#refuse(claim))
     }
     let timer = clock.after(Math.max(0, claim.endsAtMs - claim.enteredAtMs) / 2, check)
-    claim.onSlot = this.#stopWaiting = stop
+    claim.onSlot = () => end(() => void this.#takeSlot(claim))
+    this.#endWait = end
     this.#stopWatching ??= onClientLeft(() => this.#abandon())
     cancellation?.signal.addEventListener('abort', () => stop(cancelled))
     if (cancellation?.signal.aborted) stop(cancelled)
@@ -158,7 +169,7 @@ export class Ticket {
   }
 
   #abandon(): void {
-    if (this.#stopWaiting !== undefined) this.#reportOverload()
+    if (this.#endWait !== undefined) this.#reportOverload()
     for (const claim of this.#claims) claim.queue.abandon(claim, this.#context.world.clock.nowMs())
   }
 

@@ -41,10 +41,10 @@ export interface Limits {
   readonly minSlots?: number
 }
 
-class Lane<E> {
+class Lane<E extends Entry> {
   held = 0
   readonly waiting = new WaitingList<E>()
-  /** The waiters whose HTTP client has left. They still run, but after all others. */
+  /** The waiters whose HTTP client has left. */
   readonly abandoned = new WaitingList<E>()
   /** How many of the next turns go to the newest waiter. The lane is overloaded while there are any. */
   newestTurns = 0
@@ -59,8 +59,11 @@ class Lane<E> {
     return this.waiting.size + this.abandoned.size
   }
 
+  /** A few abandoned waiters keep their turn. More go last, because serving them would make further clients leave. */
   get oldest(): E | undefined {
-    return this.waiting.first ?? this.abandoned.first
+    const [awaited, abandoned] = [this.waiting.first, this.abandoned.first]
+    if (awaited === undefined || abandoned === undefined) return awaited ?? abandoned
+    return this.abandoned.size <= this.held + 1 && abandoned.enteredAtMs < awaited.enteredAtMs ? abandoned : awaited
   }
 
   /** How long a new transaction would take if all were served in the order of arrival. */
@@ -203,8 +206,7 @@ export class SlotQueue<E extends Entry> {
     const { slots, minSlots } = this.limits
     if (minSlots === undefined) return
     if (result === 'success') this.#withheld = Math.max(0, this.#withheld - 1)
-    if (result === 'too-slow')
-      this.#withheld = slots - Math.max(minSlots, Math.min(this.#limit, this.#holders.size) - slotsPerFailure)
+    if (result === 'too-slow') this.#withheld = Math.min(slots - minSlots, this.#withheld + slotsPerFailure)
   }
 
   get #limit(): number {
@@ -237,11 +239,11 @@ export class SlotQueue<E extends Entry> {
 /** How a transaction has fared when it leaves a queue. */
 export type SlotResult = 'success' | 'too-slow' | 'unused' | 'other'
 
-function stopWaiting<E>(lane: Lane<E>, entry: E): void {
+function stopWaiting<E extends Entry>(lane: Lane<E>, entry: E): void {
   if (!lane.waiting.delete(entry)) lane.abandoned.delete(entry)
 }
 
 /** There are never more such turns than waiters, so that a past overload does not affect the next burst. */
-function addNewestTurns<E>(lane: Lane<E>, count: number): void {
+function addNewestTurns<E extends Entry>(lane: Lane<E>, count: number): void {
   lane.newestTurns = Math.max(0, Math.min(lane.newestTurns + count, lane.waiting.size))
 }
