@@ -7,7 +7,7 @@ import type { Target } from './transaction-queue.ts'
 /** Why a transaction gets no slot. The reason reaches logs and the console, so it must not contain the user's key. */
 export function refusalReason({ kind, name, limits }: Target, plan: Pick<Plan, 'route' | 'budgetMs'>): Reason {
   const awaited = {
-    key: `others with the same option queue, whose limit is ${limits.slots}`,
+    key: `other transactions (queue.limit is ${limits.slots})`,
     own: `a free slot in the database of ${name} (capacity of the resource)`,
     remote: `earlier calls to ${name}`,
   }[kind]
