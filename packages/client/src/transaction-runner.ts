@@ -1,4 +1,5 @@
-import type { KeptTransactionOptions, SubmitOptions, TransactionOptions } from './core/options.ts'
+import type { IdempotencyOptions, KeptTransactionOptions, SubmitOptions, TransactionOptions } from './core/options.ts'
+import type { IdempotentResult } from './keys/keyed-transactions.ts'
 import type { PlannedCall, Submitted, ValuesOf } from './submit.ts'
 import type { Executed, Replayed } from './transaction.ts'
 import type { Registry, Transaction } from './transaction-api.ts'
@@ -13,6 +14,10 @@ export interface TransactionRunner<R extends Registry<R> = object> {
     work: (tx: Transaction<R>) => Promise<T> | T,
     options: KeptTransactionOptions,
   ): Promise<Executed<T> | Replayed>
+  transaction<T>(
+    work: (tx: Transaction<R>) => Promise<T> | T,
+    options: TransactionOptions & IdempotencyOptions & { id?: never },
+  ): Promise<IdempotentResult<T>>
   transaction<T>(
     work: (tx: Transaction<R>) => Promise<T> | T,
     options?: TransactionOptions & { id?: never },

@@ -10,6 +10,7 @@ import type { ParticipantEvent } from '../core/observer-event.ts'
 import type { CompleteSettings } from '../core/settings.ts'
 import type { RecentBranches } from '../health/recent-branches.ts'
 import type { Routes } from '../http/routes.ts'
+import type { KeyCleanup } from '../keys/key-cleanup.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
 import type { Publisher } from './publisher.ts'
@@ -38,6 +39,7 @@ export interface InstanceContext {
   readonly stuckBranches: StuckBranches
   readonly recentBranches: RecentBranches
   readonly groupEpochs: GroupEpochs
+  readonly keyCleanup: KeyCleanup
   readonly outbox: Outbox
   /** Counts an event, and passes it to the observer. */
   readonly emit: (event: ParticipantEvent) => void
