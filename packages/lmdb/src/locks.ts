@@ -164,6 +164,11 @@ export class LockTable<Owner extends LockOwner> {
     }
   }
 
+  isHeldByOther(owner: Owner, key: string): boolean {
+    const lock = this.#locks.get(key)
+    return lock !== undefined && !fits(lock, owner, 'exclusive')
+  }
+
   /** The locks that `owner` holds. */
   heldBy(owner: Owner): readonly (readonly [key: string, mode: LockMode])[] {
     const held: (readonly [string, LockMode])[] = []

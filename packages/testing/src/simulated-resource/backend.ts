@@ -1,5 +1,5 @@
 import { type CallRow, LockTimeoutError, movedRows, outlastsVote } from '@verdict/lmdb/internal'
-import type { Collected, ScheduleChange } from '@verdict/participant'
+import type { Collected, KeyClaim, NewKey, ScheduleChange } from '@verdict/participant'
 import { type CallKey, type GroupId, idsUpTo, type ParticipantName, type TransactionId } from '@verdict/protocol'
 import type { Server, Transaction } from './server.ts'
 import type { SessionSnapshot } from './snapshot.ts'
@@ -129,6 +129,7 @@ export class Backend {
   /** Whether the local transaction has any effect that its commit makes final. */
   hasEffects(): boolean {
     if (this.#transaction === undefined) return false
+    if (this.#transaction.key) return true
     const { writes, notices, calls } = this.#transaction
     return writes.size + notices.length + calls.size > 0
   }
@@ -178,8 +179,27 @@ export class Backend {
       this.#lockTimeoutMs = lockTimeoutMs
       await this.#lock(transaction, journalKey(row.participant, row.id), 'exclusive')
       if (this.server.hasRow(row)) throw new SimulatedSqlError(sqlStates.uniqueViolation, `${row.id} has a row already`)
-      transaction.row = row
+      transaction.row = transaction.key ? { ...row, key: transaction.key } : row
     })
+  }
+
+  /** Locks an idempotency key without waiting, unless it is stored. */
+  claimKey(hash: string): Promise<KeyClaim> {
+    return this.#statement(async (transaction): Promise<KeyClaim> => {
+      const stored = this.server.tables.keys.get(hash)
+      if (stored) return { kind: 'stored', id: stored.id, fingerprint: stored.fingerprint, value: stored.value }
+      const lock = `idempotency ${hash}`
+      if (this.server.locks.isHeldByOther(transaction, lock)) return { kind: 'busy' }
+      await this.#lock(transaction, lock, 'exclusive')
+      return { kind: 'claimed' }
+    })
+  }
+
+  /** Writes an idempotency key, which commits with the journal row. False if another transaction has the key. */
+  async insertKey(key: NewKey): Promise<boolean> {
+    if ((await this.claimKey(key.hash)).kind !== 'claimed') return false
+    this.#current().key = { ...key, expiresAtMs: this.server.wallMs + key.keepMs }
+    return true
   }
 
   async prepare(

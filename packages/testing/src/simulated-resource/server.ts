@@ -32,6 +32,7 @@ export interface Transaction {
   /** Changed rows of schedules, by `scheduleName`. */
   readonly schedules: Map<string, ScheduleRow>
   row?: JournalRow
+  key?: JournalRow['key']
   /** Whether a statement failed: then it can only be rolled back. */
   failed: boolean
 }
@@ -169,6 +170,13 @@ export class Server {
   async deleteRows(rows: readonly JournalRow[]): Promise<void> {
     const there = rows.filter((row) => this.hasRow(row))
     if (there.length > 0) await this.#appendAndApply({ kind: 'delete', rows: there })
+  }
+
+  async deleteExpiredKeys(limit: number): Promise<number> {
+    const expired = [...this.tables.keys.values()].filter(({ expiresAtMs }) => expiresAtMs <= this.wallMs)
+    const keys = expired.slice(0, limit).map(({ hash }) => hash)
+    if (keys.length > 0) await this.#appendAndApply({ kind: 'delete', rows: [], keys })
+    return keys.length
   }
 
   /** Lists transactions that were prepared at least `minAgeMs` ago, oldest first. */

@@ -1,5 +1,5 @@
 import type { CallRow, LockMode } from '@verdict/lmdb/internal'
-import type { Mode, ScheduleRow } from '@verdict/participant'
+import type { Mode, NewKey, ScheduleRow } from '@verdict/participant'
 import {
   type CallKey,
   type Digest,
@@ -37,6 +37,11 @@ export interface JournalRow {
   /** `logged` if its group decided it, `lone` if its participant did. `logged` by default. */
   readonly mode?: Mode
   readonly results?: readonly Payload[]
+  /**
+   * The idempotency key that commits with this row. It is kept after the row is deleted.
+   * @since 0.8
+   */
+  readonly key?: NewKey & { readonly expiresAtMs: number }
 }
 
 /** Changes of deferred calls, by `callName`. Null deletes a row. */
@@ -78,7 +83,7 @@ export type LogRecord =
   | { readonly kind: 'prepare'; readonly prepared: PreparedTransaction }
   | { readonly kind: 'commit-prepared' | 'rollback-prepared'; readonly name: BranchName }
   | { readonly kind: 'floor'; readonly participant: ParticipantName; readonly group: GroupId; readonly epoch: Epoch }
-  | { readonly kind: 'delete'; readonly rows: readonly JournalRow[] }
+  | { readonly kind: 'delete'; readonly rows: readonly JournalRow[]; readonly keys?: readonly string[] }
 
 export function nameKey({ participant, id, digest, token }: BranchName): string {
   return `${participant}_${id}_${digest}_${token}`
@@ -102,12 +107,19 @@ function floorKey(participant: ParticipantName, group: GroupId): string {
   return `${participant}_${group}`
 }
 
+interface KeyRow extends NewKey {
+  readonly id: TransactionId
+  readonly expiresAtMs: number
+}
+
 /** The tables that the log results in. The same records give the same tables. */
 export class Tables {
   readonly values: Map<string, SimulatedValue> = new Map<string, SimulatedValue>()
   readonly rows: Map<string, JournalRow> = new Map<string, JournalRow>()
   readonly prepared: Map<string, PreparedTransaction> = new Map<string, PreparedTransaction>()
   readonly effects: CommittedEffect[] = []
+  /** Idempotency keys, by their hashes. */
+  readonly keys: Map<string, KeyRow> = new Map<string, KeyRow>()
   readonly #calls = new Map<string, CallRow>()
   readonly #schedules = new Map<string, ScheduleRow>()
   /** Number of applied records. */
@@ -141,6 +153,7 @@ export class Tables {
         break
       case 'delete':
         for (const { participant, id } of record.rows) this.rows.delete(rowKey(participant, id))
+        for (const hash of record.keys ?? []) this.keys.delete(hash)
         break
     }
   }
@@ -212,6 +225,7 @@ export class Tables {
     const key = rowKey(row.participant, row.id)
     if (this.rows.has(key)) throw new Error(`broken invariant: two journal rows of ${row.id}`)
     this.rows.set(key, row)
+    if (row.key) this.keys.set(row.key.hash, { ...row.key, id: row.id })
   }
 
   #end(name: BranchName): PreparedTransaction {
