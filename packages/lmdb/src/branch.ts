@@ -3,6 +3,7 @@ import {
   type BranchSnapshot,
   type CommitNote,
   type CommitResult,
+  type KeyClaim,
   type NewCall,
   type OpenBranch,
   type OpenCall,
@@ -11,6 +12,7 @@ import {
   SessionWork,
   type TakeOptions,
 } from '@verdict/participant'
+import { keyTaken } from '@verdict/participant/internal'
 import { type CallKey, type PassedCall, type Reason, reasonCodes } from '@verdict/protocol'
 import type { Reader } from './environment.ts'
 import { LmdbBrokenError, reasonFor } from './errors.ts'
@@ -83,6 +85,11 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     return this.#journal.calls.takenBy(this.#transaction).length > 0
   }
 
+  async claimKey(hash: string): Promise<KeyClaim> {
+    if (!this.#isOpen) throw new Error('The branch has ended, so it cannot claim an idempotency key.')
+    return this.#journal.keys.claim(this.#transaction, hash)
+  }
+
   async endReadOnly(): Promise<ReadOnlyResult> {
     if (!this.#isOpen) return { kind: 'refused', reason: alreadyEnded }
     const { left } = this.#work
@@ -96,6 +103,8 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     if (!this.#isOpen) return { kind: 'refused', reason: alreadyEnded }
     const { left } = this.#work
     if (left !== undefined) return this.#refuse(left)
+    const keyRefusal = this.#addKey(note)
+    if (keyRefusal !== undefined) return this.#refuse(keyRefusal)
     this.#isOpen = false
     this.#transaction.close()
     const changesCalls = note.calls !== undefined || this.#passesCalls
@@ -112,6 +121,8 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     if (!this.#isOpen) return { kind: 'refused', reason: alreadyEnded }
     const { left } = this.#work
     if (left !== undefined) return this.#refuse(left)
+    const keyRefusal = this.#addKey(note)
+    if (keyRefusal !== undefined) return this.#refuse(keyRefusal)
     this.#isOpen = false
     this.#transaction.close()
     const onlyRead = this.#transaction.writes.size === 0 && !note.rowAlways && !note.calls && !this.#passesCalls
@@ -150,6 +161,16 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     this.#transaction.close()
     this.#release()
     this.#onEnd()
+  }
+
+  /** Adds the note's idempotency key to the writes, or returns why it cannot. */
+  #addKey({ id, key }: BranchNote): Reason | undefined {
+    try {
+      return key === undefined || this.#journal.keys.add(this.#transaction, id, key) ? undefined : keyTaken
+    } catch (error) {
+      if (!(error instanceof LmdbBrokenError)) throw error
+      return reasonFor(error)
+    }
   }
 
   /** Returns the result of writing the row. If nothing of it was written, the branch is certainly refused. */

@@ -13,7 +13,7 @@ import { LmdbBrokenError } from './errors.ts'
 import { mapBytes, msBetweenAttempts } from './limits.ts'
 
 /** The name space of a key. It separates users' keys from Verdict's. */
-export type Space = 'call' | 'data' | 'ended' | 'prepared' | 'meta' | 'floor' | 'schedule'
+export type Space = 'call' | 'data' | 'ended' | 'prepared' | 'meta' | 'floor' | 'schedule' | 'idempotency' | 'expiry'
 
 /** One change of a batch. Null deletes the key. */
 export interface Change {
@@ -32,7 +32,9 @@ const prefixes: Readonly<Record<Space, string>> = {
   call: 'c',
   data: 'd',
   ended: 'e',
+  expiry: 'x',
   floor: 'f',
+  idempotency: 'i',
   meta: 'm',
   prepared: 'p',
   schedule: 's',

@@ -8,6 +8,7 @@ import type { Change, Environment } from './environment.ts'
 import { LmdbBrokenError } from './errors.ts'
 import { Floors } from './floors.ts'
 import { deferringFormat, format, formatChange, readMark } from './format.ts'
+import { changesOfWrite, IdempotencyKeys } from './idempotency-keys.ts'
 import type { LockClock, LockTable } from './locks.ts'
 import type { CallOrigin } from './outbox/job-rows.ts'
 import { DeferredCalls } from './outbox/jobs.ts'
@@ -60,6 +61,7 @@ export class Journal {
   readonly floors: Floors
   /** Deferred calls that wait for a commit, or are committed but not done yet. */
   readonly calls: DeferredCalls
+  readonly keys: IdempotencyKeys
   /** One-phase commits wait here while a snapshot is opened. */
   readonly gate: Gate = new Gate()
   /** Branches with calls that are prepared, or are being prepared. */
@@ -72,6 +74,7 @@ export class Journal {
     this.#clock = clock
     this.floors = new Floors(environment)
     this.calls = new DeferredCalls(environment, () => clock.wallMs())
+    this.keys = new IdempotencyKeys(environment, locks, () => clock.wallMs())
     const rows = [...environment.range('prepared')].map(({ value }) => decode(value) as PreparedRow)
     for (const row of rows.toSorted((a, b) => a.preparedAtWallMs - b.preparedAtWallMs)) this.#restore(row)
   }
@@ -290,7 +293,7 @@ function effectsOf(
   mode: Mode,
 ): readonly Change[] {
   const ended: EndedRow = { state: 'committed', mode, digest, token, ...(results && { results }) }
-  return [...writes.map(([key, value]): Change => ({ space: 'data', key, value })), endedChange(id, ended)]
+  return [...writes.flatMap(changesOfWrite), endedChange(id, ended)]
 }
 
 /**

@@ -1,9 +1,18 @@
 import { LmdbLimitError } from './errors.ts'
 import { maxKeyBytes } from './limits.ts'
 
+/** Begins with a code point that Unicode reserves for internal use. It is stored, so it must never change. */
+export const reservedPrefix = '\u{10FFFF}verdict-idempotency-key:'
+
+/** Whether a write with this name stores an idempotency key. A time and a hash follow the prefix. */
+export function isReserved(key: string): boolean {
+  return key.startsWith(reservedPrefix) && /^\d{16}[\da-f]{64}$/.test(key.slice(reservedPrefix.length))
+}
+
 /** @throws LmdbLimitError if this cannot be the key of an entry */
 export function checkKey(key: string): void {
   if (Buffer.byteLength(key) > maxKeyBytes) throw new LmdbLimitError(`A key may have at most ${maxKeyBytes} bytes.`)
+  if (isReserved(key)) throw new LmdbLimitError('This key is reserved for Verdict. Use another prefix.')
   checkText(key)
 }
 
