@@ -10,6 +10,10 @@ export const operations = {
   insertRow: { name: 'INSERT', collection: 'verdict_branch' },
   /** What the journal has of a branch. */
   selectRow: { name: 'SELECT', collection: 'verdict_branch' },
+  /** The look-up of an idempotency key. */
+  selectKey: { name: 'SELECT', collection: 'verdict_idempotency_key' },
+  /** The branch's idempotency key, with its value. */
+  insertKey: { name: 'INSERT', collection: 'verdict_idempotency_key' },
   /** Which branches are prepared. */
   selectPrepared: { name: 'XA RECOVER' },
 } as const

@@ -91,6 +91,20 @@ export const laterTables: readonly string[] = [
   ) engine = innodb comment 'The last time of each schedule. Kept by Verdict; a schedule whose row is deleted counts from then on.'`,
 ]
 
+export const keyTable = 'verdict_idempotency_key'
+
+export const keyExpiryIndex = 'verdict_idempotency_key_expiry'
+
+/** The table is created at the first idempotency key, and has no version. A service without keys never needs it. */
+export const createKeyTable: string = `create table if not exists ${keyTable} (
+    hash binary(32) not null primary key comment 'of the service and the key',
+    id ${name(90)} not null comment 'of the transaction',
+    fingerprint ${name(64)} not null,
+    value longblob not null,
+    expires_at datetime(6) not null comment 'UTC',
+    key ${keyExpiryIndex} (expires_at)
+  ) engine = innodb comment 'Idempotency keys and their results. Kept by Verdict; a deleted row lets a repeated request run twice.'`
+
 /**
  * The upgrade is only a comment in `schemaSql`, because MySQL has no CREATE INDEX IF NOT EXISTS and the script must
  * work on new and existing tables.
@@ -119,6 +133,7 @@ const rights: readonly (readonly [rights: string, table: string])[] = [
   ['select, insert, update', 'verdict_store'],
   ['select, insert, update, delete', 'verdict_call'],
   ['select, insert, update', 'verdict_schedule'],
+  ['select, insert, delete', keyTable],
 ]
 
 /**
@@ -129,7 +144,7 @@ export function schemaSql({ user }: MysqlSchemaOptions = {}): string {
   const grants =
     user === undefined ? [] : rights.map(([what, table]) => `grant ${what} on ${table} to ${quotedUser(user)}`)
   const later = laterTables.map((table) => (table.includes(queueIndex) ? `${upgradeNote}\n${table}` : table))
-  return [...tables, ...later, ...grants].map((statement) => `${statement};\n`).join('\n')
+  return [...tables, ...later, createKeyTable, ...grants].map((statement) => `${statement};\n`).join('\n')
 }
 
 /** `'app'@'%'` for `app@%`, as GRANT takes it. */
