@@ -60,6 +60,8 @@ export const startRule: Rule = {
       identify: resource.identify !== undefined,
       snapshot: branch.snapshot !== undefined,
       endReadOnly: branch.endReadOnly !== undefined,
+      claimKey: branch.claimKey !== undefined,
+      deleteExpiredKeys: resource.deleteExpiredKeys !== undefined,
       claimNew: calls.claimNew !== undefined,
       acceptsAnyName: schedules.acceptsAnyName,
       others: (await schedules.read(fixture.group)).others !== undefined,

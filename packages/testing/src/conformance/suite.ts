@@ -6,6 +6,7 @@ import { endReadOnlyRules } from './end-read-only-rules.ts'
 import { endedCallRules } from './ended-call-rules.ts'
 import { finishRules } from './finish-rules.ts'
 import type { ResourceHarness } from './harness.ts'
+import { idempotencyKeyRules } from './idempotency-key-rules.ts'
 import { journalCleanupRules } from './journal-cleanup-rules.ts'
 import { lockWaitRules } from './lock-wait-rules.ts'
 import { lookRules } from './look-rules.ts'
@@ -30,6 +31,7 @@ export const resourceRules: readonly Rule[] = [
   ...endedCallRules,
   ...bulkCallRules,
   ...passedCallRules,
+  ...idempotencyKeyRules,
   ...finishRules,
   ...lookRules,
   ...journalCleanupRules,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type Capability, checkRule, describeResource, type ResourceHarness, type TestRunner } from '@verdict/testing'
+import { storesKeys } from '../../src/conformance/idempotency-key-rules.ts'
 import type { Rule } from '../../src/conformance/rule.ts'
 
 /** A resource that the suite runs against, in the words of the table in README.md. */
@@ -72,6 +73,11 @@ export function describeTested<Session extends object>(
   const title = `${name} keeps ${keepsCalls ? '' : 'no '}calls after the commit, as listed in the table of resources`
   const check: Rule['check'] = async ({ facts }) => assert.equal(facts.calls !== undefined, keepsCalls)
   runner.test(title, () => checkRule({ sentence: title, check }, tested))
+  const hasKeys: Rule = {
+    sentence: `${name} has the methods without which the rules for idempotency keys pass untested`,
+    check: async (_, resource) => assert.ok(await storesKeys(resource)),
+  }
+  runner.test(hasKeys.sentence, () => checkRule(hasKeys, tested))
   // It shows its lock waits only with the performance schema, which its suite turns on for these rules.
   if (name === 'mysql') return
   const sentence = `${name} has lockWaits unless the table of resources says otherwise`
