@@ -60,6 +60,7 @@ export const idempotencyKeyRules: readonly Rule[] = [
       await assertStored(await fixture.start(), note)
     }),
     keyRule(`${way} is refused if it is prepared or stored, even without any claim`, async (fixture, resource) => {
+      await assertFree(resource, keyedNote(fixture)) // a store may create its table at the first claim
       const first = keyedNote(fixture)
       await fixture.prepared(resource, 'a', 'first', first)
       for (const state of ['prepared', 'stored']) {
