@@ -10,6 +10,7 @@ const benchmarks = new Map<string, () => Promise<unknown>>([
   ['failover', () => import('./failover.ts')],
   ['growth', () => import('./growth.ts')],
   ['idle', () => import('./idle.ts')],
+  ['keys', () => import('./keys.ts')],
   ['overload', () => import('./overload/overload.ts')],
   ['prisma', () => import('./prisma.ts')],
   ['raft', () => import('./raft.ts')],

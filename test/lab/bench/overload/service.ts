@@ -1,4 +1,5 @@
 /** One service of the shop as a process. `orders` calls `stock` for an order, and `points` for a review. */
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import express, { type NextFunction, type Request, type Response } from 'express'
@@ -22,6 +23,7 @@ if (name === 'orders') {
   })
   serve('/orders', order)
   serve('/gifts', order)
+  serve('/keyed-orders', orderWithKey)
   serve('/reviews', (sku) => transaction(() => place(sku, 'points'), {}))
 } else {
   app.post('/items/:sku/reservations', async (request, response) => {
@@ -81,6 +83,12 @@ function transaction(work: () => Promise<void>, options: TransactionOptions): Pr
 function order(sku: number, options: TransactionOptions = {}): Promise<unknown> {
   const queue = settings.isSale ? { key: String(sku), limit: 4 } : { limit: 32 }
   return transaction(() => place(sku, 'stock'), { ...options, ...(settings.variant === 'option' && { queue }) })
+}
+
+async function orderWithKey(sku: number): Promise<void> {
+  if (verdict === undefined) throw new Error('An order with a key needs Verdict.')
+  const options = { idempotencyKey: randomUUID(), fingerprint: { sku } }
+  await verdict.transaction(() => place(sku, 'stock').then(() => ({ sku })), options)
 }
 
 async function place(sku: number, service: keyof typeof calls): Promise<void> {
