@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Gate } from './gate.ts'
 import type { Ledger } from './ledger.ts'
@@ -9,6 +10,12 @@ export const customers = 4
 const resendMs = 100 // between two requests with the same key
 const requestTimeoutMs = 30_000 // longer than any transaction's budget: after that the customer resends the request
 const maxAttempts = 8 // after refusals that the shop marks as retryable
+
+interface CustomerOptions {
+  readonly gate?: Pick<Gate, 'pass'>
+  /** Whether customers choose their keys, instead of getting them from checkout. The shop needs `storesKeys`. */
+  readonly hasOwnKeys?: boolean
+}
 
 interface Reply {
   readonly outcome: 'committed' | 'refused'
@@ -26,7 +33,7 @@ export async function placeOrders(
   checkoutUrl: () => string,
   ledger: Ledger,
   signal: AbortSignal,
-  gate?: Pick<Gate, 'pass'>,
+  { gate, hasOwnKeys }: CustomerOptions = {},
 ): Promise<void> {
   const waiting = orders.entries()
   const customer = async (): Promise<void> => {
@@ -34,16 +41,16 @@ export async function placeOrders(
       await gate?.pass(position)
       if (signal.aborted) return
       ledger.inFlight += 1
-      await placeOrder(order, checkoutUrl, ledger, signal)
+      await placeOrder(order, hasOwnKeys ? randomUUID() : undefined, checkoutUrl, ledger, signal)
       ledger.inFlight -= 1
     }
   }
   await Promise.all(Array.from({ length: inFlight }, customer))
 }
 
-async function placeOrder(order: Order, checkoutUrl: () => string, ledger: Ledger, signal: AbortSignal): Promise<void> {
+async function placeOrder(order: Order, ownKey: string | undefined, checkoutUrl: () => string, ledger: Ledger, signal: AbortSignal): Promise<void> {
   const startedAtMs = performance.now()
-  let key: string | undefined
+  let key = ownKey
   for (let attempt = 1; ; attempt += 1) {
     key ??= await freshKey(checkoutUrl, signal)
     if (key === undefined) return

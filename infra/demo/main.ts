@@ -69,6 +69,7 @@ async function main(): Promise<number> {
       consensus,
       loyaltyServer,
       onProgress,
+      storesKeys: true,
       signal: interrupted.signal,
       environment: { NODE_ENV: 'production', ...backend?.environment },
     })
@@ -169,7 +170,7 @@ async function leaveRunning(shop: Shop, backend: TraceBackend | undefined): Prom
   writeFileSync(addressFile, await shop.coordinators.addressFor('operator', '--role', 'operator'), { mode: 0o600 })
   screen.title('The shop is still running. Press Ctrl-C to stop everything')
   screen.print(
-    `checkout          ${shop.checkoutUrl}   (POST /keys, then POST /orders with the header Idempotency-Key)`,
+    `checkout          ${shop.checkoutUrl}   (POST /orders with a key of your choice in the header Idempotency-Key)`,
   )
   screen.print(`command line      VERDICT_NATS_URL=$(cat '${addressFile}') npm run -s verdict -- status`)
   screen.print(`payments database ${shop.paymentsDatabase.url}`)

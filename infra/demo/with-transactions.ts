@@ -42,7 +42,7 @@ export async function runWithTransactions(
   signal.addEventListener('abort', () => gate.open(busy))
   let outages: readonly Period[] = []
   const placeAndStrike = async (): Promise<void> => {
-    const placing = placeOrders(orders.slice(0, busy), customers, () => shop.checkoutUrl, ledger, signal, gate)
+    const placing = placeOrders(orders.slice(0, busy), customers, () => shop.checkoutUrl, ledger, signal, { gate, hasOwnKeys: true })
     const [struck] = await Promise.all([strikeAll(scene, screen, gate, busy), placing])
     outages = struck
   }
@@ -54,7 +54,7 @@ export async function runWithTransactions(
   } else await placeAndStrike()
   const { committed } = ledger
   const { during, between } = splitByOutages(ledger.waits, outages)
-  await placeOrders(orders.slice(busy), 1, () => shop.checkoutUrl, ledger, signal)
+  await placeOrders(orders.slice(busy), 1, () => shop.checkoutUrl, ledger, signal, { hasOwnKeys: true })
   screen.stopFollowing()
   signal.throwIfAborted()
 

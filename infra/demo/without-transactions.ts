@@ -30,7 +30,7 @@ export async function runWithoutTransactions(scene: Scene, screen: Screen): Prom
     screen.note(`kill -9: orders (pid ${shop.orders.pid}) as the last order begins`)
     await shop.orders.kill()
   }
-  await placeOrders(orders, customers, () => shop.checkoutUrl, ledger, signal, { pass })
+  await placeOrders(orders, customers, () => shop.checkoutUrl, ledger, signal, { gate: { pass }, hasOwnKeys: true })
   signal.throwIfAborted()
   screen.print(`${ledger.committed - committed} orders succeeded, ${ledger.refused - refused} failed`)
 

@@ -32,6 +32,8 @@ export interface ShopOptions extends Pick<ClusterOptions, 'verdict'> {
   readonly program?: string
   /** The server for the service `loyalty`, which the shop only has if that starts. */
   readonly loyaltyServer?: MysqlPrograms | undefined
+  /** Gives checkout a database, so that customers can choose their own idempotency keys. */
+  readonly storesKeys?: boolean
   /** Called with each startup step, for a progress line. */
   readonly onProgress?: (step: string) => void
   /** Once it is aborted, nothing more is started, and what was started is stopped. */
@@ -80,7 +82,7 @@ export class Shop implements AsyncDisposable {
   readonly checkoutUrl: string
   readonly #parts: Parts
 
-  private constructor(parts: Parts, { preload, program, environment: common }: ShopOptions) {
+  private constructor(parts: Parts, { preload, program, storesKeys, environment: common }: ShopOptions) {
     const { folder, paymentsDatabase, ordersDatabase, loyaltyDatabase, addresses, ports } = parts
     this.#parts = parts
     this.folder = folder
@@ -116,7 +118,7 @@ export class Shop implements AsyncDisposable {
     this.inventory = service('inventory', { DATA_FOLDER: join(folder, 'inventory') })
     this.loyalty = loyaltyDatabase && service('loyalty', { DATABASE_URL: loyaltyDatabase.url })
     const urlVariables = Object.entries(this.urls).map(([name, url]) => [`${name.toUpperCase()}_URL`, url])
-    this.checkout = service('checkout', Object.fromEntries(urlVariables))
+    this.checkout = service('checkout', { ...Object.fromEntries(urlVariables), ...(storesKeys && { DATA_FOLDER: join(folder, 'checkout') }) })
   }
 
   /** Starts everything and returns when orders can be placed. */

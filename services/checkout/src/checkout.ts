@@ -21,7 +21,7 @@ export type Placed =
       readonly participant: string | undefined
       readonly code: string
       readonly message: string
-      /** Whether another attempt can help, and under which key: a recorded outcome stays with its key permanently. */
+      /** Whether another attempt can help, and under which key: an id from `newId()` keeps a recorded abort. */
       readonly tryAgain: 'no' | 'with-this-key' | 'with-a-new-key'
     }
   | { readonly outcome: 'in-doubt'; readonly id: string; readonly message: string }
@@ -29,11 +29,23 @@ export type Placed =
 /** The base URLs of the other services. Orders earn no points in a shop without `loyalty`. */
 export type ServiceUrls = Readonly<Record<'inventory' | 'payments' | 'orders', string> & { loyalty?: string }>
 
-/**
- * Places an order in all services or in none. `id` is the caller's idempotency key: the same key again returns the
- * recorded outcome, and never charges twice.
- */
-export async function placeOrder(verdict: Verdict, urls: ServiceUrls, id: string, order: Order): Promise<Placed> {
+/** Places an order in all services or in none. The customer chooses the key, and a repeat never charges twice. */
+export async function placeOrder(verdict: Verdict, urls: ServiceUrls, key: string, order: Order): Promise<Placed> {
+  try {
+    const { receipt, replayed } = await verdict.transaction(() => callServices(urls, order), {
+      idempotencyKey: key && JSON.stringify([order.customer, key]),
+      fingerprint: order,
+    })
+    return { outcome: 'committed', id: receipt.id, replayed }
+  } catch (error) {
+    if (!(error instanceof TransactionAborted || error instanceof InDoubt)) throw error
+    const failure = describeFailure(error.id, error)
+    return failure.outcome === 'refused' && error.retryable ? { ...failure, tryAgain: 'with-this-key' } : failure
+  }
+}
+
+/** Like `placeOrder`, but with an id from `newId()` as the key, for which checkout needs no database. */
+export async function placeOrderWithId(verdict: Verdict, urls: ServiceUrls, id: string, order: Order): Promise<Placed> {
   try {
     const { replayed } = await verdict.transaction(() => callServices(urls, order), { id })
     return { outcome: 'committed', id, replayed }

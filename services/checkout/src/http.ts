@@ -16,14 +16,17 @@ interface Reply extends Answered {
 /** What the two routes do. */
 interface Checkout {
   newKey(): string
+  /** Takes a key from `newKey`. */
   placeOrder(key: string, order: Order): Promise<Placed>
+  /** Takes any other key. Without it, such keys are refused. */
+  readonly placeWithOwnKey?: Checkout['placeOrder']
 }
 
 const routes: readonly (string | undefined)[] = ['/keys', '/orders']
 
 /**
  * The HTTP API of the shop:
- *   POST /keys     → 201 { key }: a fresh idempotency key, which is a transaction id
+ *   POST /keys     → 201 { key }: a transaction id, for customers who do not choose their own key
  *   POST /orders   with the header Idempotency-Key → 201 committed, 409 refused, 503 in doubt: retry with the same key
  * Both respond with 503 while Verdict is unavailable.
  */
@@ -44,6 +47,8 @@ async function answer(checkout: Checkout, log: Log, request: IncomingMessage): P
     const error = thrown instanceof Error ? thrown : new Error(String(thrown))
     if (error instanceof ClientError && error.retryable)
       return { status: 503, body: { error: error.message }, headers: { 'retry-after': '1' }, error }
+    if (error instanceof ClientError && error.status !== undefined)
+      return { status: error.status, body: { error: error.answer?.message } }
     log.error({ err: error }, 'a request failed')
     return { status: 500, body: { error: String(error) }, error }
   }
@@ -59,17 +64,19 @@ async function postOrder(checkout: Checkout, log: Log, request: IncomingMessage)
       },
     }
   }
+  let place = checkout.placeOrder
   try {
     transactionId(key)
   } catch (error) {
-    if (error instanceof ProtocolError) return { status: 400, body: { error: `Idempotency-Key: ${error.message}` } }
-    throw error
+    if (!(error instanceof ProtocolError)) throw error
+    if (!checkout.placeWithOwnKey) return { status: 400, body: { error: `Idempotency-Key: ${error.message}` } }
+    place = checkout.placeWithOwnKey
   }
   const body = await readBody(request)
   if (body === undefined) return { status: 413, body: { error: `An order has at most ${maxBodyBytes} bytes.` } }
   const order = orderSchema.safeParse(parseJson(body))
   if (!order.success) return { status: 400, body: { error: z.prettifyError(order.error) } }
-  const placed = await checkout.placeOrder(key, order.data)
+  const placed = await place(key, order.data)
   logPlaced(log, order.data, placed)
   return replyTo(placed)
 }

@@ -8,7 +8,7 @@ import { ClientError, currentSession, startService } from 'verdict'
 import { createLog } from 'verdict/telemetry'
 import { memoryResource, type SimulatedSession, startInProcess } from 'verdict/testing'
 import { describe, expect, test, vi } from 'vitest'
-import { placeOrder } from '../src/checkout.ts'
+import { type Order, placeOrder, placeOrderWithId } from '../src/checkout.ts'
 import { serveHttp } from '../src/http.ts'
 
 const exporter = new InMemorySpanExporter()
@@ -49,7 +49,7 @@ function take(key: string, amount: string, code: string): Route {
 }
 
 /** The HTTP server of checkout, with services in memory that have the names and routes of the real ones. */
-async function openShop() {
+async function openShop({ storesKeys = false } = {}) {
   const stack = new AsyncDisposableStack()
   const { world } = stack.use(await startInProcess())
   const start = async (name: string, path: string, values: Record<string, number>, route: Route) => {
@@ -68,12 +68,13 @@ async function openShop() {
   const points = await start('loyalty', '/earnings', {}, ({ member, cents }, { table }) =>
     table.put(String(member), Number(cents) / 100),
   )
-  const verdict = stack.use(await startService({ name: 'checkout', calls: urls, world }))
+  const service = { name: 'checkout', calls: urls, world }
+ const verdict = stack.use(storesKeys ? await startService({ ...service, database: memoryResource({}) }) : await startService(service))
   const lines: Record<string, unknown>[] = []
   const destination = { write: (line: string) => void lines.push(JSON.parse(line) as Record<string, unknown>) }
   const log = createLog({ name: 'checkout', level: 'info', destination })
   const server = serveHttp(
-    { newKey: () => verdict.newId(), placeOrder: (key, sent) => placeOrder(verdict, urls, key, sent) },
+    { newKey: () => verdict.newId(), placeOrder: (key, sent) => placeOrderWithId(verdict, urls, key, sent), ...(storesKeys && { placeWithOwnKey: (key: string, sent: Order) => placeOrder(verdict, urls, key, sent) }) },
     log,
   ).listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -99,6 +100,18 @@ describe('checkout over HTTP', () => {
     expect(await post('/orders', headers, order)).toMatchObject({ status: 201, body: { replayed: true } })
     expect([stock.value('tea'), money.value('anna'), book.value('o1')]).toEqual([3, 100, 'placed'])
     expect(points.value('anna')).toBe(9)
+  })
+
+  test('places an order once for a key that the customer chooses, and refuses the key for another order', async () => {
+    const { stack, stock, post } = await openShop({ storesKeys: true })
+    await using _ = stack
+    const headers = { 'idempotency-key': 'mine' }
+    expect(await post('/orders', headers, { ...order, quantity: 6 })).toMatchObject({ body: { code: 'out-of-stock' } })
+    const { body } = await post('/orders', headers, order)
+    expect(await post('/orders', headers, order)).toMatchObject({ status: 201, body: { ...body, replayed: true } })
+    expect(await post('/orders', headers, { ...order, quantity: 1 })).toMatchObject({ status: 422 })
+    expect(await post('/orders', { 'idempotency-key': '' }, order)).toMatchObject({ status: 400 })
+    expect(stock.value('tea')).toBe(3)
   })
 
   test('reports which service refused and why, and changes nothing', async () => {
