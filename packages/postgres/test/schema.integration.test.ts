@@ -2,7 +2,7 @@ import { type Epoch, encodePayload, groupOf } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { schemaSql } from '../src/index.ts'
-import { makeNote, TestDatabase } from './test-database.ts'
+import { makeNote, opened, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 
@@ -60,7 +60,9 @@ test('the error for a role without rights on existing tables names the command t
 test.each([1, 2])('tables of version %i are migrated to those that a service creates', async (from) => {
   const { role, url, connectionString } = await strictDatabase(`older${from}`)
   const { url: own } = await strictDatabase(`own${from}`)
-  await testDb.start({ connectionString: own })
+  const branch = await opened(await testDb.start({ connectionString: own }))
+  await branch.claimKey?.('0'.repeat(64))
+  await branch.rollback()
   const steps = schemaSql().split(/(?=alter table verdict\.branch add column mode|create table verdict\.floor)/)
   const older = steps.slice(0, from).join('').replace(/\s*$/, '')
   await testDb.sql(

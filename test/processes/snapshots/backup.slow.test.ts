@@ -391,10 +391,12 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     ])
   })
 
-  test('a database named postgres is restored on a new server', async () => {
+  test('a database named postgres is restored on a new server, with its idempotency keys', async () => {
     await query(at('postgres'), 'create table audit as select 7 as id')
     const resource = postgres({ connectionString: at('postgres').url })
     system.use(await defineParticipant({ name: 'audit', resource, callers: ['shop'] }).serve({ servers, onEvent() {} }))
+    const auditor = system.use(await connect({ servers, owner: 'audit' }))
+    const { receipt } = await auditor.transaction(() => 7, { idempotencyKey: 'first' })
     const to = join(backups, 'shop-2026-03-01')
     rmSync(to, { recursive: true, force: true })
     const words = backupOf('audit=AUDIT_URL', '--exclude', 'orders,payments,ledger', '--to', to, '--max-pause', '1000')
@@ -404,5 +406,6 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     server = stack.use(await startPostgres())
     await follow('system restore postgres')
     expect(await idsIn('postgres', 'audit')).toEqual([7])
+    expect(await idsIn('postgres', 'verdict.idempotency_key')).toEqual([receipt.id])
   })
 })

@@ -49,7 +49,7 @@ export async function prepareBranch(service: string, id: string): Promise<void> 
   open.delete(id)
   const note = { id, digest: 'd'.repeat(26), token: 't'.repeat(20) } as BranchNote
   const kind = { mode: 'logged', writes: true } as const
-  const options = { kind, wrote: true, overridesReadOnly: false, rowTimeoutMs: 100, lockTimeoutMs }
+  const options = { kind, wrote: true, overridesReadOnly: false, hasClaim: false, rowTimeoutMs: 100, lockTimeoutMs }
   cork(client)
   void client.query(rowOf(service as ParticipantName, note, session, options) as QueryConfig)
   const prepared = client.query(`prepare transaction '${id}'`)
