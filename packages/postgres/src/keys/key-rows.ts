@@ -48,7 +48,7 @@ export function valuesOfKey({ hash, fingerprint, value, keepMs }: NewKey, hasCla
 export function isKeyTaken(error: Error): boolean {
   if (!isServerError(error)) return false
   if (error.code === sqlStates.uniqueViolation) return error.table === 'idempotency_key'
-  return error.code === sqlStates.lockNotAvailable && /\bidempotency_key\b/.test(error.where ?? '')
+  return error.code === sqlStates.lockNotAvailable && /\bidempotency_key_pkey\b/.test(error.where ?? '')
 }
 
 const deleteExpired = `delete from verdict.idempotency_key where ctid = any(array(
