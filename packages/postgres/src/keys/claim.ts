@@ -47,7 +47,11 @@ export async function claimKey(
   const { keepsReadView, hasTcpTimeout, proxied } = connection
   const [, lock, found] = await Promise.all([
     keepsReadView ? connection.script(['set transaction isolation level read committed']) : undefined,
-    connection.query<{ isLocked: boolean }>({ name: 'verdict_key_lock', text: takeLock, values: [hash, hasTcpTimeout] }),
+    connection.query<{ isLocked: boolean }>({
+      name: 'verdict_key_lock',
+      text: takeLock,
+      values: [hash, hasTcpTimeout],
+    }),
     connection.query<KeyRow>({ name: 'verdict_key', text: selectKey, values: [hash] }),
     // One message, so that a proxy cannot change the session in between.
     connection.script(['commit', ...(proxied ? claimSession(proxied) : []), ...beginBranch(connection, start)]),

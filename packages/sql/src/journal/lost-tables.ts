@@ -13,6 +13,7 @@ const consequences: Readonly<Record<string, string>> = {
   floor: 'late messages of old transactions can no longer be recognized',
   call: 'deferred calls that were waiting or had failed are lost and will never be made',
   schedule: 'schedules will not make up for the runs that they have missed',
+  idempotency_key: 'a request that is repeated with an earlier idempotency key runs again',
   store: 'the database has lost the identity by which the coordinator group knows it',
 }
 
