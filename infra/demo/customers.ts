@@ -48,7 +48,13 @@ export async function placeOrders(
   await Promise.all(Array.from({ length: inFlight }, customer))
 }
 
-async function placeOrder(order: Order, ownKey: string | undefined, checkoutUrl: () => string, ledger: Ledger, signal: AbortSignal): Promise<void> {
+async function placeOrder(
+  order: Order,
+  ownKey: string | undefined,
+  checkoutUrl: () => string,
+  ledger: Ledger,
+  signal: AbortSignal,
+): Promise<void> {
   const startedAtMs = performance.now()
   let key = ownKey
   for (let attempt = 1; ; attempt += 1) {

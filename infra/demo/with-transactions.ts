@@ -42,7 +42,10 @@ export async function runWithTransactions(
   signal.addEventListener('abort', () => gate.open(busy))
   let outages: readonly Period[] = []
   const placeAndStrike = async (): Promise<void> => {
-    const placing = placeOrders(orders.slice(0, busy), customers, () => shop.checkoutUrl, ledger, signal, { gate, hasOwnKeys: true })
+    const placing = placeOrders(orders.slice(0, busy), customers, () => shop.checkoutUrl, ledger, signal, {
+      gate,
+      hasOwnKeys: true,
+    })
     const [struck] = await Promise.all([strikeAll(scene, screen, gate, busy), placing])
     outages = struck
   }

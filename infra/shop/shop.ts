@@ -118,7 +118,10 @@ export class Shop implements AsyncDisposable {
     this.inventory = service('inventory', { DATA_FOLDER: join(folder, 'inventory') })
     this.loyalty = loyaltyDatabase && service('loyalty', { DATABASE_URL: loyaltyDatabase.url })
     const urlVariables = Object.entries(this.urls).map(([name, url]) => [`${name.toUpperCase()}_URL`, url])
-    this.checkout = service('checkout', { ...Object.fromEntries(urlVariables), ...(storesKeys && { DATA_FOLDER: join(folder, 'checkout') }) })
+    this.checkout = service('checkout', {
+      ...Object.fromEntries(urlVariables),
+      ...(storesKeys && { DATA_FOLDER: join(folder, 'checkout') }),
+    })
   }
 
   /** Starts everything and returns when orders can be placed. */

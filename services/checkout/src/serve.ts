@@ -18,7 +18,9 @@ const environment = z.object({
 })
 
 export async function serve(log: Log): Promise<void> {
-  const { PORT, INVENTORY_URL, PAYMENTS_URL, ORDERS_URL, LOYALTY_URL, DATA_FOLDER, TRANSACTIONS } = environment.parse(process.env)
+  const { PORT, INVENTORY_URL, PAYMENTS_URL, ORDERS_URL, LOYALTY_URL, DATA_FOLDER, TRANSACTIONS } = environment.parse(
+    process.env,
+  )
   const urls = {
     inventory: INVENTORY_URL,
     payments: PAYMENTS_URL,
@@ -26,10 +28,21 @@ export async function serve(log: Log): Promise<void> {
     ...(LOYALTY_URL && { loyalty: LOYALTY_URL }),
   }
   const service = { name: 'checkout', calls: urls }
-  const verdict = DATA_FOLDER ? await startService({ ...service, database: lmdb({ path: DATA_FOLDER }) }) : await startService(service)
-  const handler = (place: typeof placeOrder) => (key: string, order: Order): Promise<Placed> =>
-    TRANSACTIONS === 'on' ? place(verdict, urls, key, order) : placeOrderWithoutTransaction(urls, key, order)
-  const server = serveHttp({ newKey: () => verdict.newId(), placeOrder: handler(placeOrderWithId), ...(DATA_FOLDER && { placeWithOwnKey: handler(placeOrder) }) }, log)
+  const verdict = DATA_FOLDER
+    ? await startService({ ...service, database: lmdb({ path: DATA_FOLDER }) })
+    : await startService(service)
+  const handler =
+    (place: typeof placeOrder) =>
+    (key: string, order: Order): Promise<Placed> =>
+      TRANSACTIONS === 'on' ? place(verdict, urls, key, order) : placeOrderWithoutTransaction(urls, key, order)
+  const server = serveHttp(
+    {
+      newKey: () => verdict.newId(),
+      placeOrder: handler(placeOrderWithId),
+      ...(DATA_FOLDER && { placeWithOwnKey: handler(placeOrder) }),
+    },
+    log,
+  )
   await once(server.listen(PORT, '127.0.0.1'), 'listening')
   log.info({ port: PORT }, 'serving')
 }

@@ -69,12 +69,18 @@ async function openShop({ storesKeys = false } = {}) {
     table.put(String(member), Number(cents) / 100),
   )
   const service = { name: 'checkout', calls: urls, world }
- const verdict = stack.use(storesKeys ? await startService({ ...service, database: memoryResource({}) }) : await startService(service))
+  const verdict = stack.use(
+    storesKeys ? await startService({ ...service, database: memoryResource({}) }) : await startService(service),
+  )
   const lines: Record<string, unknown>[] = []
   const destination = { write: (line: string) => void lines.push(JSON.parse(line) as Record<string, unknown>) }
   const log = createLog({ name: 'checkout', level: 'info', destination })
   const server = serveHttp(
-    { newKey: () => verdict.newId(), placeOrder: (key, sent) => placeOrderWithId(verdict, urls, key, sent), ...(storesKeys && { placeWithOwnKey: (key: string, sent: Order) => placeOrder(verdict, urls, key, sent) }) },
+    {
+      newKey: () => verdict.newId(),
+      placeOrder: (key, sent) => placeOrderWithId(verdict, urls, key, sent),
+      ...(storesKeys && { placeWithOwnKey: (key: string, sent: Order) => placeOrder(verdict, urls, key, sent) }),
+    },
     log,
   ).listen(0, '127.0.0.1')
   await once(server, 'listening')

@@ -42,7 +42,8 @@ async function post(path: string, key: string, sku: string, user = 'anna'): Prom
   return [response.status, await response.json()]
 }
 
-const ordersOf = (sku: string): Promise<readonly unknown[]> => query(orders, `select id from orders where sku = '${sku}'`)
+const ordersOf = (sku: string): Promise<readonly unknown[]> =>
+  query(orders, `select id from orders where sku = '${sku}'`)
 
 test.each([
   ['guides/errors-and-retries', "app.post('/orders'"],
