@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import type { BranchNote, CommitResult, KeyClaim, NewKey, OpenBranch, PrepareResult, Resource } from '@verdict/participant'
+import type {
+  BranchNote,
+  CommitResult,
+  KeyClaim,
+  NewKey,
+  OpenBranch,
+  PrepareResult,
+  Resource,
+} from '@verdict/participant'
 import { keyTaken } from '@verdict/participant/internal'
 import { maxPayloadBytes, type Payload } from '@verdict/protocol'
 import type { Rule } from './rule.ts'
@@ -146,7 +154,10 @@ function openBranch<Session extends object>(resource: Resource<Session>): Promis
   return resource.open({ lockTimeoutMs: keepMs })
 }
 
-async function openClaimed<Session extends object>(resource: Resource<Session>, { key }: KeyedNote): Promise<OpenBranch<Session>> {
+async function openClaimed<Session extends object>(
+  resource: Resource<Session>,
+  { key }: KeyedNote,
+): Promise<OpenBranch<Session>> {
   const branch = await openBranch(resource)
   assert.deepEqual(await branch.claimKey?.(key.hash), { kind: 'claimed' })
   return branch
