@@ -12,6 +12,7 @@ import type { BranchSession } from '../src/branch/session.ts'
 import { type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
 import { describeClients } from './client-rules.ts'
+import { describeKeys } from './key-rules.ts'
 import { describeQueues } from './queue-rules.ts'
 
 // What one branch may do, on a server and with a pool as services have them.
@@ -602,6 +603,11 @@ describe.each([
 
   describeClients(kind, () => server.url)
   describeCalls(kind, () => Started.on())
+  describeKeys(
+    kind,
+    () => server,
+    (options) => Started.on(options),
+  )
   describeQueues(
     kind,
     () => Started.on(),
