@@ -181,9 +181,11 @@ export const joinedServices: Readonly<Record<string, (load: Load, url: string) =
       properties: { id: { type: 'number', primary: true }, text: { type: 'string' } },
     })
     const orm = await MikroORM.init({ clientUrl: url, entities: [Note] })
-    const add = async (text: string, em = orm.em.fork()): Promise<void> => {
-      em.persist(em.create(Note, { text }))
+    const add = async (text: string, em = orm.em.fork()): Promise<unknown> => {
+      const note = em.create(Note, { text })
+      em.persist(note)
       await em.flush()
+      return note
     }
     return {
       resource: postgres(orm, { capacity }),
