@@ -30,6 +30,9 @@ function withoutClasses(value: unknown, depth: number): unknown {
   if (types.isMap(value)) return new Map(Array.from(value, convertEntry))
   // A test runner may have its own `Object`, so this counts the prototypes.
   const isPlain = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null
-  if (!isPlain || typeof Reflect.get(value, 'toJSON') === 'function') return JSON.parse(JSON.stringify(value) ?? 'null')
+  if (!isPlain || typeof Reflect.get(value, 'toJSON') === 'function')
+    return JSON.parse(
+      JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? `${part}` : part)) ?? 'null',
+    )
   return Object.fromEntries(Object.entries(value).map(convertEntry))
 }
