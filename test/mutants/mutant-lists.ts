@@ -4,6 +4,7 @@ import { admissionMutants } from './admission-mutants.ts'
 import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
 import { changedStoreMutants } from './changed-store-mutants.ts'
+import { clientKeyMutants } from './client-key-mutants.ts'
 import { consoleMutants } from './console-mutants.ts'
 import { followMutants } from './follow-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
@@ -56,6 +57,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...releaseMutants,
     ...admissionMutants,
     ...queueMutants,
+    ...clientKeyMutants,
     ...postgresTlsMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],

@@ -25,6 +25,8 @@ export type Program = (shop: Shop) => readonly Promise<Visit | Visit[]>[]
 /** Three services on virtual time. `orders` has the client. An order needs `stock`, and a review needs `points`. */
 export class Shop {
   verdict!: Verdict
+  /** Connects another client in the process of `orders`. */
+  connect!: (owner: string) => Promise<Verdict>
   readonly #simulation = new Simulation({ seed: Number(process.env['SEED'] ?? 1) })
   #orders!: LocalParticipant<object>
   #openedAtMs = 0
@@ -72,6 +74,7 @@ export class Shop {
         })
         await participant.serve({ world, onEvent: () => undefined })
         if (name === 'orders') [this.#orders, this.verdict] = [participant, await connect({ world, owner: name })]
+        if (name === 'orders') this.connect = (owner) => connect({ world, owner })
         starting.delete(name)
       })
       service.start()
