@@ -12,11 +12,26 @@ const once = 'concurrent repeats from two clients run the callback once, and get
 
 /** The client's rules for idempotency keys. The resources have their own lists. */
 export const clientKeyMutants: readonly Mutant[] = [
-  mutant('runs the callback beside the holder', "if (claim.kind !== 'claimed') return", "if (claim.kind === 'stored') return", once),
+  mutant(
+    'runs the callback beside the holder',
+    "if (claim.kind !== 'claimed') return",
+    "if (claim.kind === 'stored') return",
+    once,
+  ),
   { ...mutant('has a branch that ends as read-only', ' || this.#hasClaimedKey', '', once), package: 'participant' },
-  mutant('reports an unchecked key as aborted', 'if (!isRefusal) return cause', 'return cause', 'is not reported as aborted (K3)'),
+  mutant(
+    'reports an unchecked key as aborted',
+    'if (!isRefusal) return cause',
+    'return cause',
+    'is not reported as aborted (K3)',
+  ),
   mutant('does not wake a repeat', 'turn.abort(null)', '', 'an abort frees the key for a waiting repeat (K4)'),
-  mutant('does not store the value', 'encodeStoredValue(returned)', 'encodeStoredValue(undefined)', 'has entities as JSON (K5)'),
+  mutant(
+    'does not store the value',
+    'encodeStoredValue(returned)',
+    'encodeStoredValue(undefined)',
+    'has entities as JSON (K5)',
+  ),
   mutant('ignores the fingerprint', 'stored.fingerprint !== key.fingerprint', 'false', 'of its fields does not (K6)'),
   mutant('ignores case', 'hashOf([owner, key])', 'hashOf([owner, key.toLowerCase()])', 'a missing key is no key (K8)'),
 ]

@@ -11,14 +11,17 @@ import { formatMutants } from './format-mutants.ts'
 import { formingMutants } from './forming-mutants.ts'
 import { guardMutants } from './guard-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
+import { lmdbKeyMutants } from './lmdb-key-mutants.ts'
 import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { mysqlClientMutants } from './mysql-client-mutants.ts'
+import { mysqlKeyMutants } from './mysql-key-mutants.ts'
 import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
+import { postgresKeyMutants } from './postgres-key-mutants.ts'
 import { postgresSessionMutants } from './postgres-session-mutants.ts'
 import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { postgresTlsMutants } from './postgres-tls-mutants.ts'
@@ -79,6 +82,9 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...mysqlOutboxMutants,
     ...postgresSnapshotMutants,
     ...lmdbSnapshotMutants,
+    ...postgresKeyMutants,
+    ...mysqlKeyMutants,
+    ...lmdbKeyMutants,
   ],
 }
 

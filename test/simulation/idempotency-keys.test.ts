@@ -63,7 +63,10 @@ test('a retry claims the key again, and afterCommit runs once', () =>
     void shop.order(2_500, 'hot')
     await shop.sleep(100)
     for (const replayed of [false, true])
-      expect(await shop.verdict.transaction(work, { ...options, retry: 'contention' })).toMatchObject({ replayed, value: 2 })
+      expect(await shop.verdict.transaction(work, { ...options, retry: 'contention' })).toMatchObject({
+        replayed,
+        value: 2,
+      })
     expect(commits).toBe(1)
   }))
 
@@ -83,7 +86,9 @@ test('a value that cannot be stored aborts (K5)', () =>
     const cycle: unknown[] = []
     cycle.push(cycle)
     for (const value of [cycle, 'x'.repeat(2_000_000), () => 1])
-      await expect(verdict.transaction(() => value, options)).rejects.toThrow('cannot be stored with its idempotency key')
+      await expect(verdict.transaction(() => value, options)).rejects.toThrow(
+        'cannot be stored with its idempotency key',
+      )
     expect(await verdict.transaction(() => undefined, options)).toMatchObject({ replayed: false })
   }))
 
@@ -94,6 +99,7 @@ test('another fingerprint gets 422, and another order of its fields does not (K6
     expect(await run({ b: { d: 2, c: new Set([1]) }, a: 1n })).toMatchObject({ replayed: true })
     const error = await run({ a: 1n, b: { c: new Set([2]), d: 2 } }).catch((thrown) => thrown)
     expect(error).toMatchObject({ code: 'idempotency-key-reused', status: 422, retryable: false })
+    await expect(run({ upload: new Blob(['a']) })).rejects.toThrow('Pass its bytes')
     expect(error.message + JSON.stringify(error)).not.toContain('secret')
   }))
 

@@ -16,7 +16,9 @@ test('the clean-up of keys hurries through a backlog, survives an error, and sto
     if (batch instanceof Error) throw batch
     return batch
   }
-  const cleanup = new KeyCleanup({ nowMs: () => 0, wallMs: () => 0, after }, deleteExpired, (error) => errors.push(error))
+  const cleanup = new KeyCleanup({ nowMs: () => 0, wallMs: () => 0, after }, deleteExpired, (error) =>
+    errors.push(error),
+  )
   cleanup.start()
   cleanup.start()
   await expect.poll(() => batches).toEqual([])

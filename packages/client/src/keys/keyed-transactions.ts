@@ -35,7 +35,10 @@ type Work<T> = (tx: Transaction) => Promise<T> | T
 type Limits = Pick<Plan, 'begunAtMs' | 'budgetMs' | 'signal'>
 
 /** Runs a callback as an ordinary transaction, with its retries. */
-type Begin = (work: Work<unknown>) => Promise<{ readonly value?: unknown; readonly receipt: Receipt }>
+type Begin = (
+  work: Work<unknown>,
+  isLookup: Plan['isLookup'],
+) => Promise<{ readonly value?: unknown; readonly receipt: Receipt }>
 
 /** Runs the transactions of one client that have an idempotency key. `DESIGN.md` has the rules. */
 export class KeyedTransactions {
@@ -51,6 +54,7 @@ export class KeyedTransactions {
   async run<T>(key: RequestKey, work: Work<T>, limits: Limits, begin: Begin): Promise<IdempotentResult<T>> {
     const { clock } = this.#context.world
     const leftMs = (): number => limits.begunAtMs + limits.budgetMs - clock.nowMs()
+    const instance = this.#ownInstance()
     const previous = this.#latest.get(key.hash)
     const turn = new AbortController()
     this.#latest.set(key.hash, turn.signal)
@@ -61,7 +65,7 @@ export class KeyedTransactions {
         if (!previous.aborted) throw keyInUse()
       }
       for (let looks = 0; ; looks += 1) {
-        const result = await this.#attempt(key, work, begin, previous !== undefined || looks > 0)
+        const result = await this.#attempt(instance, key, work, begin, previous !== undefined || looks > 0)
         if (result !== undefined) return result
         const pauseMs = backoffMs(firstPauseMs, looks, maxPauseMs)
         if (leftMs() < 2 * pauseMs) throw keyInUse()
@@ -75,29 +79,33 @@ export class KeyedTransactions {
 
   /** Returns undefined if another transaction holds the key. */
   async #attempt<T>(
+    instance: LocalInstance,
     key: RequestKey,
     work: Work<T>,
     begin: Begin,
     isRepeat: boolean,
   ): Promise<IdempotentResult<T> | undefined> {
-    const instance = this.#ownInstance()
     let last: { readonly id: string; readonly claim: KeyClaim } | undefined
+    const isLookup = (): boolean => last?.claim.kind !== 'claimed'
     try {
       const { value, receipt } = await begin(async (tx) => {
         const { claim, branch } = await claimKey(tx as InteractiveTransaction, instance, key.hash)
+        if ((tx as InteractiveTransaction).isSealed) return undefined // the budget has ended during the claim
         last = { id: (tx as InteractiveTransaction).transactionId, claim }
         if (claim.kind !== 'claimed') return undefined
         const returned = await work(tx)
         branch.storeKey(key.hash, { fingerprint: key.fingerprint, value: encodeStoredValue(returned) })
         return returned
-      })
+      }, isLookup)
       if (last?.claim.kind === 'claimed') return { outcome: 'committed', replayed: false, value: value as T, receipt }
     } catch (error) {
       if (last?.claim.kind === 'stored') return this.#replay(key, last.claim)
       if (last?.claim.kind === 'busy') return undefined
       // Only an attempt that has claimed the key knows that no earlier one has committed (rule K3).
       if (last === undefined || (isTransactionAborted(error) && error.id !== last.id))
-        throw isRepeat && Object(error).retryable ? keyInUse(error) : uncheckedKey(error)
+        throw isRepeat && (Object(error).retryable || Object(error).code === 'closed')
+          ? keyInUse(error)
+          : uncheckedKey(error)
       if (isTransactionAborted(error) && error.reason.code === keyTakenCode) return undefined
       if (isInDoubt(error)) adviseRepeat(error)
       throw error
@@ -155,6 +163,8 @@ function keyInUse(cause?: unknown): ClientError {
 
 /** Replaces an error that suggests that the request had no effect, because an earlier one may have committed. */
 export function uncheckedKey(cause: unknown): unknown {
+  const { code, message: problem } = Object(Object(cause).cause)
+  if (code === 'bad-option') return new ClientError(code, problem) // the resource cannot store keys
   const isRefusal = isTransactionAborted(cause) || (cause instanceof ClientError && cause.status === 503)
   if (!isRefusal) return cause
   const why = isTransactionAborted(cause)

@@ -55,6 +55,7 @@ function canonical(_name: string, value: unknown): unknown {
   if (typeof value === 'bigint') return `${value}n`
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
   if (Object.prototype.toString.call(value) === '[object ArrayBuffer]') return [...new Uint8Array(value as ArrayBuffer)]
+  if (value instanceof Blob) throw new Error('It contains a Blob or a File. Pass its bytes or a hash of them.')
   if (Symbol.iterator in value) return [...(value as Iterable<unknown>)]
   return Object.fromEntries(Object.entries(value).toSorted(([one], [other]) => (one < other ? -1 : 1)))
 }

@@ -224,7 +224,7 @@ export const methods = {
   abort: 'abort',
   /**
    * A lookup of a transaction's record. It is made by `look()`, and at the start of a transaction that has an
-   * idempotency key.
+   * id from `newId()`.
    */
   look: 'look',
   /**
