@@ -164,7 +164,7 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
   }
 
   /** Adds the note's idempotency key to the writes, or returns why it cannot. */
-  #addKey({ id, key }: BranchNote): Reason | undefined {
+  #addKey({ id, idempotencyKey: key }: BranchNote): Reason | undefined {
     try {
       return key === undefined || this.#journal.keys.add(this.#transaction, id, key) ? undefined : keyTaken
     } catch (error) {

@@ -23,7 +23,7 @@ test('a backup has the idempotency keys, and no list shows them', async () => {
   await using source = new TestStore()
   await using copy = new TestStore()
   const resource = await source.start()
-  await (await open(resource)).commit({ ...makeNote(), key, rowAlways: false })
+  await (await open(resource)).commit({ ...makeNote(), idempotencyKey: key, rowAlways: false })
   await expectHiddenKey(resource)
   const reader = await open(resource)
   const snapshot = reader.snapshot?.()
@@ -38,7 +38,7 @@ test('a backup has the idempotency keys, and no list shows them', async () => {
 test('an idempotency key counts if an earlier release has committed its prepared branch', async () => {
   await using store = new TestStore()
   const resource = await store.start()
-  await (await open(resource)).prepare({ ...makeNote(), key })
+  await (await open(resource)).prepare({ ...makeNote(), idempotencyKey: key })
   await resource.stop()
   const environment = new Environment(store.path)
   expect(readMark(environment)?.format).toBe(2)

@@ -16,7 +16,10 @@ const result = { fingerprint: 'f'.repeat(64), value: encodePayload("it's \\ 😀
 const hashOf = (key: number): string => key.toString(16).padStart(64, '0')
 
 function noteOf(key: number, given: Partial<NewKey> = {}): BranchNote & { readonly rowAlways: boolean } {
-  return { ...makeNote({ key: { hash: hashOf(key), keepMs: 60_000, ...result, ...given } }), rowAlways: false }
+  return {
+    ...makeNote({ idempotencyKey: { hash: hashOf(key), keepMs: 60_000, ...result, ...given } }),
+    rowAlways: false,
+  }
 }
 
 async function claim(store: Store, key: number): Promise<OpenBranch<MysqlSession>> {

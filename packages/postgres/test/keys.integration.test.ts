@@ -25,7 +25,7 @@ afterAll(() => testDb[Symbol.asyncDispose]())
 const hex = (): string => randomBytes(32).toString('hex')
 const value = encodePayload('order '.repeat(50), 'a value')
 const newKey = (keepMs = 600_000): NewKey => ({ hash: hex(), fingerprint: hex(), value, keepMs })
-const noteOf = (key: NewKey) => ({ ...makeNote(), key, rowAlways: false })
+const noteOf = (key: NewKey) => ({ ...makeNote(), idempotencyKey: key, rowAlways: false })
 const taken = { kind: 'refused', reason: { code: 'idempotency-key-taken' } }
 
 async function claimed(key: NewKey, on = resource): Promise<OpenBranch<PostgresSession>> {
@@ -58,21 +58,21 @@ test('a claim takes one round trip, and the key is stored without another', asyn
   await stateOf(newKey(), wired)
   const note = noteOf(newKey())
   const before = wire.turns
-  expect(await (await claimed(note.key, wired)).commit(note)).toEqual({ kind: 'committed' })
+  expect(await (await claimed(note.idempotencyKey, wired)).commit(note)).toEqual({ kind: 'committed' })
   expect(wire.turns - before).toBe(2)
   const repeat = await opened(resource)
-  const { hash, fingerprint } = note.key
+  const { hash, fingerprint } = note.idempotencyKey
   expect(await repeat.claimKey?.(hash)).toEqual({ kind: 'stored', id: note.id, fingerprint, value })
-  expect(await stateOf(note.key)).toBe('stored')
+  expect(await stateOf(note.idempotencyKey)).toBe('stored')
   await repeat.rollback()
 })
 
 test('K1: a prepared or committed key refuses a branch that has no claim', async () => {
   const note = noteOf(newKey())
-  expect(await (await claimed(note.key)).prepare(note)).toEqual({ kind: 'prepared' })
-  expect(await (await testDb.debited(resource, 'a1')).commit(noteOf(note.key))).toMatchObject(taken)
+  expect(await (await claimed(note.idempotencyKey)).prepare(note)).toEqual({ kind: 'prepared' })
+  expect(await (await testDb.debited(resource, 'a1')).commit(noteOf(note.idempotencyKey))).toMatchObject(taken)
   await resource.finish(note, 'committed')
-  expect(await (await testDb.debited(resource, 'a1')).prepare(noteOf(note.key))).toMatchObject(taken)
+  expect(await (await testDb.debited(resource, 'a1')).prepare(noteOf(note.idempotencyKey))).toMatchObject(taken)
   expect(await testDb.cents('a1')).toBe(100)
 })
 
@@ -82,7 +82,7 @@ test.each(['without', 'with'])('K1: a branch %s deferred calls commits only toge
   const base = noteOf(newKey())
   const calls = way === 'with' ? [{ key: callKey(base.id, 1), operation: 'publish', input: value }] : []
   const note = { ...base, calls }
-  const branch = await claimed(note.key, own)
+  const branch = await claimed(note.idempotencyKey, own)
   await testDb.sql(
     `create function skip() returns trigger language plpgsql as 'begin return null; end';
     create trigger skip before insert on verdict.idempotency_key for each row execute function skip()`,
@@ -90,8 +90,8 @@ test.each(['without', 'with'])('K1: a branch %s deferred calls commits only toge
   )
   expect(await branch.commit(note)).toMatchObject({ reason: { message: expect.stringContaining('discards rows') } })
   await testDb.sql('drop function skip cascade', url)
-  expect(await (await claimed(note.key, own)).commit(note)).toEqual({ kind: 'committed' })
-  expect(await stateOf(note.key, own)).toBe('stored')
+  expect(await (await claimed(note.idempotencyKey, own)).commit(note)).toEqual({ kind: 'committed' })
+  expect(await stateOf(note.idempotencyKey, own)).toBe('stored')
   expect(await testDb.sql('select from verdict.call', url)).toHaveLength(calls.length)
 })
 
@@ -105,29 +105,29 @@ test('K2: a key is busy until its branch is rolled back', async () => {
 
 test('K2: a prepared branch keeps its claim across a crash of the server', async () => {
   const note = noteOf(newKey())
-  expect(await (await claimed(note.key)).prepare(note)).toEqual({ kind: 'prepared' })
+  expect(await (await claimed(note.idempotencyKey)).prepare(note)).toEqual({ kind: 'prepared' })
   await testDb.server.restart()
   resource = await testDb.start()
-  expect(await stateOf(note.key)).toBe('busy')
+  expect(await stateOf(note.idempotencyKey)).toBe('busy')
   await testDb.sql(`set lock_timeout = '1s'; ${schemaSql({ from: 3 })}`)
   await resource.finish(note, 'aborted')
-  expect(await stateOf(note.key)).toBe('claimed')
+  expect(await stateOf(note.idempotencyKey)).toBe('claimed')
 })
 
 test('K2: a claim outlasts the advisory locks, the resets and the role of a client', async () => {
   await testDb.sql('create role tenant')
   const note = noteOf(newKey())
-  const branch = await claimed(note.key)
+  const branch = await claimed(note.idempotencyKey)
   const client = await poolOf(branch.session.sql as BranchSession).connect()
   const locks = ['select pg_advisory_unlock_all()', 'select pg_advisory_lock(7)']
   for (const text of ["set app.tenant = '1'", 'reset all', 'discard all', ...locks, 'set role tenant']) {
     await client.query(text)
-    expect(await stateOf(note.key), text).toBe('busy')
+    expect(await stateOf(note.idempotencyKey), text).toBe('busy')
   }
   client.release()
   expect(await branch.prepare(note)).toEqual({ kind: 'prepared' })
   await resource.finish(note, 'committed')
-  expect(await stateOf(note.key)).toBe('stored')
+  expect(await stateOf(note.idempotencyKey)).toBe('stored')
 })
 
 test('K2: a SERIALIZABLE session sees a key that is committed just before it gets the lock', async () => {
@@ -145,7 +145,7 @@ test('K2: a SERIALIZABLE session sees a key that is committed just before it get
 
 test('branches can choose SERIALIZABLE after their claims, and their keys do not conflict', async () => {
   const notes = [1, 2, 3].map(() => noteOf(newKey()))
-  const runs = await Promise.all(notes.map(async (note) => ({ note, branch: await claimed(note.key) })))
+  const runs = await Promise.all(notes.map(async (note) => ({ note, branch: await claimed(note.idempotencyKey) })))
   for (const { branch } of runs) {
     await branch.session.sql.query('set transaction isolation level serializable')
     await branch.session.sql.query('select count(*) from account')
@@ -176,17 +176,20 @@ test('a branch that ends before its claim is sent takes no lock', async () => {
 })
 
 test.skipIf(program === undefined)('a claim behind PgBouncer ends with its branch or its connection', async () => {
-  await using bouncer = await startPgBouncer(program ?? '', { server: testDb.server.url, mode: 'session' })
+  await using bouncer = await startPgBouncer(program ?? expect.unreachable(), {
+    server: testDb.server.url,
+    mode: 'session',
+  })
   const proxied = await testDb.start({ connectionString: bouncer.url, proxy: 'session', capacity: 4 })
   const note = noteOf(newKey())
-  await (await claimed(note.key, proxied)).rollback()
-  expect(await stateOf(note.key)).toBe('claimed')
-  expect(await (await claimed(note.key, proxied)).prepare(note)).toEqual({ kind: 'prepared' })
-  expect(await stateOf(note.key, proxied)).toBe('busy')
+  await (await claimed(note.idempotencyKey, proxied)).rollback()
+  expect(await stateOf(note.idempotencyKey)).toBe('claimed')
+  expect(await (await claimed(note.idempotencyKey, proxied)).prepare(note)).toEqual({ kind: 'prepared' })
+  expect(await stateOf(note.idempotencyKey, proxied)).toBe('busy')
   await proxied.finish(note, 'aborted')
-  await claimed(note.key, proxied)
+  await claimed(note.idempotencyKey, proxied)
   await proxied.stop()
-  await until(async () => (await stateOf(note.key)) === 'claimed', 'the key is free')
+  await until(async () => (await stateOf(note.idempotencyKey)) === 'claimed', 'the key is free')
 })
 
 test('a pool that is read-only by default stores keys, but a read-only database does not', async () => {
@@ -233,7 +236,7 @@ test('a table that was dropped is created again, with a warning', async () => {
   await store(newKey())
   await testDb.sql('drop table verdict.idempotency_key')
   const note = noteOf(newKey())
-  expect(await (await claimed(note.key)).prepare(note)).toEqual({ kind: 'prepared' })
+  expect(await (await claimed(note.idempotencyKey)).prepare(note)).toEqual({ kind: 'prepared' })
   await resource.finish(note, 'committed')
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('idempotency_key'), { code: 'VERDICT_TABLES_LOST' })
 })

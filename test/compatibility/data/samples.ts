@@ -159,7 +159,10 @@ export const commands: { readonly [K in Command['kind']]: readonly Extract<Comma
 export const filler: Command = { kind: 'settled', ids: [id(1)] }
 
 /** A branch note with all optional fields. */
-export function noteOf(number: number, participant: ParticipantName): Required<Omit<BranchNote, 'calls'>> {
+export function noteOf(
+  number: number,
+  participant: ParticipantName,
+): Required<Omit<BranchNote, 'calls' | 'idempotencyKey'>> {
   const digest: Digest = digestOf(id(number), calledList(participant))
   return {
     id: id(number),

@@ -1,6 +1,6 @@
 // Programs that look like overload, but succeed without the client's queue. The queue must not refuse them.
 import { expect, test } from 'vitest'
-import { atOnce, capacity, type Program, resultsOf, Shop } from './shop.ts'
+import { atOnce, capacity, type Program, resultsOf, Shop, type Visit } from './shop.ts'
 
 /** Returns a function that resolves once it has been called this many times. */
 function barrier(count: number): () => Promise<void> {

@@ -14,7 +14,7 @@ import { maxPayloadBytes, type Payload } from '@verdict/protocol'
 import type { Rule } from './rule.ts'
 import { type StoreFixture, until } from './store-fixture.ts'
 
-type KeyedNote = BranchNote & { readonly key: NewKey }
+type KeyedNote = BranchNote & { readonly idempotencyKey: NewKey }
 
 const ways = ['prepare', 'commit'] as const
 type Way = (typeof ways)[number]
@@ -38,7 +38,7 @@ export const idempotencyKeyRules: readonly Rule[] = [
       assert.deepEqual(await probe(resource, note), { kind: 'busy' })
       assert.equal(await resource.finish(note, ending), 'done')
       await assertFree(resource, note)
-      await commitKey(resource, keyedNote(fixture, { hash: note.key.hash }))
+      await commitKey(resource, keyedNote(fixture, { hash: note.idempotencyKey.hash }))
     }
   }),
   keyRule('it stays busy or stored after a crash of the store', async (fixture, resource) => {
@@ -63,7 +63,11 @@ export const idempotencyKeyRules: readonly Rule[] = [
       if (way === 'prepare') assert.equal(await resource.finish(note, 'committed'), 'done')
       await fixture.assertCommitted('a', 'new')
       await assertStored(resource, note)
-      assert.equal((await earlier.claimKey?.(note.key.hash))?.kind, 'stored', 'the claim of an earlier branch')
+      assert.equal(
+        (await earlier.claimKey?.(note.idempotencyKey.hash))?.kind,
+        'stored',
+        'the claim of an earlier branch',
+      )
       await earlier.rollback()
       await assertStored(await fixture.start(), note)
     }),
@@ -73,7 +77,7 @@ export const idempotencyKeyRules: readonly Rule[] = [
       await fixture.prepared(resource, 'a', 'first', first)
       for (const state of ['prepared', 'stored']) {
         if (state === 'stored') assert.equal(await resource.finish(first, 'committed'), 'done')
-        const second = keyedNote(fixture, { hash: first.key.hash })
+        const second = keyedNote(fixture, { hash: first.idempotencyKey.hash })
         const result = await end(await fixture.written(resource, 'b', 'second'), way, second)
         assert.equal(result.kind === 'refused' ? result.reason.code : result.kind, keyTaken.code)
         await fixture.assertNoEffect(resource, 'b')
@@ -93,7 +97,7 @@ export const idempotencyKeyRules: readonly Rule[] = [
     const prepared = await prepareKey(resource, keyedNote(fixture))
     const holder = await openClaimed(resource, keyedNote(fixture))
     const repeat = await fixture.open(resource)
-    assert.deepEqual(await repeat.claimKey?.(prepared.key.hash), { kind: 'busy' })
+    assert.deepEqual(await repeat.claimKey?.(prepared.idempotencyKey.hash), { kind: 'busy' })
     // One hash on each side of the others, because a store may lock the gaps of its index.
     for (const start of ['0000', 'ffff'])
       await commitKey(resource, keyedNote(fixture, { hash: start + randomHash().slice(start.length) }))
@@ -112,7 +116,7 @@ export const idempotencyKeyRules: readonly Rule[] = [
       total += count
     }
     await until(deleteBatch, () => total >= expired.length, 'expired keys are not deleted')
-    for (const { key } of expired) await commitKey(resource, keyedNote(fixture, { hash: key.hash }))
+    for (const { idempotencyKey: key } of expired) await commitKey(resource, keyedNote(fixture, { hash: key.hash }))
     assert.equal(await resource.deleteExpiredKeys?.(2), 0, 'a key was deleted before it expired')
     await assertStored(resource, kept)
     assert.equal(await resource.finish(prepared, 'committed'), 'done')
@@ -138,7 +142,7 @@ function keyRule(title: string, check: Rule['check']): Rule {
 
 function keyedNote(fixture: Pick<StoreFixture<object>, 'note'>, overrides: Partial<NewKey> = {}): KeyedNote {
   const key = { hash: randomHash(), fingerprint: randomHash(), value: randomValue(8), keepMs, ...overrides }
-  return { ...fixture.note(), key }
+  return { ...fixture.note(), idempotencyKey: key }
 }
 
 function randomHash(): string {
@@ -156,7 +160,7 @@ function openBranch<Session extends object>(resource: Resource<Session>): Promis
 
 async function openClaimed<Session extends object>(
   resource: Resource<Session>,
-  { key }: KeyedNote,
+  { idempotencyKey: key }: KeyedNote,
 ): Promise<OpenBranch<Session>> {
   const branch = await openBranch(resource)
   assert.deepEqual(await branch.claimKey?.(key.hash), { kind: 'claimed' })
@@ -179,7 +183,7 @@ async function commitKey(resource: Resource<object>, note: KeyedNote): Promise<K
 }
 
 /** Claims the key in a branch that is then rolled back. */
-async function probe(resource: Resource<object>, { key }: KeyedNote): Promise<KeyClaim | undefined> {
+async function probe(resource: Resource<object>, { idempotencyKey: key }: KeyedNote): Promise<KeyClaim | undefined> {
   const branch = await openBranch(resource)
   try {
     return await branch.claimKey?.(key.hash)
@@ -195,6 +199,6 @@ async function assertFree(resource: Resource<object>, note: KeyedNote): Promise<
 async function assertStored(resource: Resource<object>, note: KeyedNote): Promise<void> {
   const claim = await probe(resource, note)
   assert.ok(claim?.kind === 'stored', `the key is ${claim?.kind}, but it must be stored`)
-  assert.deepEqual([claim.id, claim.fingerprint], [note.id, note.key.fingerprint])
-  assert.equal(Buffer.compare(claim.value, note.key.value), 0, 'the stored value has changed')
+  assert.deepEqual([claim.id, claim.fingerprint], [note.id, note.idempotencyKey.fingerprint])
+  assert.equal(Buffer.compare(claim.value, note.idempotencyKey.value), 0, 'the stored value has changed')
 }

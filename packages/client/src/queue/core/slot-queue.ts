@@ -61,7 +61,8 @@ class Lane<E extends Entry> {
 
   /** A few abandoned waiters keep their turn. More go last, because serving them would make further clients leave. */
   get oldest(): E | undefined {
-    const [awaited, abandoned] = [this.waiting.first, this.abandoned.first]
+    const awaited = this.waiting.first
+    const abandoned = this.abandoned.first
     if (awaited === undefined || abandoned === undefined) return awaited ?? abandoned
     return this.abandoned.size <= this.held + 1 && abandoned.enteredAtMs < awaited.enteredAtMs ? abandoned : awaited
   }
