@@ -57,7 +57,9 @@ test('a retry claims the key again, and afterCommit runs once', () =>
     let [runs, commits] = [0, 0]
     const work = async (tx: Transaction): Promise<number> => {
       runs += 1
-      afterCommit(() => void (commits += 1))
+      afterCommit(() => {
+        commits += 1
+      })
       return await shop.take(tx, 1, 'hot').then(() => runs)
     }
     void shop.order(2_500, 'hot')

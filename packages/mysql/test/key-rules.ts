@@ -31,7 +31,11 @@ async function claim(store: Store, key: number): Promise<OpenBranch<MysqlSession
 /** Claims a key in a branch that ends at once. */
 async function stateOf(store: Store, key: number): Promise<string | undefined> {
   const branch = await store.open({ lockTimeoutMs })
-  return (await branch.claimKey?.(hashOf(key)).finally(() => branch.rollback()))?.kind
+  try {
+    return (await branch.claimKey?.(hashOf(key)))?.kind
+  } finally {
+    await branch.rollback()
+  }
 }
 
 async function commit(store: Store, key: number): Promise<void> {

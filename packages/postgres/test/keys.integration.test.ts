@@ -40,7 +40,11 @@ async function store(key: NewKey, on = resource): Promise<void> {
 
 async function stateOf(key: NewKey, on = resource): Promise<string | undefined> {
   const branch = await opened(on)
-  return (await branch.claimKey?.(key.hash).finally(() => branch.rollback()))?.kind
+  try {
+    return (await branch.claimKey?.(key.hash))?.kind
+  } finally {
+    await branch.rollback()
+  }
 }
 
 async function newDatabase(name: string): Promise<string> {

@@ -17,7 +17,7 @@ interface Reply extends Answered {
 interface Checkout {
   newKey(): string
   /** Takes a key from `newKey`. */
-  placeOrder(key: string, order: Order): Promise<Placed>
+  readonly placeOrder: (key: string, order: Order) => Promise<Placed>
   /** Takes any other key. Without it, such keys are refused. */
   readonly placeWithOwnKey?: Checkout['placeOrder']
 }

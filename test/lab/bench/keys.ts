@@ -44,7 +44,7 @@ async function bench(count: number, isMysql: boolean): Promise<void> {
   await audit(shop)
   const table = isMysql ? 'verdict_idempotency_key' : 'verdict.idempotency_key'
   const [stored] = await rowsOf(shop.orders[0].databaseUrl, `select count(*) as n from ${table}`)
-  console.log(`audit: ${stored?.['n']} keys are stored`)
+  console.log(`audit: ${Number(stored?.['n'])} keys are stored`)
   console.log(`medians: ${describe(mediansOf(['withKey', 'withoutKey'], rounds))}`)
   const ratios = rounds.map(({ withKey, withoutKey }) => withKey / withoutKey)
   console.log(`rate with a key, relative to without: ${textOf(spreadOf(ratios))}`)

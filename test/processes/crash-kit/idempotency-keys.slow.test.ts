@@ -24,12 +24,13 @@ interface Store {
 
 async function openSql(name: ServerName, stack: AsyncDisposableStack): Promise<Store> {
   const server = stack.adopt(await startServer(name), (started) => started.stop())
-  const { url, execute } = stack.adopt(await server.createDatabase(), (created) => created.close())
+  const database = stack.adopt(await server.createDatabase(), (created) => created.close())
+  const { url } = database
   return {
     resource: () => (name === 'postgres' ? postgres({ connectionString: url }) : mysql({ uri: url })),
     add: ({ sql }: PostgresSession, number) => sql.query(`insert into note values (${number})`), // as on MySQL
     has: async (_, number) =>
-      Object(await outside(() => execute(`select step from note where step = ${number}`))).length > 0,
+      Object(await outside(() => database.execute(`select step from note where step = ${number}`))).length > 0,
   }
 }
 

@@ -22,7 +22,7 @@ export function startDatabaseServer(isMysql: boolean, maxConnections: number): P
 export async function rowsOf(url: string, text: string): Promise<readonly Record<string, unknown>[]> {
   if (!url.startsWith('mysql')) return query({ url }, text)
   const connection = await createConnection(url)
-  const [rows] = await connection.query<RowDataPacket[]>(text).finally(() => connection.end())
+  const [rows] = await connection.query<RowDataPacket[]>(text).finally(() => connection.destroy())
   return rows
 }
 
