@@ -18,7 +18,19 @@ export const clientKeyMutants: readonly Mutant[] = [
     "if (claim.kind === 'stored') return",
     once,
   ),
-  { ...mutant('has a branch that ends as read-only', ' || this.#hasClaimedKey', '', once), package: 'participant' },
+  {
+    fault: 'idempotency keys: a branch that has only a key ends as read-only',
+    package: 'participant',
+    code: ' || this.#hasClaimedKey',
+    replacement: '',
+    caughtBy: [
+      {
+        kind: 'test',
+        file: 'test/processes/crash-kit/idempotency-keys.slow.test.ts',
+        name: 'on postgres > a request that writes in stock takes effect once after a crash at "durable"',
+      },
+    ],
+  },
   mutant(
     'reports an unchecked key as aborted',
     'if (!isRefusal) return cause',
