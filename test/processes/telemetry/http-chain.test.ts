@@ -24,6 +24,8 @@ const nested = {
   'a propagator that throws': { client: 'fetch', sides: [], propagator: 'broken' },
 } satisfies Record<string, Order>
 const orders = {
+  // The first request loads much code. If it takes 400 ms, the client asks again, which adds a span.
+  warmUp: { client: 'fetch', sides: both },
   ...nested,
   unsampled: { client: 'fetch', sides: both, isUnsampled: true },
   unsampledInServer: { client: 'fetch', sides: ['server'], isUnsampled: true },
