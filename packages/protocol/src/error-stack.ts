@@ -14,7 +14,8 @@ export function startStackAtCaller(error: unknown): void {
   if (!(error instanceof Error && 'code' in error) || rewritten.has(error)) return
   rewritten.add(error)
   const { stackTraceLimit } = Error
-  if (stackTraceLimit > 0) Error.stackTraceLimit = Math.max(stackTraceLimit, maxFrames)
+  if (stackTraceLimit === 0) return
+  Error.stackTraceLimit = Math.max(stackTraceLimit, maxFrames)
   Error.captureStackTrace(error, startStackAtCaller)
   Error.stackTraceLimit = stackTraceLimit
 }

@@ -2,6 +2,7 @@ import { type ParticipantName, type Reason, reasonCodes, startStackAtCaller } fr
 import { InDoubt, TransactionAborted } from '../core/errors.ts'
 import type { Plan } from '../core/options.ts'
 import type { ClientContext } from '../requests/group.ts'
+import { watchAcceptBacklog } from './accept-backlog.ts'
 import type { Target } from './transaction-queue.ts'
 
 /** Why a transaction gets no slot. The reason reaches logs and the console, so it must not contain the user's key. */
@@ -40,6 +41,7 @@ export function refusalError(
 
 /** Counts a transaction that was refused, or whose HTTP client left while it waited. */
 export function reportOverload({ activity, instrumentation }: ClientContext, route: string | undefined): void {
+  watchAcceptBacklog()
   activity?.overloaded(route)
   instrumentation.metrics.overloaded(route)
 }

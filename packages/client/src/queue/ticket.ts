@@ -6,6 +6,7 @@ import { isTransactionAborted, TransactionAborted } from '../core/errors.ts'
 import { cancelled, type Plan } from '../core/options.ts'
 import { onClientLeft } from '../health/current-route.ts'
 import type { ClientContext } from '../requests/group.ts'
+import { afterAcceptBacklog, watchAcceptBacklog } from './accept-backlog.ts'
 import type { Limits, SlotResult } from './core/slot-queue.ts'
 import { refusalError, refusalReason, reportOverload } from './refusal.ts'
 import { keyTarget, type SlotClaim, type Target } from './transaction-queue.ts'
@@ -133,7 +134,9 @@ export class Ticket {
   }
 
   #waitFor(claim: SlotClaim): Turn {
-    if (this.#takeSlot(claim)) return undefined
+    this.#stopWatching ??= onClientLeft(() => this.#abandon())
+    if (this.#takeSlot(claim))
+      return afterAcceptBacklog()?.then(() => (this.#claims.has(claim) ? undefined : cancelled))
     const { clock } = this.#context.world
     const { promise, resolve } = Promise.withResolvers<Reason | undefined>()
     const cancellation = this.#plan.signal && anySignal(this.#plan.signal)
@@ -153,9 +156,8 @@ export class Ticket {
       else stop(this.#refuse(claim))
     }
     let timer = clock.after(Math.max(0, claim.endsAtMs - claim.enteredAtMs) / 2, check)
-    claim.onSlot = () => end(() => void this.#takeSlot(claim))
+    claim.onSlot = () => end(() => this.#waitFor(claim))
     this.#endWait = end
-    this.#stopWatching ??= onClientLeft(() => this.#abandon())
     cancellation?.signal.addEventListener('abort', () => stop(cancelled))
     if (cancellation?.signal.aborted) stop(cancelled)
     return promise
@@ -169,6 +171,7 @@ export class Ticket {
   }
 
   #abandon(): void {
+    watchAcceptBacklog()
     if (this.#endWait !== undefined) this.#reportOverload()
     for (const claim of this.#claims) claim.queue.abandon(claim, this.#context.world.clock.nowMs())
   }

@@ -12,17 +12,20 @@ export interface Turn {
   readonly scale: number
 }
 
+const bystanderRate = 5
+
 type Streams = Readonly<Record<string, Promise<readonly Visit[]>>>
 
 /** The start and the end of the seconds that count. Verdict's queue begins to refuse only after about 9 s. */
 function windowOf({ variant, scale }: Turn): readonly [number, number] {
-  return variant === 'plain' || variant === 'limit' ? [2 * scale, 6 * scale] : [11 * scale, 18 * scale]
+  if (variant === 'plain') return [2 * scale, 6 * scale]
+  return variant === 'limit' ? [2 * scale, 12 * scale] : [14 * scale, 24 * scale]
 }
 
 function bystanders({ shop }: Turn, seconds: number): Streams {
   return {
-    reviews: shop.bystanders.arrive(5, seconds, { request: 'POST /reviews' }),
-    page: shop.bystanders.arrive(5, seconds, { request: 'GET /page' }),
+    reviews: shop.bystanders.arrive(bystanderRate, seconds, { request: 'POST /reviews' }),
+    page: shop.bystanders.arrive(bystanderRate, seconds, { request: 'GET /page' }),
   }
 }
 
@@ -49,11 +52,15 @@ export async function load(turn: Turn, rate: number): Promise<number> {
   return successRate(await orders, from, to)
 }
 
+/** The rate includes the reviews, which cost as much as orders. */
 export async function pause(turn: Turn, rate: number): Promise<void> {
   const { title, shop, variant, scale } = turn
-  const [from, seconds] = [5 * scale, Math.ceil((variant === 'plain' ? 5 : 20) * scale)]
+  const [from, seconds] = [5 * scale, Math.ceil((variant === 'plain' ? 5 : 30) * scale)]
   await shop.customers.connect(2_500 * scale)
-  const orders = shop.customers.arrive(rate, from + seconds, { tries: 4, patienceMs: 2_000 })
+  const orders = shop.customers.arrive(Math.max(1, rate - bystanderRate), from + seconds, {
+    tries: 4,
+    patienceMs: 2_000,
+  })
   const streams = { orders, ...bystanders(turn, from + seconds) }
   await sleep(1_000 * scale)
   signal([shop.stock.pid], 'SIGSTOP')
