@@ -6,7 +6,7 @@ import { ActivityReporter, maxListedPerReport } from '../../client/src/health/ac
 import { ActivityHistory, maxListed } from '../../coordinator/src/health/activity-history.ts'
 import { activityReport } from '../../protocol/src/messages/activity.ts'
 import { writeActivity } from '../src/console/activity-view.ts'
-import { transactionsPage } from '../src/console/transactions-page.ts'
+import { transactionsPage, writeReported } from '../src/console/transactions-page.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import { FakeGroup } from './fake-group.ts'
 import { id } from './samples.ts'
@@ -208,4 +208,39 @@ test('a report has no real path of a failed request', () => {
   expect(JSON.stringify(new Shop().abort(1, 'operation-failed', { message }).observed.activity)).not.toMatch(
     /alice|4711/,
   )
+})
+
+test.for([
+  ['once', 'aborted', true],
+  ['once', 'in doubt', false],
+  ['kept', 'aborted', false],
+] as const)(
+  'txn show reports a listed attempt, and warns unless it is final: %s, %s',
+  async ([mark, outcome, isFinal]) => {
+    const shop = new Shop()
+    const found = { kind: 'none', id: id(2, mark) } as const
+    const reason = { code: 'sold-out', message: 'Card 4711.', retryable: false }
+    const error =
+      outcome === 'aborted' ? new TransactionAborted(found.id, reason, false) : new InDoubt(found.id, 'no reply')
+    shop.reporter.threw(error, undefined)
+    shop.reporter.flush()
+    const group = new FakeGroup({ leader: 'n1', found, services: () => ({ activity: shop.observed.activity }) })
+    const { code, out, err } = await group.run('txn', 'show', '--json', found.id)
+    expect([code, JSON.parse(out)]).toEqual([3, { id: found.id, recorded: false, found: 'none' }])
+    expect(err).toContain(`ended as ${outcome} (reported by the client)`)
+    expect(err.includes('may be in progress')).toBe(!isFinal)
+  },
+)
+
+test('txn show and the console name the same cause, and hide a raised text that an earlier client reports', async () => {
+  const { observed } = new Shop()
+  const detail = 'PostgreSQL refused (SQLSTATE P0001): Card 4711.'
+  const example = { id: id(2), owner: ownerName('checkout'), code: 'resource-refused', detail, ageMs: 0 }
+  const activity = { ...observed.activity, examples: [example] }
+  const group = new FakeGroup({ leader: 'n1', found: { kind: 'none', id: id(2) }, services: () => ({ activity }) })
+  const { err } = await group.run('txn', 'show', id(2))
+  for (const text of [err, writeReported({ ...observed, activity }, id(2))?.text]) {
+    expect(text).toMatch(/A trigger or function in the database .*resource-refused.*P0001/s)
+    expect(text).not.toContain('4711')
+  }
 })

@@ -18,6 +18,13 @@ describe('verdict txn show', () => {
     expect(out).toContain('hazard at orders: aborted-met-committed. a row says committed')
   })
 
+  test('hides the raised text of a recorded reason, except in JSON', async () => {
+    const reason = { code: 'resource-refused', message: 'PostgreSQL refused (SQLSTATE P0001): Card.', retryable: false }
+    const group = new FakeGroup({ leader: 'n1', found: { ...recorded, reason } })
+    expect((await group.run('txn', 'show', recorded.id)).out).toContain('(SQLSTATE P0001): a trigger')
+    expect(JSON.parse((await group.run('txn', 'show', '--json', recorded.id)).out).reason).toEqual(reason)
+  })
+
   test('shows the label of the transaction, with control characters escaped', async () => {
     const found = { ...recorded, about: 'order 4711\u001b[2J' }
     const { out } = await new FakeGroup({ leader: 'n1', found }).run('txn', 'show', recorded.id)

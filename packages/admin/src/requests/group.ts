@@ -94,9 +94,13 @@ export async function requestStatus(
 }
 
 /** Requests the status of the leader. A follower may not have applied the last decisions yet. */
-export async function leaderStatus(client: GroupClient, name: GroupName): Promise<StatusReport> {
+export async function leaderStatus(
+  client: GroupClient,
+  name: GroupName,
+  more?: Pick<Status, 'instances'>,
+): Promise<StatusReport> {
   const { group, leader } = await findGroup(client, name)
-  const report = await requestStatus(client, group, leader)
+  const report = await requestStatus(client, group, leader, more)
   if (report?.role === 'leader') return report
   throw new CommandError('unavailable', `${leader} has just stopped leading the group ${group}. Try again.`)
 }

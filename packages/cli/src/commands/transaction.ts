@@ -11,6 +11,7 @@ import {
   type Reason,
   type Resolution,
 } from '@verdict/protocol'
+import { withoutRaisedText } from '@verdict/protocol/internal'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { pictureOfNotes } from '../picture/notes.ts'
@@ -22,7 +23,7 @@ import { table } from '../terminal/table.ts'
 import type { Paint, Style } from '../terminal/terminal.ts'
 import { type GroupOptions, type RequestOptions, withGroupOptions, withRequestOptions } from './options.ts'
 import { adviseOnInDoubt, describeInDoubt, describeUnderWay, inDoubtList, underWayList } from './transaction-list.ts'
-import { addSearchCommand, describeClientReport } from './transaction-search.ts'
+import { addSearchCommand, findClientReport } from './transaction-search.ts'
 
 interface ShowOptions extends RequestOptions {
   readonly picture?: true
@@ -59,13 +60,21 @@ async function show(context: CommandContext, id: string, options: RequestOptions
   const { view, report } = await context.withGroupClient(options, async (client) => {
     const current = await findTransaction(client, txnId)
     const isUnknown = current.found.kind === 'none' && current.held === undefined && current.awaited === undefined
-    return { view: current, report: isUnknown ? await describeClientReport(client, txnId) : '' }
+    return { view: current, report: isUnknown ? await findClientReport(client, txnId) : undefined }
   })
   const shown = showTransaction(view.found)
   print(context, options.json, shown, (data) =>
     data.recorded ? describeTransaction(data, context.wallMs(), context.terminal.paint) : '',
   )
-  if (!shown.recorded) throw new CommandError('notFound', describeNothing(shown, view) + report)
+  if (shown.recorded) return
+  if (report === undefined) throw new CommandError('notFound', describeNothing(shown, view))
+  const ended = `ended as ${report.outcome.replace('-', ' ')} (reported by the client).`
+  // With an idempotency key, another attempt may still commit.
+  const isFinal = report.outcome !== 'in-doubt' && parseId(txnId).mark === 'once'
+  const summary = isFinal
+    ? `${txnId} ${ended} The group did not have to decide it, so nothing is recorded.`
+    : `${describeNothing(shown, view)}\nAn attempt with this id ${ended}`
+  throw new CommandError('notFound', report.cause === undefined ? summary : `${summary}\n${report.cause}`)
 }
 
 async function draw(context: CommandContext, id: string, options: ShowOptions): Promise<void> {
@@ -205,7 +214,7 @@ const nothingRecorded = {
     'Its client may retry it, but only with this id, so that it takes effect at most once.',
   once:
     'nothing is recorded. That does not mean aborted: the transaction may be in progress, or committed. ' +
-    'A transaction that a service refused before the commit also leaves no record. If only one participant has written, ' +
+    'A transaction that a service refused before the commit also leaves no record, and its client needs up to 5 s to report it. If only one participant has written, ' +
     'that participant decides, and the group has no record. No participant has reported such a commit, but one that is down or slow, ' +
     "or runs 0.3.0 or older, cannot report it. Check that participant's own data, " +
     'or let the client ask for the outcome with the `doubt` that it received. ' +
@@ -297,5 +306,5 @@ const voteStyles: Readonly<Record<DecidedBranch['vote'], Style>> = {
 
 function describeReason({ code, message, participant, retryable }: Reason, isHarmless: boolean): string {
   const prefix = participant === undefined ? '' : `${participant}: `
-  return `${prefix}${message} (${code}${retryable && isHarmless ? ', a retry may succeed' : ''})`
+  return `${prefix}${withoutRaisedText(message)} (${code}${retryable && isHarmless ? ', a retry may succeed' : ''})`
 }

@@ -1,3 +1,4 @@
+import { withoutRaisedText } from '@verdict/protocol/internal'
 import type { CallList } from '../commands/call-list.ts'
 import type { ShownStore } from '../commands/store.ts'
 import { describeOnePhase, type RecordedTransaction, type ShownTransaction } from '../commands/transaction.ts'
@@ -185,7 +186,10 @@ function writeRecord({
     Outcome: outcome,
     Decided: describeOnePhase({ branches, ...(onePhase && { onePhase }) }) ?? decidedAt,
     By: by,
-    Reason: reason === null ? undefined : `${reason.participant ?? ''} ${reason.message} (${reason.code})`.trim(),
+    Reason:
+      reason === null
+        ? undefined
+        : `${reason.participant ?? ''} ${withoutRaisedText(reason.message)} (${reason.code})`.trim(),
     Trace: traceparent?.split('-')[1],
     Finished: settled
       ? 'Every service has applied the outcome.'

@@ -1,8 +1,8 @@
-import { ownerOf, reasonCodes } from '@verdict/protocol'
+import { ownerOf } from '@verdict/protocol'
 import { type ListedTransaction, otherAborts } from '@verdict/protocol/internal'
+import { explainAbort, listReported } from '../findings/abort-reasons.ts'
 import { leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
-import { explainAbort } from './abort-reasons.ts'
 import { age, amount, milliseconds, writeFacts, writeTable } from './elements.ts'
 import { type Page, pathOf, writeText } from './page.ts'
 
@@ -10,9 +10,6 @@ import { type Page, pathOf, writeText } from './page.ts'
 export type DecidedTransaction = Pick<ListedTransaction, 'id' | 'outcome' | 'atMs'>
 
 const outcomes = { committed: 'Committed', aborted: 'Aborted', 'in-doubt': 'In doubt' } as const
-
-/** The messages of these codes name tables and constraints, but no values of rows. */
-const databaseCodes: readonly string[] = [reasonCodes.resourceRefused, reasonCodes.lockTimeout, reasonCodes.deadlock]
 
 /** Links an abort code to its transactions. */
 export function linkToAborts(code: string): Markup {
@@ -30,27 +27,9 @@ export function transactionsPage(
   const body =
     leaderReport(observed) === undefined
       ? markup`<p>Transactions cannot be listed, because the group has no leader or does not answer.</p>`
-      : [writeUnfinished(observed), writeRecent(recentOf(observed, decided), filter)]
+      : [writeUnfinished(observed), writeRecent(listReported(observed, decided), filter)]
   const main = markup`<main class="subject" data-live="transactions&amp;${filter.toString()}"><h1>Transactions</h1>${body}</main>`
   return { title: 'Transactions', at: '/transaction', main }
-}
-
-/**
- * The newest comes first. Examples and decisions add what the list lacks: a rare abort among frequent ones, and the
- * transactions of clients before release 0.7.
- */
-function recentOf(
-  { activity, atMs }: Observation,
-  decided: readonly DecidedTransaction[],
-): readonly ListedTransaction[] {
-  const { transactions = [], examples = [] } = activity ?? {}
-  const aborts = examples.map((example) => ({ ...example, outcome: 'aborted' as const, atMs: atMs - example.ageMs }))
-  const rows = [...transactions]
-  // With an idempotency key, one attempt may abort and a later one commit.
-  for (const other of [...aborts, ...decided])
-    if (!rows.some(({ id, outcome }) => id === other.id && outcome === other.outcome))
-      rows.push({ ...other, participants: [] })
-  return rows.toSorted((one, other) => other.atMs - one.atMs)
 }
 
 /** The calling service comes first. */
@@ -120,15 +99,14 @@ function writeOutcome({ outcome }: ListedTransaction): Markup {
 
 /** Shows the latest attempt that a client has reported of a transaction. Most aborts leave no record in the group. */
 export function writeReported(observed: Observation, id: string): Markup | undefined {
-  const found = recentOf(observed, []).find((each) => each.id === id)
+  const found = listReported(observed).find((each) => each.id === id)
   if (found === undefined) return undefined
   const [cause, remedy] = found.code === undefined ? [] : explainAbort(found)
   const advice = found.outcome === 'in-doubt' ? 'It may have committed. Call `verdict.outcome(error.doubt)`.' : remedy
-  const example = observed.activity?.examples?.find((each) => each.id === id && each.code === found.code)
   return markup`<h2>Attempt reported by ${ownerOf(found.id)}</h2>${writeFacts({
     Result: writeOutcome(found),
     Cause: cause && markup`${cause} <code>${found.code}</code>`,
-    Details: example && databaseCodes.includes(example.code) ? example.detail : undefined,
+    Details: found.details,
     'What to do': advice && markup`${writeText(advice)}`,
     Label: found.about,
     Route: found.route,

@@ -1,5 +1,5 @@
 import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
-import type { FailureCause, KnownService, RecentFailures } from '@verdict/protocol/internal'
+import { type FailureCause, isLockConflict, type KnownService, type RecentFailures } from '@verdict/protocol/internal'
 import { describeAffected, describeAffectedByDatabase } from './affected-instances.ts'
 import { copyAdvice, count, type Finding, list, manualFinishWarning, recoverAdvice } from './finding.ts'
 import { asLinkSymptom } from './links.ts'
@@ -36,9 +36,6 @@ const noticedTries = 3
 
 /** A deferred call that has failed this often needs an operator. */
 const urgentTries = 8
-
-/** Codes that clients usually retry, so that the transaction commits after all. */
-const contention: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.deadlock, reasonCodes.notSerializable]
 
 /** Codes with which a transaction fails if a broken link separates its services. */
 const separation: readonly string[] = [reasonCodes.unreachable, reasonCodes.budgetSpent]
@@ -380,7 +377,7 @@ function failing(service: ObservedService): readonly Finding[] {
   const failures = failuresOf(service)
   if (failures?.cause === undefined) return []
   const { failed, total, cause, of } = failures
-  const mayBeRetried = of === 'branches' && contention.includes(cause.code)
+  const mayBeRetried = of === 'branches' && isLockConflict(cause.code)
   if (mayBeRetried && failed < urgentShare * total) return []
   // Clients of this release would have reported that their retries fail.
   const isHandled = mayBeRetried && service.transactions !== undefined

@@ -82,7 +82,7 @@ export function repeatsError(error: unknown, original: Error): boolean {
   return Object.entries(error).some(([name, value]) => name === 'errno' && value === errorNumber(original))
 }
 
-/** Converts an error of the database into the reason that the client gets. It never contains values of rows. */
+/** Converts an error of the database into the reason that the client gets. Only `SIGNAL` adds values of rows. */
 export function reasonOf(error: Error): Reason {
   if (error instanceof ResourceUnfitError) return reason(reasonCodes.resourceRefused, error.message, true)
   if (error instanceof ScarceConnectionsError) return reason(reasonCodes.overloaded, `${error.message}.`, true)

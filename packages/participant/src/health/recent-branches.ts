@@ -1,5 +1,6 @@
 import { type Reason, reasonCodes } from '@verdict/protocol'
 import {
+  classifyReason,
   FailureWindow,
   failureCauseOf,
   historyMs,
@@ -8,22 +9,9 @@ import {
   type RecentFailures,
 } from '@verdict/protocol/internal'
 
-/**
- * Reasons that arise in this service. A branch that ends because its client or another service is gone is no failure
- * here.
- */
-const ownCodes: readonly string[] = [
-  reasonCodes.operationFailed,
-  reasonCodes.unknownOperation,
-  reasonCodes.resourceRefused,
-  reasonCodes.lockTimeout,
-  reasonCodes.deadlock,
-  reasonCodes.notSerializable,
-  reasonCodes.overloaded,
-]
-
+/** Whether a reason arose in this service, and not because its client or another service is gone. */
 function isOwn({ code, operation }: Reason): boolean {
-  return ownCodes.includes(code) || (code === reasonCodes.budgetSpent && operation !== undefined)
+  return classifyReason(code)?.failure === 'service' || (code === reasonCodes.budgetSpent && operation !== undefined)
 }
 
 /**

@@ -10,7 +10,7 @@ import {
   refusingStatus,
   type TransactionId,
 } from '@verdict/protocol'
-import { appendMessage, explainInLogs } from '@verdict/protocol/internal'
+import { appendMessage, explainInLogs, isLockConflict } from '@verdict/protocol/internal'
 import { ChainError } from '../chain/nested-calls.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { type Resource, ResourceRefusal } from '../contract/resource.ts'
@@ -35,12 +35,9 @@ export function failureReason(error: unknown, failing: Failing): Reason {
   return bounded({ ...whyFailed(error, failing), participant, operation })
 }
 
-/** Lock conflicts, which the caller can retry. */
-const conflicts: readonly string[] = [reasonCodes.lockTimeout, reasonCodes.deadlock, reasonCodes.notSerializable]
-
 /** Returns the reason of the first of these errors that is a lock conflict. */
 export function findConflict(errors: readonly unknown[], failing: Failing): Reason | undefined {
-  return errors.map((error) => failureReason(error, failing)).find(({ code }) => conflicts.includes(code))
+  return errors.map((error) => failureReason(error, failing)).find(({ code }) => isLockConflict(code))
 }
 
 /**
@@ -50,7 +47,7 @@ export function findConflict(errors: readonly unknown[], failing: Failing): Reas
  */
 export function reasonBehind(response: Reason, errors: readonly unknown[], failing: Failing): Reason {
   const reasons = errors.map((error) => failureReason(error, failing))
-  const conflict = reasons.find(({ code }) => conflicts.includes(code))
+  const conflict = reasons.find(({ code }) => isLockConflict(code))
   const hasFailed = response.code === reasonCodes.operationFailed
   const found = conflict ?? (hasFailed ? reasons.find(({ code }) => code !== reasonCodes.operationFailed) : undefined)
   // Any other error is a misuse of the branch, whose message names the remedy.

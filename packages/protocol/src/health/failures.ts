@@ -1,26 +1,44 @@
 import { localOperation } from '../messages/delegation.ts'
 import { protocolErrors } from '../model/protocol-error.ts'
 import { cutText, type Reason, reasonCodes } from '../model/reason.ts'
+import { classifyReason } from '../model/reason-class.ts'
 import type { FailureCause } from './failure-window.ts'
 
-/**
- * Verdict's own reasons that are a normal result: the application, an operator or a deployment has ended the
- * transaction. Applications use `conflict` and `expired` for their own refusals too.
- */
-const intended: readonly string[] = [
-  reasonCodes.clientAborted,
-  reasonCodes.operatorAborted,
-  reasonCodes.invalidInput,
-  reasonCodes.draining,
-  reasonCodes.conflict,
-  reasonCodes.expired,
-  reasonCodes.leaseLost,
-  reasonCodes.settingChanged,
+/** The text of PostgreSQL's `RAISE` or MySQL's `SIGNAL`, after the words with which the resources introduce it. */
+const raisedText = /(?<=\(SQLSTATE P0\w+\)| with RAISE(?: \(SQLSTATE \w+\))?|\(error 164[34]\)): .*/s
+
+/** A refused request has the first code in the callback, and the second in a called service. */
+const requestCodes = [reasonCodes.clientAborted, reasonCodes.nestedCall]
+const sqlCodes = [reasonCodes.resourceRefused]
+
+/** Causes that share a code. The first pattern that matches the message applies. */
+const hints: readonly { hint: AbortHint; codes: readonly string[]; pattern: RegExp }[] = [
+  { hint: 'threw', codes: [reasonCodes.clientAborted], pattern: /callback threw/ },
+  { hint: 'other-host-name', codes: requestCodes, pattern: /Use the same host name/ },
+  { hint: 'undeclared-origin', codes: requestCodes, pattern: /request to http.*declare/i },
+  { hint: 'request-cancelled', codes: requestCodes, pattern: /given up before its response/ },
+  { hint: 'request-too-large', codes: requestCodes, pattern: /request to \S+ has more than \d+ bytes/ },
+  { hint: 'unreachable', codes: [reasonCodes.budgetSpent], pattern: / ([\w-]+)\.\S+ answered\. No instance of \1 was/ },
+  { hint: 'raised', codes: sqlCodes, pattern: raisedText },
+  { hint: 'constraint', codes: sqlCodes, pattern: /constraint was violated|\(error (1048|1062|1451|1452|3819|4025)\)/ },
+  { hint: 'bad-value', codes: sqlCodes, pattern: /\(SQLSTATE 22|\(error (1264|1265|1292|1365|1366|1406|1690)\)/ },
+  { hint: 'database-lost', codes: sqlCodes, pattern: /connection to .* lost|\(SQLSTATE 57P0|\(error (1053|1927)\)/ },
+  { hint: 'statement', codes: sqlCodes, pattern: /\((SQLSTATE|error) \w+\)|cancelled a statement|its option timeout/ },
 ]
 
-const failureCodes: ReadonlySet<string> = new Set(
-  [...Object.values(reasonCodes), ...Object.keys(protocolErrors)].filter((code) => !intended.includes(code)),
-)
+type RequestHint = 'other-host-name' | 'undeclared-origin' | 'request-cancelled' | 'request-too-large'
+type SqlHint = 'raised' | 'constraint' | 'bad-value' | 'database-lost' | 'statement'
+export type AbortHint = 'threw' | 'unreachable' | RequestHint | SqlHint
+
+/** Names the cause of an abort more exactly than its code does, without any text of its message. */
+export function abortHintOf(code: string, message: string): AbortHint | undefined {
+  return hints.find(({ codes, pattern }) => codes.includes(code) && pattern.test(message))?.hint
+}
+
+/** Removes the text that a trigger or a stored function has raised, because it may contain values of rows. */
+export function withoutRaisedText(message: string): string {
+  return message.replace(raisedText, ': a trigger or function raised an error, whose text is not shown.')
+}
 
 /** A method and a real path, which may contain personal data. */
 const requestLine = /\b([A-Z]{3,16}) \/\S*/g
@@ -32,6 +50,7 @@ const requestLine = /\b([A-Z]{3,16}) \/\S*/g
 export function failureCauseOf({ code, message, retryable, status, operation }: Reason): FailureCause | undefined {
   // Like an error of the transaction's callback, an error of code given to `tx.local` may be intended.
   if (code === reasonCodes.operationFailed && operation === localOperation) return undefined
-  if (!failureCodes.has(code) || status !== undefined) return undefined
-  return { code, message: cutText(message.replace(requestLine, '$1 /…')), retryable }
+  const failure = classifyReason(code)?.failure ?? (Object.hasOwn(protocolErrors, code) ? 'other' : 'none')
+  if (failure === 'none' || status !== undefined) return undefined
+  return { code, message: cutText(withoutRaisedText(message).replace(requestLine, '$1 /…')), retryable }
 }
