@@ -11,6 +11,7 @@ import * as undici from 'undici'
 import {
   afterCommit,
   type Contract,
+  emitAfterCommit,
   explain,
   type InDoubt,
   inTransaction,
@@ -120,6 +121,9 @@ export const examples = {
   },
   async isInDoubt() {
     if (isInDoubt(error)) await verdict.outcome(error.doubt)
+  },
+  emitAfterCommit() {
+    emitAfterCommit(events)
   },
   inTransaction() {
     const cached = inTransaction() ? undefined : cache.get(sku)
