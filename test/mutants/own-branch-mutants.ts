@@ -177,4 +177,11 @@ export const ownBranchMutants: readonly Mutant[] = [
       ),
     ],
   },
+  {
+    fault: 'polling the journal runs the callbacks of another opening',
+    package: 'participant',
+    code: 'if (runner.branch.token === row.token) ',
+    replacement: '',
+    caughtBy: [test('participant/one-phase', 'drops its callbacks if the journal later shows another opening')],
+  },
 ]

@@ -319,6 +319,44 @@ describe('a commit whose result was lost', () => {
     expect(env.gates.entered).toEqual(['mail'])
   })
 
+  /** Commits a branch with a callback, while the database is away for several reads. No retry arrives here. */
+  async function commitDuringOutage() {
+    const env = await TestEnvironment.set()
+    const token = await env.opened('mail', { operation: 'notify' })
+    const list = loneList(env.instance(), token, 1)
+    const down = new Error('down')
+    env.store.script('commit', down)
+    env.store.script('tombstone', down)
+    env.store.script('look', down, down, down)
+    env.commitOnePhase(list, { to: env.instance() })
+    await env.advance()
+    const row = { state: 'committed', mode: 'lone', digest: digestOf(id, list), token } as const
+    const losses = () => env.events.filter((event) => event.kind === 'failed' && event.what.includes('afterCommit'))
+    return { env, row, losses }
+  }
+
+  test('runs its callbacks once when the database is back', async () => {
+    const { env, row, losses } = await commitDuringOutage()
+    env.store.rows.set(id, row)
+    await env.advance(90_000)
+    expect([env.gates.entered, losses()]).toEqual([['mail'], []])
+  })
+
+  test.each(['a tombstone', 'another opening'])('drops its callbacks if the journal later shows %s', async (what) => {
+    const { env, row, losses } = await commitDuringOutage()
+    env.store.rows.set(id, what === 'a tombstone' ? { state: 'aborted' } : { ...row, token: tokenOf(7) })
+    await env.advance(90_000)
+    expect([env.gates.entered, losses()]).toEqual([[], []])
+  })
+
+  test.each(['no record', 'is stopping'])('reports the callbacks that it gives up: %s', async (cause) => {
+    const { env, losses } = await commitDuringOutage()
+    if (cause === 'is stopping') void env.servings[0]?.stop()
+    await env.advance(90_000)
+    expect(losses()).toMatchObject([{ id, error: { message: expect.stringContaining(cause) } }])
+    expect(env.gates.entered).toEqual([])
+  })
+
   test('stays in doubt while the resource cannot determine the result', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')

@@ -337,6 +337,15 @@ describe('the afterCommit callbacks of a branch', () => {
     expect(env.gates.entered).toEqual(['mail'])
   })
 
+  test('run if the database shows no row for some time after the reply to prepare was lost', async () => {
+    const { env, commitElsewhere } = await withCallback({ isReplyLost: true })
+    env.store.prepared.delete(id)
+    await env.advance(20_000)
+    commitElsewhere()
+    await env.advance(20_000)
+    expect(env.gates.entered).toEqual(['mail'])
+  })
+
   test('run if the outcome arrives while another instance is committing the branch', async () => {
     const { env, commitElsewhere, sendOutcome } = await withCallback()
     commitElsewhere()

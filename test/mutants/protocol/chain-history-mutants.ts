@@ -126,14 +126,10 @@ export const chainHistoryMutants: readonly Mutant[] = [
     caughtBy: chains(3),
   },
   {
-    fault:
-      'R32, in call trees: the afterCommit callback is lost if the branch has already been committed when its outcome is applied',
+    fault: 'R32, in call trees: the afterCommit callback is lost without polling the journal',
     package: 'participant',
-    code: "if (finished === 'absent') return 'changed'",
-    replacement: `if (finished === 'absent') {
-      this.#branches.notPrepared(id)
-      return 'changed'
-    }`,
-    caughtBy: chains(94, 1),
+    code: 'this.#commitWatch.add(runner)',
+    replacement: 'undefined',
+    caughtBy: chains(417_880_518, 1),
   },
 ]

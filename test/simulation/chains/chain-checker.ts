@@ -1,9 +1,8 @@
 import type { CallContext } from '@verdict/participant'
 import { type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
-import type { DepartingMessage, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
+import type { SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import { type Bank, countedCall } from '../bank.ts'
 import { InvariantError } from '../invariant-error.ts'
-import { readMessage } from '../read-message.ts'
 import {
   type CallTree,
   callsOf,
@@ -71,18 +70,9 @@ export class ChainChecker {
   readonly #plans = new Map<string, { readonly tree: CallTree; readonly call: PlannedCall }>()
   /** The run that each call was made for. */
   readonly #makers = new Map<string, number>()
-  /** The runs whose `afterCommit` callback has not been called. */
-  readonly #awaitingCommit = new Set<Run>()
-  /**
-   * The transactions of those runs whose instance has seen that their branch is prepared. An instance that loses the
-   * database's reply may never see that.
-   */
-  readonly #prepared = new Map<Run, TransactionId>()
-  /**
-   * The prepared runs whose instance has acknowledged the commit. An instance that inquires after the record has been
-   * deleted never learns the outcome.
-   */
-  readonly #acknowledged = new Set<Run>()
+  /** The runs whose `afterCommit` callback has not been called, with the ids of their transactions. */
+  readonly #awaitingCommit = new Map<Run, string>()
+  readonly #givenUp = new Set<Run>()
   /** The first failure that was found inside an operation, where an error would only become a refusal. */
   #failure: InvariantError | undefined
 
@@ -151,26 +141,18 @@ export class ChainChecker {
    * Returns the `afterCommit` callback of a run that has written. It may be called only once, and only if that write
    * has committed.
    */
-  newAfterCommit(run: Run): () => void {
-    this.#awaitingCommit.add(run)
+  newAfterCommit(run: Run, id: string): () => void {
+    this.#awaitingCommit.set(run, id)
     return () => {
       if (!this.#awaitingCommit.delete(run)) this.#fail(`the afterCommit callback of run ${run.number} is called twice`)
       if (!this.#isStored(run)) this.#fail(`the afterCommit callback of run ${run.number} is called without its commit`)
     }
   }
 
-  /** An instance has prepared a branch. The locks of the branch show which runs belong to it. */
-  prepared({ database }: Bank, id: TransactionId): void {
-    const locks = database.locks().filter(({ branch }) => branch?.id === id)
-    for (const run of this.#awaitingCommit)
-      if (locks.some(({ key }) => key.endsWith(runRow(run.number)))) this.#prepared.set(run, id)
-  }
-
-  departed(departing: DepartingMessage): void {
-    const message = readMessage(departing)
-    if (message?.type !== 'ack' || message.applied !== 'committed') return
-    for (const [run, id] of this.#prepared)
-      if (id === message.id && run.world.name === departing.from) this.#acknowledged.add(run)
+  /** An instance has reported that it gives up callbacks, as it must if the journal row has been deleted. */
+  gaveUp({ name }: Bank, id: TransactionId | undefined): void {
+    for (const [run, ofRun] of this.#awaitingCommit)
+      if (ofRun === id && run.world.name.startsWith(name)) this.#givenUp.add(run)
   }
 
   caught({ tree, madeBy }: Run): void {
@@ -204,8 +186,8 @@ export class ChainChecker {
    */
   leftovers(): string[] {
     const running = this.#runs.filter((run) => !run.hasEnded && this.#isAlive(run))
-    const committed = [...this.#acknowledged].filter(
-      (run) => this.#awaitingCommit.has(run) && this.#isAlive(run) && this.#isStored(run),
+    const committed = [...this.#awaitingCommit.keys()].filter(
+      (run) => !this.#givenUp.has(run) && this.#isAlive(run) && this.#isStored(run),
     )
     return [
       ...running.map(({ number, key, world }) => `run ${number} of ${key} has not ended at ${world.name}`),

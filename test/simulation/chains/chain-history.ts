@@ -44,10 +44,9 @@ export async function runChainHistory(
     roles,
   )
   checker.banks = system.banks
-  simulation.network.observe((message) => checker.departed(message))
   for (const bank of system.banks)
     bank.onEvent((_, event) => {
-      if (event.kind === 'prepared') checker.prepared(bank, event.id)
+      if (event.kind === 'failed' && event.what.includes('afterCommit')) checker.gaveUp(bank, event.id)
     })
   const coverage = options.hasHttp ? new HttpCoverage(system) : new ChainCoverage(system)
   const invariants = new Invariants(system)

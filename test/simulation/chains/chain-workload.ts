@@ -79,7 +79,7 @@ export class ChainWorkload implements CustomWorkload {
       const run = this.#checker.begin(call, madeBy, world)
       this.#checker.checkOrigin(run, name, context)
       await this.#perform(call, run, context, world)
-      if (call.writes) afterCommit(this.#checker.newAfterCommit(run))
+      if (call.writes) afterCommit(this.#checker.newAfterCommit(run, context.id))
       return run.number
     }
     const operations = { step, count: counting('made') }
