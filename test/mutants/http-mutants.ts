@@ -471,4 +471,11 @@ export const httpMutants: readonly Mutant[] = [
     replacement: 'local: [operation]',
     caughtBy: held('never arrives if tx.local returns its promise to the callback'),
   },
+  {
+    fault: 'H12: an OAuth request is sent whatever its grant is',
+    package: 'context',
+    code: ' && hasClientCredentialsGrant(request.body())',
+    replacement: '',
+    caughtBy: held('is refused with another grant or path, and the reason names allow'),
+  },
 ]

@@ -1,6 +1,7 @@
 /** Writing requests to an undeclared origin (rule H12). A real server records what reaches it. */
 import http from 'node:http'
 import { createRequire } from 'node:module'
+import { text } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
 import { context, createContextKey } from '@opentelemetry/api'
 import { connect, type TransactionOptions } from '@verdict/client'
@@ -127,6 +128,42 @@ test.each([
   expect(await reasonOf(verdict.transaction(() => pool.request({ method: 'POST', path: awaited })))).toBeDefined()
   await verdict.transaction(async () => void pool.request({ method: 'POST', path: left }).catch(ignore))
   await expect.poll(() => [countOf(awaited), countOf(left)]).toEqual([0, 1])
+})
+
+const echo = http.createServer((request, response) => void text(request).then((body) => response.end(body)))
+const login = await listen(cleanup, echo)
+
+describe('a request for an OAuth token', () => {
+  const grant = 'scope=orders&grant_type=client_credentials'
+  const senders: Readonly<Record<string, (url: string, body: string) => Promise<string>>> = {
+    fetch: async (url, body) => (await fetch(url, { method: 'POST', body })).text(),
+    undici: async (url, body) => (await undici.request(url, { method: 'POST', body })).body.text(),
+    axios: async (url, body) => (await axios.post(url, body, { proxy: false, responseType: 'text' })).data,
+    'node:http': (url, body) => send(url, {}, body),
+    'node:http in chunks': (url, body) => send(url, { headers: { 'transfer-encoding': 'chunked' } }, body),
+  }
+
+  test.each(Object.entries(senders))('is sent without a warning by %s', async (_, sender) => {
+    warnings.mockClear()
+    for (const body of [grant, '{"grant_type":"client_credentials"}']) {
+      const work = async (): Promise<void> => expect(await sender(`${login}/oauth2/token`, body)).toBe(body)
+      await Promise.all(Object.values(places).map((place) => place(work)))
+    }
+    expect(warnings.mock.calls.join()).not.toContain(login)
+  })
+
+  test('is refused with another grant or path, and the reason names allow', async () => {
+    const others = [
+      ['/token', 'grant_type=refresh_token'],
+      ['/token', `${grant}&grant_type=password`],
+      ['/tokens', JSON.stringify({ note: `${grant}&` })],
+      ['/token/clients', grant],
+    ] as const
+    const runs = Object.values(senders).flatMap((sender) =>
+      others.map(([path, body]) => reasonOf(verdict.transaction(() => sender(login + path, body)))),
+    )
+    for (const reason of await Promise.all(runs)) expect(reason?.message).toContain('the allow option')
+  })
 })
 
 describe('a request that the code waits for', () => {

@@ -4,6 +4,7 @@ import { originInHeader, originOf, takeOver } from './guard-node-http.ts'
 import { holdRequest } from './held-requests.ts'
 import { isJoined, markJoined } from './joined-requests.ts'
 import { mayBeInTransaction, urlsOf } from './network-requests.ts'
+import { headerOf, readRequestHead, requestLength } from './request-bytes.ts'
 
 /** The method by which a request asks its agent for a socket. Node's types omit it. */
 interface AddsRequests {
@@ -39,6 +40,7 @@ function hold(request: ClientRequest, options: RequestOptions, add: () => void):
     method: request.method,
     urls: urlsOf(request.path, originOf(request, options?.port), originInHeader(request)),
     bytes: () => request.writableLength,
+    body: () => bufferedBody(request),
     send() {
       watchNodeRequest(request)
       try {
@@ -62,4 +64,14 @@ function hold(request: ClientRequest, options: RequestOptions, add: () => void):
     return request
   }
   return true
+}
+
+/** Node keeps what is written to a request without a socket in `outputData`, which is not documented. */
+function bufferedBody(request: ClientRequest): string {
+  const parts: readonly { readonly data: string }[] = Object(request).outputData ?? []
+  const bytes = Buffer.concat(parts.map(({ data }) => Buffer.from(data)))
+  const head = readRequestHead(bytes)
+  if (head === undefined || requestLength(bytes, head) === undefined) return ''
+  const body = bytes.toString('utf8', head.bodyAt)
+  return headerOf(head, 'transfer-encoding') ? body.replace(/(^|\r\n)[\da-f]+\r\n(\r\n$)?/g, '') : body
 }
