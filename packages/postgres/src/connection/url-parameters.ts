@@ -67,6 +67,7 @@ const harmless: ReadonlySet<string> = new Set([
 /** The values that ask for what Verdict does anyway, and the fate of the others. */
 const byValue = new Map<string, readonly [harmless: RegExp, otherwise: Omit<AddressParameter, 'name'>]>([
   ['target_session_attrs', [/^(any|read-write|primary)$/, { fate: 'ignored' }]],
+  ['charset', [/^utf-?8(mb[34])?$/i, { fate: 'ignored' }]],
   ['sslsni', [/^1$/, { fate: 'ignored' }]],
   ['sslcertmode', [/^(allow|disable)$/, { fate: 'refused' }]],
   ['sslfactory', [/^org\.postgresql\.ssl\./, { fate: 'refused' }]],

@@ -1,14 +1,14 @@
 import type pg from 'pg'
 
-type Callback = (error?: Error | null) => void
+type Callback = (error: null, client: pg.Client) => void
 
 /**
  * Returns a stand-in for the module `pg`, whose `new Client()` returns the given, already connected client. Knex or
  * Sequelize then sets up Verdict's connection as if it had opened that connection itself.
  */
 export function withConnected<Driver extends object>(driver: Driver, client: pg.Client): Driver {
-  const connect = (callback?: Callback): unknown => (callback ? callback(null) : Promise.resolve())
-  const connected = new Proxy(client, {
+  const connect = (callback?: Callback): unknown => (callback ? callback(null, connected) : Promise.resolve())
+  const connected: pg.Client = new Proxy(client, {
     get: (target, name) => (name === 'connect' ? connect : Reflect.get(target, name, target)),
   })
   return withClient(driver, function Client() {
