@@ -17,6 +17,12 @@ function customCallRule(fault: string, code: string, replacement: string, name: 
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
   rule(
+    'a deferred trigger uses another tenant silently',
+    'if (this.#state.hasSettings)',
+    'if (false)',
+    'a deferred trigger after a setting causes a warning',
+  ),
+  rule(
     'the branch of a vanished host outlives its budget on PostgreSQL',
     'silenceMs !== undefined && hasTcpTimeout',
     'false',

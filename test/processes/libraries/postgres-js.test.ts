@@ -4,6 +4,7 @@ import pg from 'pg'
 import createSql, { type Sql } from 'postgres'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { makeNote, payments, TestDatabase } from '../../../packages/postgres/test/test-database.ts'
+import { collectDifferences } from './pool-differences.ts'
 
 let testDb: TestDatabase
 let resource: Resource<PostgresSession & { readonly db: Sql }>
@@ -169,4 +170,34 @@ test('variables that are meant for real connections change nothing', async () =>
     for (const name of Object.keys(variables)) delete process.env[name]
     Object.assign(process.env, before)
   }
+})
+
+test.each(['Ann', 'Ann (sales)', 'Ann from sales', 'from', "O'Neil; --", 'set local ', 'set_config(', 'lastval()'])(
+  "Drizzle's recipe for Supabase commits for the user %s",
+  async (name) => {
+    const warnings = collectDifferences()
+    const claims = "select current_setting('request.jwt.claims') as name"
+    await sql.begin(async (inner) => {
+      await inner.unsafe(`
+        -- auth.jwt()
+        select set_config('request.jwt.claims', '${name.replaceAll("'", "''")}', TRUE);
+        -- set local role
+        set local role pg_monitor;`)
+      expect([...(await inner.unsafe(claims))]).toEqual([{ name }])
+      await inner.unsafe("select set_config('request.jwt.claims', NULL, TRUE); reset role;")
+    })
+    await sql`insert into thing (id) values (1)`
+    expect(await branch.commit({ ...makeNote(), rowAlways: true })).toMatchObject({ kind: 'committed' })
+    expect(warnings).toEqual([])
+  },
+)
+
+test('a reserved connection causes a warning once it changes its session', async () => {
+  const warnings = collectDifferences()
+  const reserved = await sql.reserve()
+  for (const text of ['begin', "set local app.tenant = 'ann'", 'commit']) await reserved.unsafe(text)
+  expect(warnings).toEqual([])
+  await reserved`set app.tenant = 'ann'`
+  reserved.release()
+  expect(warnings).toEqual([expect.stringContaining('sql.reserve()')])
 })

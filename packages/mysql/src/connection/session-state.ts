@@ -86,7 +86,7 @@ async function canAssign(session: NewSession, name: string, assignment: string):
     if (!isServerError(error)) throw error
     const number = errorNumber(error)
     if (number === errorNumbers.globalVariable || number === errorNumbers.readOnlyVariable) return false
-    const problem = `A new connection has its own value of the variable ${name}, but the server refuses to set that value for transactions (error ${number}).`
+    const problem = `A new connection has its own value of the variable ${name}, but the server refuses to set that value for transactions (error ${number}). At worst, a transaction stores other values than the pool would.`
     warnOfDifference({ problem, remedy: 'Allow the database user to set the variable, or set it globally.' }, undefined)
     return false
   }

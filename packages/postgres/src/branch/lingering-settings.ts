@@ -13,7 +13,7 @@ const selectChanged = `
 /** Warns about the local settings that a statement outside of inner transactions has left behind. */
 export function warnOfLingering(subject: string, { local, isComplete, isLocal }: SettingChanges): void {
   for (const name of [...local, ...(isLocal && !isComplete ? ['a setting with a computed name'] : [])]) {
-    const problem = `${subject} set ${name} locally. On a pool that setting ends with the statement, but in a Verdict transaction all later statements see it, which can defeat row-level security.`
+    const problem = `${subject} set ${name} locally. On a pool that setting ends with the statement, but in a Verdict transaction all later statements see it, which can defeat row-level security. At worst, a query reads or changes the rows of another tenant.`
     const remedy = 'Send that statement in its own inner transaction, together with the queries that need the setting.'
     warnOfDifference({ problem, remedy }, surroundingWork()?.what)
   }

@@ -26,7 +26,7 @@ const characteristics = ['default_transaction_read_only', 'default_transaction_i
 
 const inheritedAfterReset: PoolDifference = {
   problem:
-    'A client has reset its session, but got a setting of another client, such as a tenant. Both were checked out at the same time, and in a Verdict transaction they use one connection.',
+    'A client has reset its session, but got a setting of another client, such as a tenant. Both were checked out at the same time, and in a Verdict transaction they use one connection. At worst, a query reads or changes the rows of another tenant.',
   remedy: 'Release one client before you take the next.',
 }
 

@@ -2,14 +2,8 @@
 // up a session with one text, which is therefore split here. A mistake in splitting can only cause a syntax error.
 import { isCleanupOfCheckout } from './custom-checkout.ts'
 import { resetCommand } from './session-reset.ts'
-import { settingChangesIn } from './setting-changes.ts'
+import { maxSettingsLength, settingChangesIn, token } from './setting-changes.ts'
 import { onlyChangesSettings } from './statement.ts'
-
-/** A semicolon, or a literal, a quoted name or a comment that may contain one. */
-const token = /\be'(?:[^'\\]|\\.|'')*'|'[^']*'|"[^"]*"|(\$\w*\$).*?\1|--[^\n\r]*|\/\*.*?\*\/|;/gis
-
-/** Settings are much shorter. Longer texts, such as an INSERT of many rows, are not scanned. */
-const maxLength = 65_536
 
 function split(text: string): readonly string[] {
   const ends = [...text.matchAll(token)].filter(([found]) => found === ';').map(({ index }) => index + 1)
@@ -23,7 +17,7 @@ function split(text: string): readonly string[] {
  * such a text is a transaction by itself, so a write or a local setting in it would mean something else in a branch.
  */
 export function splitSettings(text: string, isInTransaction: boolean): readonly string[] | undefined {
-  if (text.length > maxLength || !/;\s*[^\s;]/.test(text)) return undefined
+  if (text.length > maxSettingsLength || !/;\s*[^\s;]/.test(text)) return undefined
   const parts = split(text)
   const begins = /^\s*begin\s*;/i.test(text)
   const isSetting = (part: string): boolean =>

@@ -1,0 +1,45 @@
+// An inner transaction is only a savepoint, so a deferred trigger runs after its role has ended, and a trigger's local
+// setting outlasts it. Released programs rely on both, so even `startService` only warns.
+import { attempt, warnOfDifference } from '@verdict/sql'
+import type { Connection } from '../connection/connection.ts'
+
+type Table = { readonly relation: string }
+type Trigger = Table & { readonly name: string }
+
+const selectTriggers = String.raw`
+  select tgrelid::text as relation, proname as name from pg_trigger join pg_proc on pg_proc.oid = tgfoid
+  where not tgisinternal and tgenabled <> 'D' and pronamespace::regnamespace::text <> 'verdict'
+    and (tgdeferrable or prosrc ~* '\mset_config\M|\mset\s+local\M')`
+const selectWritten = "select relation::text from pg_locks where pid = pg_backend_pid() and mode = 'RowExclusiveLock'"
+
+/** The queries are too slow for each vote, and a warning can wait for this long. */
+const cacheMs = 10_000
+const cache = new WeakMap<Connection, { triggers: Trigger[]; written: Map<string, Table[]>; untilMs: number }>()
+
+/**
+ * Warns about such triggers on the tables that the branch has written. Never rejects.
+ * @param statements branches whose statements differ only in values are assumed to write the same tables
+ */
+export async function checkTriggers(connection: Connection, statements: Iterable<string>): Promise<void> {
+  let known = cache.get(connection)
+  if (known === undefined || known.untilMs < performance.now()) {
+    const triggers = await read<Trigger>(connection, 'verdict_triggers', selectTriggers)
+    known = { triggers, written: new Map(), untilMs: performance.now() + cacheMs }
+    cache.set(connection, known)
+  }
+  if (known.triggers.length === 0) return
+  const key = Array.from(statements, (text) => text.replaceAll(/'.*|\b\d+/gs, '')).join()
+  const written = known.written.get(key) ?? (await read<Table>(connection, 'verdict_written', selectWritten))
+  known.written.set(key, written)
+  for (const { name } of known.triggers.filter((one) => written.some(({ relation }) => relation === one.relation))) {
+    const problem = `The trigger function ${name} is deferrable or changes settings, and the branch has changed settings too. Triggers do not see where an inner transaction ends, so at worst another tenant's rows are read or changed.`
+    const remedy = 'Take the tenant and the user from the row, and clear what a trigger sets.'
+    warnOfDifference({ problem, remedy }, undefined)
+  }
+}
+
+/** Returns no rows if the role may not read the catalogue, which must not fail the branch. */
+async function read<Row extends object>(connection: Connection, name: string, text: string): Promise<Row[]> {
+  const found = await attempt(connection.contain(() => connection.query<Row>({ name, text })))
+  return found instanceof Error ? [] : found.rows
+}
