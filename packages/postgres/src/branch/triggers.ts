@@ -8,8 +8,7 @@ type Trigger = Table & { readonly name: string }
 
 const selectTriggers = String.raw`
   select tgrelid::text as relation, proname as name from pg_trigger join pg_proc on pg_proc.oid = tgfoid
-  where not tgisinternal and tgenabled <> 'D' and pronamespace::regnamespace::text <> 'verdict'
-    and (tgdeferrable or prosrc ~* '\mset_config\M|\mset\s+local\M')`
+  where not tgisinternal and tgenabled <> 'D' and (tgdeferrable or prosrc ~* '\mset_config\M|\mset\s+local\M')`
 const selectWritten = "select relation::text from pg_locks where pid = pg_backend_pid() and mode = 'RowExclusiveLock'"
 
 /** The queries are too slow for each vote, and a warning can wait for this long. */
