@@ -29,7 +29,7 @@ describe('an unhandled rejection of code that is left running', () => {
 
   test("reaches the application's handler only if Verdict has not caused it", async () => {
     const lines = (await run('handler')).stdout.trim().split('\n')
-    expect(lines).toHaveLength(19)
+    expect(lines).toHaveLength(23)
     expect(lines.filter((line) => !line.endsWith('abort, warning'))).toEqual([
       'route, an own error: abort, handler',
       'callback, an own error: abort, handler',

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import pg from 'pg'
-import { startService, type Transaction } from 'verdict'
+import { outside, startService, type Transaction } from 'verdict'
 import { startInProcess } from 'verdict/testing'
 
 // Leaves code running in a route and in a callback, and prints where its rejection arrives. Run by
@@ -13,7 +13,12 @@ const [connectionString, mode] = process.argv.slice(2)
 const pool = new pg.Pool({ connectionString })
 await startInProcess()
 let route = async (): Promise<void> => undefined
-const server = createServer((_, response) => void route().then(() => response.end()))
+const server = createServer((_, response) => {
+  void route().then(
+    () => response.end(),
+    () => response.writeHead(500).end(),
+  )
+})
 const routes = ['POST /']
 const stock = await startService({ name: 'stock', database: pool, http: server, routes, callers: ['orders'] })
 await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -69,6 +74,31 @@ await report('a request under way', (ended) => {
 const call = async (tx: Transaction) => await tx.on('stock')['missing']?.({})
 await report('a call under way', () => orders.transaction((tx) => void call(tx)))
 await report('a call after the end', (ended) => orders.transaction((tx) => void ended.then(() => call(tx))))
+
+await report('a call after a failed call', () =>
+  orders.transaction((tx) =>
+    call(tx).finally(() => {
+      void call(tx)
+      return arrival.promise
+    }),
+  ),
+)
+
+route = async () => {
+  await pool.query('select missing').catch(() => void read())
+  await arrival.promise
+}
+await report('route, a read after a failed statement', () => orders.transaction(post))
+await report('callback, a read after a failed statement', () => stock.transaction(route))
+
+await report('a cached read of a failed route', (ended) => {
+  route = async () => {
+    const cached = ended.then(read)
+    void outside(async () => await cached)
+    throw new Error('declined')
+  }
+  return orders.transaction(post)
+})
 
 await report('a held query that fails', () => {
   const responded = Promise.withResolvers<void>()
