@@ -12,7 +12,7 @@ const immediateEvents: ReadonlySet<unknown> = new Set(['error', errorMonitor, 'n
  * it once at startup, with an `EventEmitter` of Node or an `EventEmitter2`, which NestJS uses. It returns the emitter.
  *
  * The listeners then run outside the transaction, like a callback of `afterCommit`, and a delayed `emit` returns true.
- * The event `error`, `emitAsync`, and the events of snapshots and `readOnly` operations are not delayed.
+ * The event `error`, `emitAsync`, and the events of snapshots and of `readOnly` operations in `submit` are not delayed.
  * @since 0.8
  */
 export function emitAfterCommit<Emitter extends { emit(...args: never): unknown }>(emitter: Emitter): Emitter {
