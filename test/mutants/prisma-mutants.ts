@@ -87,4 +87,11 @@ export const prismaMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [prisma8('inside db.transaction is refused')],
   },
+  {
+    fault: 'activityFinalized of Prisma 8 gets committed after an abort',
+    package: 'postgres',
+    code: 'unit.isLost ? lost() : result',
+    replacement: 'result',
+    caughtBy: [prisma8('gets the real outcome of a write in a callback')],
+  },
 ]

@@ -4,6 +4,7 @@ import { ResourceUnfitError } from '@verdict/participant'
 import { findDefiningPrototype } from '@verdict/sql'
 import type pg from 'pg'
 import { isPool } from '../connection/address.ts'
+import type { Middleware } from './prisma-8-hooks.ts'
 
 export interface Prisma8 {
   readonly contract: object
@@ -17,6 +18,7 @@ export interface Prisma8 {
 
 interface Runtime {
   readonly driver: Driver
+  middleware: readonly Middleware[]
   /** Each query waits for this. The first call compares the contract with the database. */
   ensureSignatureChecked: () => Promise<void>
 }
@@ -47,6 +49,7 @@ export interface HeldConnection {
 export function runtimeOf(db: Prisma8): Runtime {
   const runtime = db.runtime?.()
   if (typeof runtime?.ensureSignatureChecked !== 'function' || !db.stack.target.sessionSettings) throw unsupported()
+  if (!Array.isArray(runtime.middleware)) throw unsupported()
   return runtime
 }
 

@@ -2,7 +2,7 @@
 //   const db = postgres({ contract, url }) // from @prisma/orm-postgres/runtime
 // This file joins that pool. In a branch, it also turns off Prisma's cursors and its checks of connections.
 
-import { currentContext, outside } from '@verdict/context'
+import { currentContext, currentUnit, outside, type UnitOfWork } from '@verdict/context'
 import {
   behindProxy,
   type DatabaseLibrary,
@@ -16,6 +16,7 @@ import { CallerBranch } from '../branch/branch-pool.ts'
 import type { ClientSource } from '../connection/address.ts'
 import { joinPool } from './pg-pool.ts'
 import { findPoolDriver, type HeldConnection, type PoolDriver, type Prisma8, runtimeOf } from './prisma-8-client.ts'
+import { delayFinalizedHooks } from './prisma-8-hooks.ts'
 import { allowPrisma8On } from './prisma-pool.ts'
 
 /** A client of `@prisma/orm-postgres`. Unlike earlier versions of Prisma, it does not merge queries. */
@@ -40,6 +41,8 @@ function joinPrisma8(db: Prisma8, branch: CallerBranch): FindSource<ClientSource
   // A transaction may use the client before the participant starts, as in NestJS.
   runtime.ensureSignatureChecked = () => (currentContext().kind === 'none' ? checkSignature() : prepare())
   join().catch(() => undefined) // the start tries again, and reports the error
+  const hasJoined = (unit: UnitOfWork): boolean => pool !== undefined && joinedPools.get(unit)?.has(pool) === true
+  runtime.middleware = delayFinalizedHooks(runtime.middleware, hasJoined)
   noteTransactions(db, 'db.transaction')
   return async () => {
     await prepare().catch(() => undefined) // if the pool cannot connect now, the first query repeats the check
@@ -58,6 +61,9 @@ function joinDriver(driver: PoolDriver, branch: CallerBranch): pg.Pool {
   return pool
 }
 
+/** The pools whose queries have run in a branch of each unit of work. */
+const joinedPools = new WeakMap<UnitOfWork, Set<pg.Pool>>()
+
 const adapted = new WeakSet<PoolDriver>()
 
 /**
@@ -71,6 +77,8 @@ function adaptCheckouts(prototype: PoolDriver): void {
   prototype.acquireClient = function () {
     const session = CallerBranch.of(behindProxy(this.pool))?.session
     if (session instanceof Promise) session.catch(() => undefined) // `connect` gets the same error
+    const unit = session && currentUnit()
+    if (unit) joinedPools.set(unit, (joinedPools.get(unit) ?? new Set<pg.Pool>()).add(this.pool))
     return session ? this.pool.connect() : acquireClient.call(this)
   }
   prototype.acquireConnection = function () {

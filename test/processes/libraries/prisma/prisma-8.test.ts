@@ -2,11 +2,11 @@ import 'reflect-metadata'
 import { Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import pg from 'pg'
-import { startService, type Verdict } from 'verdict'
+import { type Contract, outside, type RunningService, startService, type Verdict } from 'verdict'
 import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { clientOn, declined, installed, useBank } from './bank.ts'
-import { add, loadPrisma8, type Prisma8 } from './prisma-8-client.ts'
+import { add, find, loadPrisma8, type Prisma8 } from './prisma-8-client.ts'
 import { testPrisma8 } from './prisma-8-hazards.ts'
 
 // test/compatibility/dependencies/prisma.test.ts runs the hazards at full size, on the newest version.
@@ -86,6 +86,60 @@ test('a client that connects in onModuleInit of NestJS joins a transaction there
   await app.close()
   await db.close() // not in a hook, because after a failure it may wait for a query forever
   expect(await bank.ids()).toBe('b')
+})
+
+describe('the hook activityFinalized', () => {
+  interface Context {
+    state(key: object): { verb?: string }
+    inTransaction(): boolean
+  }
+
+  /** Records each statement with its outcome, and with the rows that other sessions see at that time. */
+  class Recorder {
+    readonly name = 'recorder'
+    readonly #heard: string[]
+
+    constructor(heard: string[]) {
+      this.#heard = heard
+    }
+
+    async beforeEncode({ sql }: { sql: string }, context: Context): Promise<void> {
+      context.state(this.#heard).verb = `${sql.slice(0, 6)}${context.inTransaction() ? '' : ' alone'}`
+    }
+
+    async activityFinalized(_: object, { outcome }: { outcome: string }, context: Context): Promise<void> {
+      const { verb } = context.state(this.#heard)
+      if (verb) this.#heard.push(`${verb} ${outcome} [${await outside(() => bank.ids())}]`)
+    }
+  }
+
+  test.each(['a callback', 'db.transaction', 'an operation'])('gets the real outcome of a write in %s', async (at) => {
+    const heard: string[] = []
+    const db = kit.client({ pg: newPool(), middleware: [Object.freeze(new Recorder(heard))] })
+    const operations = { add: async (id: string): Promise<void> => void (await add(db, id)) }
+    await using started = await startService({ name: 'bank', database: db, signals: [], operations })
+    const service = started as unknown as RunningService<{ bank: Contract<{ add(id: string): void }> }>
+    const write = (id: string): Promise<unknown> =>
+      service.transaction(async (tx) => {
+        if (at === 'an operation') await tx.on('bank').add(id)
+        else await (at === 'a callback' ? add(db, id) : db.transaction((inner) => add(inner, id)))
+        if (id === 'a') throw declined
+      })
+    await expect(write('a')).rejects.toThrow('declined')
+    await expect.poll(() => heard).toEqual(['INSERT rolled-back []'])
+    await write('b')
+    await expect.poll(() => heard.slice(1)).toEqual(['INSERT committed [b]'])
+    await add(db, 'c')
+    expect(heard.slice(2)).toEqual(['INSERT alone committed [b,c]'])
+  })
+
+  test('runs for a read in a snapshot', async () => {
+    const heard: string[] = []
+    const db = kit.client({ pg: newPool(), middleware: [new Recorder(heard)] })
+    await using service = await start(db)
+    await service.snapshot(['starting'], () => find(db, 'a'))
+    await expect.poll(() => heard).toEqual(['SELECT committed []'])
+  })
 })
 
 /** Imitates a future version on a real client. */
