@@ -49,7 +49,6 @@ export interface HeldConnection {
 export function runtimeOf(db: Prisma8): Runtime {
   const runtime = db.runtime?.()
   if (typeof runtime?.ensureSignatureChecked !== 'function' || !db.stack.target.sessionSettings) throw unsupported()
-  if (!Array.isArray(runtime.middleware)) throw unsupported()
   return runtime
 }
 

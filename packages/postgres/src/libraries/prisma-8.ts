@@ -3,6 +3,7 @@
 // This file joins that pool. In a branch, it also turns off Prisma's cursors and its checks of connections.
 
 import { currentContext, currentUnit, outside, type UnitOfWork } from '@verdict/context'
+import { warnOfChange } from '@verdict/protocol/internal'
 import {
   behindProxy,
   type DatabaseLibrary,
@@ -42,7 +43,8 @@ function joinPrisma8(db: Prisma8, branch: CallerBranch): FindSource<ClientSource
   runtime.ensureSignatureChecked = () => (currentContext().kind === 'none' ? checkSignature() : prepare())
   join().catch(() => undefined) // the start tries again, and reports the error
   const hasJoined = (unit: UnitOfWork): boolean => pool !== undefined && joinedPools.get(unit)?.has(pool) === true
-  runtime.middleware = delayFinalizedHooks(runtime.middleware, hasJoined)
+  if (Array.isArray(runtime.middleware)) runtime.middleware = delayFinalizedHooks(runtime.middleware, hasJoined)
+  else warnOfChange('Prisma', 'middleware', 'activityFinalized may run before the commit')
   noteTransactions(db, 'db.transaction')
   return async () => {
     await prepare().catch(() => undefined) // if the pool cannot connect now, the first query repeats the check
