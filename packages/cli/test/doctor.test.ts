@@ -16,6 +16,7 @@ import {
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { examine } from '../src/commands/doctor.ts'
 import type { Examination } from '../src/findings/check.ts'
+import { diagnose } from '../src/findings/diagnose.ts'
 import { urgentBranchMs, urgentCallMs, urgentLockMs } from '../src/findings/finding.ts'
 import type { ObservedReplica } from '../src/findings/observation.ts'
 import { FakeGroup, nowMs } from './fake-group.ts'
@@ -81,6 +82,13 @@ test('the advice of a store is listed once for its service, and is no finding', 
   const advised = instance('stock', undefined, { condition: { findings: [], advice: 'Use READ COMMITTED.' } })
   const { findings, advice } = examine(group({}, {}, { instances: [advised, advised] }))
   expect([findings, advice]).toEqual([[], ['stock: Use READ COMMITTED.']])
+})
+
+test.each([true, false])('status shows the warning of a store only if it is urgent: %s', (isUrgent) => {
+  const findings = [{ severity: 'warning', what: 'A tool runs.', cure: 'Stop it.', isUrgent }] as const
+  const observed = group({}, {}, { instances: [instance('stock', undefined, { condition: { findings } })] })
+  expect(diagnose(observed).some(({ action }) => action === 'Stop it.')).toBe(isUrgent)
+  expect(examine(observed).findings).toMatchObject([{ level: isUrgent ? 'act' : 'wait', cure: 'Stop it.' }])
 })
 
 test('a healthy group passes all checks', () => {

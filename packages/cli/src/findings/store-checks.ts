@@ -18,12 +18,18 @@ export function checkDatabases(examination: Examination): readonly Finding[] | u
   if (conditions.length === 0) return undefined
   const found = new Map<string, Finding>()
   for (const { name, condition } of conditions)
-    for (const { severity, what, cure } of condition.findings) {
+    for (const { severity, what, cure, isUrgent } of condition.findings) {
       // Instances of one service find the same, with other numbers.
       const key = `database ${name} ${cure}`
       const instances = examination.instances?.filter(({ participant }) => participant === name) ?? []
       const summary = `${name}: ${what}${describeAffectedByDatabase(instances, cure)}`
-      found.set(key, { key, level: severity === 'error' ? 'act' : 'wait', summary, action: cure })
+      found.set(key, {
+        key,
+        level: severity === 'error' || isUrgent ? 'act' : 'wait',
+        summary,
+        action: cure,
+        ...(isUrgent && { services: [name] }),
+      })
     }
   return [...found.values()]
 }

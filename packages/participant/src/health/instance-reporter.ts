@@ -195,7 +195,7 @@ const noAnswer = unexamined(
 function fitting({ findings, old, advice, ...left }: StoreCondition): StoreCondition {
   const trimmed = findings
     .slice(0, maxStoreFindings)
-    .map(({ severity, what, cure }) => ({ severity, what: cutText(what), cure: cutText(cure) }))
+    .map(({ what, cure, ...rest }) => ({ ...rest, what: cutText(what), cure: cutText(cure) }))
   return {
     ...left,
     ...(advice && { advice: cutText(advice) }),
