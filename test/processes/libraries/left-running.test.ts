@@ -129,7 +129,7 @@ describe('event listeners', () => {
 
   test('hear errors, and events outside a transaction, at once', async () => {
     const emitter = emitAfterCommit(new EventEmitter())
-    expect(emitter.emit('unheard')).toBe(false)
+    expect(emitter.emit('unknown')).toBe(false)
     route = async () => Number(emitter.emit('error', new Error('broken')))
     await expect(transact('callback')).rejects.toThrow('broken')
   })

@@ -73,7 +73,10 @@ export class ChainWorkload implements CustomWorkload {
 
   readonly serve: CustomService = async (name, resource, options) => {
     const { world } = options
-    const step = async ({ key, madeBy }: StepInput, context: Context & CallContext): Promise<number> => {
+    const step = async (
+      { key, madeBy }: StepInput,
+      context: Context & CallContext & { id: string },
+    ): Promise<number> => {
       const plan = this.#checker.planOf(key)
       const call = this.#checker.hasRun(key) ? drawCopy(world.random, plan) : plan
       const run = this.#checker.begin(call, madeBy, world)

@@ -1,5 +1,6 @@
 // An inner transaction is only a savepoint, so a deferred trigger runs after its role has ended, and a trigger's local
 // setting outlasts it. Released programs rely on both, so even `startService` only warns.
+import { timers } from '@verdict/runtime'
 import { attempt, warnOfDifference } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 
@@ -21,9 +22,9 @@ const cache = new WeakMap<Connection, { triggers: Trigger[]; written: Map<string
  */
 export async function checkTriggers(connection: Connection, statements: Iterable<string>): Promise<void> {
   let known = cache.get(connection)
-  if (known === undefined || known.untilMs < performance.now()) {
+  if (known === undefined || known.untilMs < timers.nowMs()) {
     const triggers = await read<Trigger>(connection, 'verdict_triggers', selectTriggers)
-    known = { triggers, written: new Map(), untilMs: performance.now() + cacheMs }
+    known = { triggers, written: new Map(), untilMs: timers.nowMs() + cacheMs }
     cache.set(connection, known)
   }
   if (known.triggers.length === 0) return
