@@ -13,8 +13,8 @@ export const changedStoreMutants: readonly Mutant[] = [
   {
     fault: 'service recover records a wrong store',
     package: 'participant',
-    code: '!(await isStoreRemembered(ports, identity, options))',
-    replacement: 'false',
+    code: '!reply?.isRemembered',
+    replacement: 'reply === undefined',
     caughtBy: [recovery('the command neither records nor uses a store that the group does not accept')],
   },
   {
@@ -25,11 +25,32 @@ export const changedStoreMutants: readonly Mutant[] = [
     caughtBy: [recovery('the command neither records nor uses a store that the group does not accept')],
   },
   {
-    fault: 'service recover acknowledges from a promoted copy',
+    fault: 'service recover acknowledges from a clone',
     package: 'participant',
-    code: "if (history === 'changed')",
-    replacement: 'if (false)',
-    caughtBy: [recovery('the command does not acknowledge an outcome from a promoted copy')],
+    code: 'const answer = answers.get(id)',
+    replacement:
+      "const answer = answers.get(id); if (answer?.kind === 'committed') publisher.acknowledge(id, answer.digest, 'committed', undefined, {})",
+    caughtBy: [recovery('the group keeps an outcome that was applied to a clone, until the service returns')],
+  },
+  {
+    fault: 'service recover overlooks a commit that a backup lacks',
+    package: 'participant',
+    code: 'results.set(commit.id, difference)',
+    replacement: 'continue',
+    caughtBy: [recovery('the command frees the rows of a backup, and reports the commits that it lacks')],
+  },
+  {
+    fault: 'service recover commits on a writable replica',
+    package: 'mysql',
+    code: 'newest?.history !== connection.history',
+    replacement: 'false',
+    caughtBy: [
+      {
+        kind: 'test',
+        file: 'test/processes/server/recover.slow.test.ts',
+        name: 'the command refuses a writable replica, but not a primary that has a source',
+      },
+    ],
   },
   {
     fault: 'service recover creates tables',

@@ -27,6 +27,7 @@ type Database = Resource<{ readonly sql: { query(text: string): Promise<unknown>
 const isMysql = (url: string): boolean => url.startsWith('mysql')
 const resourceAt = (url: string): Database => (isMysql(url) ? mysql({ uri: url }) : postgres({ connectionString: url }))
 const urlOf = (server: Server, database: string): string => new URL(`/${database}`, server.url).href
+const asUser = (url: string, username: string): string => Object.assign(new URL(url), { username }).href
 
 async function sql(url: string, text: string): Promise<unknown> {
   if (!isMysql(url)) return await query({ url }, text)
@@ -60,10 +61,12 @@ const losingStoreChecks =
 /**
  * Tests `verdict service recover` with a real `verdict server`.
  * @param promoteCopy returns a server with the same data and prepared branches, and another history
+ * @param clone returns a second server with the same data, prepared branches and history
  */
 export function describeRecover<S extends Server>(
   start: () => Promise<S>,
   promoteCopy: (server: S) => Promise<S>,
+  clone: (server: S) => Promise<S>,
 ): void {
   const stack = new AsyncDisposableStack()
   let cluster: Cluster
@@ -93,6 +96,17 @@ export function describeRecover<S extends Server>(
   const recover = (name: string, url: string, ...more: string[]) =>
     run(name, 'service', 'recover', name, '--database', url, ...more)
   const unsettled = () => run('alice', 'txn', 'list', '--in-doubt', '--json')
+
+  async function resolve(id: string, name: string): Promise<void> {
+    const order = ['--by', 'alice', '--because', 'recovered', '--yes']
+    expect(await run('alice', 'txn', 'resolve', id, '--participant', name, ...order)).toMatch(/^0 /)
+  }
+
+  /** Saves the wait for the group's next attempt to deliver its outcomes. */
+  async function retryAll(): Promise<void> {
+    const { transactions } = JSON.parse((await unsettled()).slice(2)) as { transactions: { id: string }[] }
+    for (const { id } of transactions) await run('alice', 'txn', 'retry', id)
+  }
 
   async function createDatabase(name: string): Promise<string> {
     await sql(server.url, `create database ${name}`)
@@ -138,7 +152,7 @@ export function describeRecover<S extends Server>(
     return { url, serving, resource, prepare, commit, unblock: () => Object.assign(resource, { finish }) }
   }
 
-  test('the command applies and acknowledges a commit and an abort, with only a token and an address', async () => {
+  test('the command applies a commit and an abort, with only a token and an address', async () => {
     const { url, serving, prepare, commit } = await stuckService('stock')
     await commit(1)
     const vote = await prepare(2)
@@ -150,8 +164,86 @@ export function describeRecover<S extends Server>(
     expect(output).toMatch(/^Found 2 prepared transactions of stock .*\ncommitted +\S+\naborted +\S+$/)
     expect(await sql(url, 'select id from item')).toEqual([{ id: 1 }])
     expect(await prepared(url, 'stock')).toBe(0)
-    await expect.poll(unsettled).not.toContain('"stock"')
     expect(await recover('stock', url)).toMatch(/^0 Found 0 /)
+    for (const [id] of output.matchAll(/(?<=^(?:committed|aborted) +)\S+/gm)) await resolve(id, 'stock')
+    await expect.poll(unsettled).not.toContain('"stock"')
+    expect(await run('alice', 'hazards')).toMatch(/^0 /)
+  })
+
+  test('the group keeps an outcome that was applied to a clone, until the service returns', async () => {
+    const { url, serving, commit } = await stuckService('cloned')
+    await commit(1)
+    await serving.stop()
+    await using copy = await clone(server)
+    expect(await recover('cloned', urlOf(copy, 'cloned'))).toMatch(/^0 .*\ncommitted .*\n.*keeps the outcomes/)
+    expect(await prepared(copy.url, 'cloned')).toBe(0)
+    expect(await recover('cloned', url)).toMatch(/^0 .*\ncommitted /)
+    expect(await unsettled()).toContain('"cloned"')
+    const next = defineParticipant({ name: 'cloned', resource: resourceAt(url), operations: { ping() {} } })
+    const returned = await next.serve({ servers: token('cloned') })
+    onTestFinished(async () => void (await returned.stop()))
+    await expect.poll(() => retryAll().then(unsettled)).not.toContain('"cloned"')
+  })
+
+  test('the command frees the rows of a backup, and reports the commits that it lacks', async () => {
+    const { serving, prepare, commit } = await stuckService('restored')
+    await commit(1)
+    await using backup = await clone(server)
+    await commit(2)
+    const vote = await prepare(3)
+    vote.reject(refuse('sold-out'))
+    await expect.poll(async () => (await unsettled()).match(/"restored"/g)).toHaveLength(3)
+    await serving.stop()
+    const url = urlOf(backup, 'restored')
+    expect(await recover('restored', url)).toMatch(/^1 Found 1 .*\ncommitted .*\nmissing .*\n.*lacks 1 committed/)
+    const output = await recover('restored', url)
+    expect(output).toMatch(/^1 Found 0 .*\nmissing /)
+    expect(await run('alice', 'hazards')).not.toContain('restored')
+    await resolve(/missing +(\S+)/.exec(output)?.[1] ?? '', 'restored')
+    expect(await recover('restored', url)).toMatch(/^0 Found 0 /)
+  })
+
+  test('the command refuses a writable replica, but not a primary that has a source', async ({ skip }) => {
+    if (!isMysql(server.url)) return skip()
+    await using replica = await start()
+    const isMariaDb = JSON.stringify(await sql(server.url, 'select version()')).includes('MariaDB')
+    const follow = ({ url }: Server): string => {
+      const [command, word] = isMariaDb ? ['master', 'master'] : ['replication source', 'source']
+      return `change ${command} to ${word}_host = '127.0.0.1', ${word}_port = ${new URL(url).port}, ${word}_user = 'root'`
+    }
+    for (const text of ['set global server_id = 99', follow(server), 'start replica']) await sql(replica.url, text)
+    const { url, serving, commit } = await stuckService('followed')
+    await sql(url, 'create user app@localhost')
+    await sql(url, 'grant all on followed.* to app@localhost')
+    if (!isMariaDb) await sql(url, 'grant xa_recover_admin, replication client on *.* to app@localhost')
+    await commit(1)
+    await serving.stop()
+    await expect.poll(() => prepared(replica.url, 'followed')).toBe(1)
+    const copy = urlOf(replica, 'followed')
+    expect(await recover('followed', asUser(copy, 'app'))).toMatch(/^1 .*is a replica/)
+    await sql(copy, 'stop replica')
+    expect(await recover('followed', copy)).toMatch(/^1 .*is a replica/)
+    await sql(copy, 'start replica')
+    await sql(url, follow(replica))
+    expect(await recover('followed', url)).toMatch(/^0 .*\ncommitted /)
+    await sql(url, 'reset replica all')
+    await expect.poll(() => sql(copy, 'select id from item')).toEqual([{ id: 1 }])
+    if (!isMariaDb) await sql(url, 'revoke replication client on *.* from app@localhost')
+    expect(await recover('followed', asUser(url, 'app'))).toMatch(/^0 Found 0 /)
+  })
+
+  test("the command advises the service's own login to a user who lacks rights", async () => {
+    const { url, serving, commit } = await stuckService('denied')
+    await commit(1)
+    await serving.stop()
+    const steps = isMysql(url)
+      ? ['create user guest@localhost', ...['item', '*'].map((on) => `grant select on denied.${on} to guest@localhost`)]
+      : ['create user guest', 'grant pg_read_all_data to guest', 'grant pg_write_all_data to guest']
+    for (const step of steps) {
+      await sql(url, step)
+      expect(await recover('denied', asUser(url, 'guest')), step).toMatch(/^1 .*service's own login/)
+    }
+    expect(await prepared(url, 'denied')).toBe(1)
   })
 
   test("the command leaves an undecided branch and another group's branch prepared", async () => {
@@ -313,7 +405,7 @@ export function describeRecover<S extends Server>(
     await commit(1)
     await serving.stop()
     const url = urlOf(stack.use(await promoteCopy(server)), 'copied')
-    expect(await recover('copied', url)).toMatch(/^0 .*\ncommitted .*Not acknowledged/)
+    expect(await recover('copied', url)).toMatch(/^0 .*\ncommitted /)
     expect(await sql(url, 'select id from item')).toEqual([{ id: 1 }])
     expect(await unsettled()).toContain('"copied"')
   })

@@ -1,6 +1,18 @@
-import type { KnownStore, Move, OwnerName, ParticipantName, Recall, ReplyAddress, Token } from '@verdict/protocol'
+import {
+  type KnownStore,
+  type Move,
+  maxIdsPerMessage,
+  type OwnerName,
+  type ParticipantName,
+  type Recall,
+  type Recalled,
+  type ReplyAddress,
+  type Token,
+} from '@verdict/protocol'
+import { unresolvedRecipientsOf } from '../core/delivery.ts'
 import { formatOf, leftStoresFormat } from '../core/machine/format.ts'
 import { hasLeftStore, leftStoresOf, otherStoreOf, storeOf } from '../core/machine/participant-stores.ts'
+import { unsettled } from '../core/machine/records.ts'
 import { epochOf, horizonOf } from '../core/machine/retention.ts'
 import { type LeaderContext, unanswered } from './leader-context.ts'
 import type { RefusedStores } from './refused-stores.ts'
@@ -12,7 +24,7 @@ import type { RefusedStores } from './refused-stores.ts'
 export function recallStore(
   { group, publisher, space, settings, propose, afterLeadershipCheck }: LeaderContext,
   participant: ParticipantName,
-  { instance, store, onlyAsks: isQueryOnly, isRunning, onlyIfRefused }: Recall,
+  { instance, store, onlyAsks: isQueryOnly, isRunning, onlyIfRefused, commitsAfter }: Recall,
   refusedStores: RefusedStores,
 ): void {
   const other = (): KnownStore | undefined => otherStoreOf(space, participant, store.mark)
@@ -25,7 +37,9 @@ export function recallStore(
       const found = onlyIfRefused && other()
       if (found) noteRefusal(found)
       const isRemembered = storeOf(space, participant)?.mark === store.mark
-      publisher.recalled(participant, instance, { type: 'recalled', group, ...(isRemembered && { isRemembered }) })
+      const page = commitsAfter !== undefined && listCommits(space, participant, commitsAfter)
+      const known = isRemembered && { isRemembered, ...page }
+      publisher.recalled(participant, instance, { type: 'recalled', group, ...known })
     })
     return
   }
@@ -48,6 +62,17 @@ export function recallStore(
   if (isNewStore && settings.rememberStores && formatOf(space) >= 2) {
     propose({ kind: 'stand', participant, store }).then(answer, unanswered)
   } else if (!onlyIfRefused || other() !== undefined) afterLeadershipCheck(answer)
+}
+
+/** Lists a participant's committed branches in one page of the unsettled records, except for resolved branches. */
+function listCommits(space: LeaderContext['space'], participant: ParticipantName, after: string): Partial<Recalled> {
+  const { records, last } = unsettled(space, maxIdsPerMessage, after || undefined)
+  const commits = records.flatMap((record) => {
+    const token = record.branches.find((branch) => branch.participant === participant)?.token
+    const isNeeded = record.outcome === 'committed' && unresolvedRecipientsOf(record).includes(participant)
+    return isNeeded && token !== undefined ? [{ id: record.id, digest: record.digest, token }] : []
+  })
+  return { commits, ...(last !== undefined && { next: last }) }
 }
 
 /**

@@ -1,4 +1,13 @@
-import { type GroupId, groupOf, maxIdsPerMessage, type Outcome, subjects, type TransactionId } from '@verdict/protocol'
+import {
+  type GroupId,
+  groupOf,
+  maxIdsPerMessage,
+  type Outcome,
+  type Recalled,
+  type SweptRow,
+  subjects,
+  type TransactionId,
+} from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import { sleep } from '@verdict/runtime/internal'
 import type { HeldRow, ResourceFacts } from '../contract/resource.ts'
@@ -10,7 +19,7 @@ import { defaultSettings } from '../core/settings.ts'
 import { errorOf } from '../core/store-differences.ts'
 import type { InstanceOptions } from './instance.ts'
 import { Publisher } from './publisher.ts'
-import { isStoreRemembered, StoreCheck } from './store-check.ts'
+import { askAboutStore, StoreCheck } from './store-check.ts'
 
 /** The most prepared transactions that PostgreSQL allows. */
 const maxBranches = 262_143
@@ -20,19 +29,23 @@ interface RecoveryOptions extends Pick<InstanceOptions, 'participant' | 'resourc
   readonly group: GroupId
   /** How long to wait for the group's first reply, and how long for outcomes. */
   readonly waitMs: number
+  readonly warn: (text: string) => void
 }
 
-/** What has become of a prepared branch. `left` and `waiting` mean that it may still hold locks. */
+/** What has become of a branch. It may still hold locks if it is `left` or `waiting`. */
 export interface RecoveredBranch {
   readonly id: TransactionId
-  readonly result: Outcome | 'gone' | 'left' | 'waiting'
+  readonly result: Outcome | 'gone' | 'left' | 'waiting' | 'missing'
   readonly note?: string
 }
 
 /**
  * Applies a group's outcomes to the branches that are prepared in a started resource now (rules R6, R8). Unlike an
- * instance, it reads only the answers to its own inquiries, so it takes no work and concludes nothing from missing
- * rows.
+ * instance, it reads only the answers to its own inquiries, so it takes no work. Unsettled commits that the store
+ * lacks are returned as `missing`.
+ *
+ * It sends the group neither acknowledgements nor hazards, because the store may be a physical copy. A copy has the
+ * identity and even the history of its original, which may still hold the branch and need the outcome.
  * @throws ParticipantError `other-store` unless the group confirms that the store is the participant's (rule R9)
  */
 export async function recoverBranches(
@@ -46,11 +59,19 @@ export async function recoverBranches(
   const instance = makeInstanceId(world.random.bytes(12), store)
   const ports = { participant, instance, subjects: subjects(namespace), world, store: identity, resource }
   // This comes first, because the check of an instance makes a group record a store that it does not know.
-  if (!(await isStoreRemembered(ports, identity, options)))
-    throw new ParticipantError(
-      'other-store',
-      `The group ${group} has not confirmed that ${participant} uses ${store.text}. Nothing was changed. Check the name of the service and the address of its database. With \`verdict dev\`, which records no databases, start the service instead.`,
-    )
+  const commits: SweptRow[] = []
+  for (let commitsAfter: string | undefined = ''; commitsAfter !== undefined; ) {
+    const reply: Recalled | undefined = await askAboutStore(ports, identity, options, { commitsAfter })
+    if (!reply?.isRemembered)
+      throw new ParticipantError(
+        'other-store',
+        `The group ${group} has not confirmed that ${participant} uses ${store.text}. Nothing was changed. Check the name of the service and the address of its database. With \`verdict dev\`, which records no databases, start the service instead.`,
+      )
+    if (reply.commits === undefined)
+      options.warn('The leader runs a release before 0.8, so the database is not checked for missing commits.')
+    commits.push(...(reply.commits ?? []))
+    commitsAfter = reply.next
+  }
   const check = await StoreCheck.start(ports)
   await requireAcceptance(check, options).finally(() => check.stop())
 
@@ -74,17 +95,28 @@ export async function recoverBranches(
       const held = waiting().map(({ id, digest, token }) => ({ id, digest, token }))
       while (held.length > 0) publisher.inquire({ group, branches: held.splice(0, maxIdsPerMessage) })
       await sleep(world.clock, roundMs)
-      for (const row of waiting()) {
-        const { id } = row
+      for (const { id } of waiting()) {
         const answer = answers.get(id)
-        const failed = (error: unknown): RecoveredBranch => ({ id, result: 'waiting', note: messageOf(error) })
-        if (answer !== undefined) results.set(id, await apply(options, publisher, row, answer).catch(failed))
+        if (answer !== undefined) results.set(id, await apply(options, id, answer).catch(failed(id)))
       }
+    }
+    for (const commit of commits.filter(({ id }) => !results.has(id))) {
+      const difference = await compare(options, commit).catch(failed(commit.id))
+      if (difference !== undefined) results.set(commit.id, difference)
     }
     return [...results.values()]
   } finally {
     replies.unsubscribe()
   }
+}
+
+function failed(id: TransactionId): (error: unknown) => RecoveredBranch {
+  return (error) => ({ id, result: 'waiting', note: messageOf(error) })
+}
+
+async function compare({ resource }: RecoveryOptions, { id, ...key }: SweptRow): Promise<RecoveredBranch | undefined> {
+  const isMissing = actionFor(await resource.look(id), { kind: 'committed', ...key }).kind === 'hazard'
+  return isMissing ? { id, result: 'missing', note: 'It is committed, but not in this database.' } : undefined
 }
 
 /** Waits for the reply that shows whether the store was left. An instance starts without it, but keeps checking. */
@@ -109,12 +141,7 @@ function beforeAnswer(id: TransactionId, group: GroupId): RecoveredBranch {
 }
 
 /** Makes one attempt to apply an answer, by the same table as `PhaseTwo`. It rejects if it should be repeated. */
-async function apply(
-  { resource }: RecoveryOptions,
-  publisher: Publisher,
-  { id, history }: HeldRow,
-  answer: GroupAnswer,
-): Promise<RecoveredBranch> {
+async function apply({ resource }: RecoveryOptions, id: TransactionId, answer: GroupAnswer): Promise<RecoveredBranch> {
   const row = await resource.look(id)
   const action = actionFor(row, answer)
   let busy = new Error('Another session is working on the branch.')
@@ -132,11 +159,5 @@ async function apply(
     })
     if (finished !== 'done') throw busy
   }
-  const result = answer.kind
-  if (result !== 'committed' && result !== 'aborted') return { id, result: 'aborted' }
-  // A promoted copy has the identity of its original, which may still hold the branch and need the outcome.
-  if (history === 'changed')
-    return { id, result, note: 'Not acknowledged, because it was prepared before a failover, a restore or a copy.' }
-  publisher.acknowledge(id, answer.digest, result, undefined, {})
-  return { id, result }
+  return { id, result: answer.kind === 'committed' ? 'committed' : 'aborted' }
 }

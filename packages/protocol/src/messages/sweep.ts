@@ -12,7 +12,7 @@ export interface SweptRow {
   readonly token: Token
 }
 
-const sweptRow: z.ZodType<SweptRow> = objectOf<SweptRow>()({ id, digest, token })
+export const sweptRow: z.ZodType<SweptRow> = objectOf<SweptRow>()({ id, digest, token })
 
 export interface SweepAnswer {
   readonly type: 'sweepAnswer'

@@ -81,3 +81,7 @@ export function isTestGroup(group: GroupId): boolean {
 /** Why a resource that may not create tables refuses a database. */
 export const noJournal: string =
   "This database does not have Verdict's tables in the version of this release. Nothing was changed. Check that the address is that of the service's database."
+
+/** Why `verdict service recover` refuses a login. */
+export const needsOwnLogin: string =
+  "This database login lacks the rights to finish the service's transactions. Nothing was changed. Use the service's own login, with which it prepared them."
