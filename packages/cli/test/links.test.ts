@@ -262,6 +262,8 @@ test('the doctor recommends a newer nats-server than 2.9 as advice, which is no 
     findings: [],
     advice: [expect.stringMatching(/^a, b and c: Upgrade nats-server from 2\.9\.10 to 2\.15 or later/)],
   })
+  expect(examine(running('2.9.20')).advice?.[0]).toMatch(/before 2\.9\.21 .* after a reload/)
+  expect(examine(running('2.9.21')).advice?.[0]).not.toContain('reload')
   expect(examine(running('2.10.27')).advice).toBeUndefined()
 })
 

@@ -1,3 +1,6 @@
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { connectNats, type NatsStatus } from '@verdict/runtime'
 import { expect, test } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
@@ -115,3 +118,53 @@ test('a granted permission is noticed without further calls', async () => {
   await until(() => statuses.map(describeStatus).includes('restored closed'))
   expect(bob.lacking()).toBe(undefined)
 })
+
+/** Forwards each connection to the port that `choose` returns for its number, and counts the connections. */
+async function startProxy(choose: (number: number) => number | Promise<number>) {
+  const counts = { opened: 0, closed: 0 }
+  const server = createServer(async (socket) => {
+    const port = await choose(counts.opened++)
+    pipeline(socket, connect(port, '127.0.0.1'), socket, () => counts.closed++)
+  }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const servers = `bob:b@127.0.0.1:${(server.address() as AddressInfo).port}`
+  return { counts, servers, [Symbol.dispose]: () => void server.close() }
+}
+
+const permissive = allowing('>').replace('"open.>"', '">"')
+
+// The race in the server is too short for a test, so a second server stands for the cached refusal.
+test('a bus reconnects if only its present connection is refused a subject', async () => {
+  await using refusing = await startConfiguredNats(allowing('>'))
+  await using nats = await startConfiguredNats(permissive)
+  using proxy = await startProxy((number) => (number === 0 ? refusing : nats).port)
+  await using bob = await connectNats({ servers: proxy.servers, name: 'bob', onStatus: () => {} })
+  let received = 0
+  bob.subscribe('closed', () => void received++)
+  bob.publish('closed', bytes('x'))
+  await until(() => bob.counters.reconnects === 1)
+  bob.publish('closed', bytes('x'))
+  await until(() => received === 1)
+})
+
+test.each(['stays missing', 'is granted during the check'])(
+  'a bus keeps its connection if a permission %s',
+  async (how) => {
+    await using nats = await startConfiguredNats(allowing('>'))
+    using proxy = await startProxy(async (number) => {
+      if (number === 1 && how !== 'stays missing') await nats.reconfigure(permissive)
+      return nats.port
+    })
+    await using bob = await connectNats({ servers: proxy.servers, name: 'bob', onStatus: () => {} })
+    let received = 0
+    bob.subscribe('open.news', () => void received++)
+    bob.publish('closed', bytes('x'))
+    await until(() => proxy.counts.closed > 0)
+    for (let sent = 1; sent <= 20; sent++) {
+      bob.publish(`closed.${sent}`, bytes('x'))
+      bob.publish('open.news', bytes('x'))
+      await until(() => received === sent)
+    }
+    expect(proxy.counts).toEqual({ opened: 2, closed: 1 })
+  },
+)

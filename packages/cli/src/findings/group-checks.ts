@@ -45,7 +45,11 @@ export function natsAdvice(observed: Observation): readonly string[] {
       reports.map(({ server, replica }) => server?.name ?? replica),
       'and',
     )
-    return `${names}: Upgrade nats-server from ${version} to 2.15 or later, which reconnects servers much sooner after a broken link is repaired.`
+    const reload =
+      Number.parseInt(version?.split('.')[2] ?? '', 10) < 21
+        ? ' Versions before 2.9.21 can also refuse permitted messages after a reload, until the client reconnects.'
+        : ''
+    return `${names}: Upgrade nats-server from ${version} to 2.15 or later, which reconnects servers much sooner after a broken link is repaired.${reload}`
   })
 }
 

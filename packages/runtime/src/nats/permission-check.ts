@@ -1,4 +1,10 @@
-import { Empty, headers, type NatsConnection, type PermissionViolationError } from '@nats-io/transport-node'
+import {
+  Empty,
+  headers,
+  type MsgHdrs,
+  type NatsConnection,
+  type PermissionViolationError,
+} from '@nats-io/transport-node'
 import { matches } from '../subject-syntax.ts'
 import { nowMs, setImmediate, setTimeout } from '../timers.ts'
 
@@ -35,7 +41,7 @@ const watchMs = 5_000
 const placeholder = '_'
 
 /** Marks test messages as the server marks subjects without a subscriber. Buses of every version then ignore them. */
-const noRespondersHeaders = headers(503, 'Unheard')
+export const noRespondersHeaders: MsgHdrs = headers(503, 'Unheard')
 
 type RefusedUse =
   /**
