@@ -18,6 +18,7 @@ import type { DoctorReport } from '../src/commands/doctor.ts'
 import type { ServiceStatus } from '../src/commands/service-status.ts'
 import type { GroupStatus } from '../src/commands/status.ts'
 import { overviewPage } from '../src/console/overview-page.ts'
+import { abandonedCalls } from '../src/findings/abandoned-calls.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import { leaderReport } from '../src/findings/observation.ts'
 import { FakeGroup, type FakeGroupOptions, group as groupId, noServices, type ReportedServices } from './fake-group.ts'
@@ -342,6 +343,20 @@ test('verdict doctor waits for a survey that began after it', async () => {
   const old = { ...service([]), survey: { ...noServices.survey, ageMs: 4_000, known: 1 } }
   const group = new FakeGroup({ leader: 'n1', services: (round) => (round < 5 ? old : running()) })
   expect((await group.run('doctor', '--strict')).code).toBe(0)
+})
+
+test.each<[string, Partial<KnownService>, number, string | undefined]>([
+  ['runs', { reporting: 1 }, 700_000, undefined],
+  ['is connected but sends no report', { isConnected: true }, 700_000, undefined],
+  ['restarts with a backlog', { heardMs: 30_000 }, 700_000, undefined],
+  ['has stopped before they are due', { heardMs: 700_000 }, 0, undefined],
+  ['has been gone for a minute', { heardMs: 61_000 }, 61_000, 'wait'],
+  ['the leader has never heard', {}, 700_000, 'act'],
+  ['is retired', { isRetired: true, heardMs: 0 }, 0, 'act'],
+])('the level for the calls of a service that %s', (__, known, dueForMs, level) => {
+  const otherCalls = [{ participant, group: groupId, count: 5, dueForMs }]
+  const instances = [instance({ participant: participantName('billing'), otherCalls })]
+  expect(abandonedCalls({ ...service([], known), instances })[0]?.level).toBe(level)
 })
 
 describe('verdict service retire and restore', () => {

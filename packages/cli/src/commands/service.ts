@@ -3,6 +3,7 @@ import { encodePayload, groupName, participantName } from '@verdict/protocol'
 import { retiredKey } from '@verdict/protocol/internal'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
+import { abandonedCalls } from '../findings/abandoned-calls.ts'
 import { assign } from '../requests/assign.ts'
 import { requestDetails } from '../requests/instances.ts'
 import { readKey, readKeys } from '../requests/keys.ts'
@@ -70,7 +71,8 @@ async function retire(
   const { by, because, yes } = options
   const participant = participantName(typedName(name))
   const result = await withGroup(context, options, async (client, group): Promise<ServiceRetirement> => {
-    const { survey } = await requestDetails(client, await leaderStatus(client, groupName(options.group)))
+    const details = await requestDetails(client, await leaderStatus(client, groupName(options.group)))
+    const { survey } = details
     if (survey === undefined)
       throw new CommandError(
         'unavailable',
@@ -81,6 +83,12 @@ async function retire(
       throw new CommandError(
         'notFound',
         `The group ${group} has no service named ${participant}. Its services: ${names.join(', ') || 'none'}. Nothing was changed.`,
+      )
+    const [left] = abandonedCalls(details, participant).filter(({ services }) => services?.includes(participant))
+    if (left) context.terminal.err(`Warning: ${left.summary} ${left.action}\n`)
+    else if (!options.json)
+      context.terminal.err(
+        `If ${participant} has deferred calls left, no other service will run them. \`verdict call list ${participant}\` shows them while it is running.\n`,
       )
     const key = retiredKey(participant)
     const { version, occupants } = await readKey(client, group, key)

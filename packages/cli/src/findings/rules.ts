@@ -1,5 +1,6 @@
 // Everything that the diagnosis looks for. No rule does I/O.
 import type { StatusReport } from '@verdict/protocol'
+import { abandonedCalls } from './abandoned-calls.ts'
 import { backupFindings } from './backups.ts'
 import type { Examination } from './check.ts'
 import { commitFindings } from './commits.ts'
@@ -37,6 +38,7 @@ export const rules: readonly Rule[] = [
   { detect: lockTimeouts },
   { detect: failedCalls },
   { detect: unknownCalls },
+  { detect: abandonedCalls },
   { detect: withLeader((leader, { atMs }) => lateOutcomes(leader, atMs)) },
   { detect: withLeader(lateVotes) },
   { detect: withLeader((leader, observed) => silentReplicas(observed, leader)) },

@@ -12,7 +12,7 @@ import {
   type Reason,
   type RetriedCalls,
 } from '@verdict/protocol'
-import { shareReport, statesOf } from '@verdict/protocol/internal'
+import { type OtherCalls, shareReport, statesOf } from '@verdict/protocol/internal'
 import { type CallRow, foundCall, type StoreRequest, storableReason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
@@ -76,6 +76,18 @@ export const listCalls: StoreRequest<Connection, 'list'> = async (connection, pa
   }
   const calls = shareReport(await first('failed'), await first('waiting'))
   return { ...(counts ?? { waiting: 0, failed: 0, foreign: 0 }), calls }
+}
+
+export const countOtherCalls: StoreRequest<Connection, 'countOthers'> = async (connection, participant, limit) => {
+  const owners = await connection.query<{ name: string }>('select distinct participant as name from verdict_call')
+  const others = owners.filter(({ name }) => name !== participant)
+  if (others.length === 0) return []
+  const ofOwner = `(select participant, group_id, due from verdict_call where participant = ? and state in ('waiting', 'failed') limit ?)`
+  return await connection.query<OtherCalls>(
+    `select participant, group_id as \`group\`, count(*) as count, greatest(0, timestampdiff(second, min(due), ${now})) * 1000 as dueForMs
+      from (${others.map(() => ofOwner).join(' union all ')}) counted group by participant, group_id`,
+    others.flatMap(({ name }) => [name, limit]),
+  )
 }
 
 export const findCall: StoreRequest<Connection, 'find'> = async (connection, participant, key) => {

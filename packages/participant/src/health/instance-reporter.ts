@@ -6,7 +6,7 @@ import {
   maxStoreFindings,
   type StoreCondition,
 } from '@verdict/protocol'
-import { reachField, version } from '@verdict/protocol/internal'
+import { type OtherCalls, reachField, version } from '@verdict/protocol/internal'
 import { withTimeLimit } from '@verdict/runtime/internal'
 import type { FailedAttempt, OutboxBacklog } from '../core/job-types.ts'
 import type { InstanceContext } from '../instance/instance-context.ts'
@@ -23,6 +23,9 @@ const lateResultMs = 7_000
 
 /** Groups that learn of a planned stop. Any further group reports the service as not running. */
 const maxGroups = 256
+
+/** Deferred calls that are counted of each other participant, so that a backlog does not slow down a report. */
+const maxCountedCalls = 1_000
 
 /** The state of an instance that its report includes. */
 export interface InstanceState {
@@ -41,6 +44,7 @@ export class InstanceReporter {
   /** The groups that know of this instance. */
   readonly #groups = new Set<GroupId>()
   #isStopped = false
+  #otherCalls: readonly OtherCalls[] = []
   /** Several groups may request a report at the same time. */
   #examining: Promise<Examined> | undefined
   /** The latest check of the store for the metrics. An instance that has started could use its store. */
@@ -118,6 +122,10 @@ export class InstanceReporter {
     const schedules = this.#context.outbox.describeSchedules()
     const lacking = world.bus.lacking?.()
     const failing = isDraining() ? undefined : this.#failingJobs.worst
+    const otherCalls = this.#otherCalls
+      .filter((other) => other.group === group)
+      .toSorted((one, other) => other.dueForMs - one.dueForMs)
+      .slice(0, maxStoreFindings)
     publisher.describe(group, {
       version,
       prepared,
@@ -129,6 +137,7 @@ export class InstanceReporter {
       ...(pause && { pause }),
       ...(schedules.length > 0 && { schedules }),
       ...(orphans && { orphans }),
+      ...(examined && otherCalls.length > 0 && { otherCalls }),
       ...reachField(world.bus.reach?.()),
       ...(lacking !== undefined && { lacking: cutText(lacking) }),
       ...(calls && {
@@ -177,6 +186,7 @@ export class InstanceReporter {
     const store = this.#context.facts.calls
     const backlog = this.#readState().calls
     if (store && backlog) await this.#failingJobs.check(store, backlog.heads).catch(() => undefined)
+    if (store?.countOthers) this.#otherCalls = await store.countOthers(maxCountedCalls).catch(() => this.#otherCalls)
   }
 }
 
