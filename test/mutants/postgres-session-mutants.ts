@@ -16,6 +16,13 @@ function customCallRule(fault: string, code: string, replacement: string, name: 
 
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
+  {
+    fault: 'PostgreSQL keeps a silent branch for longer, because its timeout is rounded up',
+    package: 'postgres',
+    code: 'mostMs - (mostMs %',
+    replacement: 'mostMs + (mostMs %',
+    caughtBy: [test('postgres/timeouts', 'the limit on silence lasts beyond the budget')],
+  },
   rule(
     'a deferred trigger uses another tenant silently',
     'if (this.#state.hasSettings)',

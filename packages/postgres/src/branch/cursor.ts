@@ -26,31 +26,40 @@ export function isCursor(statement: unknown): statement is Cursor {
 /** The cursor parses its rows itself. */
 const asText = { rowMode: 'array', types: { getTypeParser: () => (text: string) => text } } as const
 
-let cursors = 0
+/** Cursors are numbered within their branch, because each name gets its own entries in pg_stat_statements. */
+const cursorCounts = new WeakMap<object, number>()
 
 /** Runs a cursor with DECLARE, FETCH and CLOSE statements, which it sends through `run`. */
-export function serveCursor(cursor: Cursor, client: pg.Client, run: (statement: Statement) => Promise<unknown>): void {
+export function serveCursor(
+  cursor: Cursor,
+  branch: object,
+  client: pg.Client,
+  run: (statement: Statement) => Promise<unknown>,
+): void {
   // As `pg` does for each query, so that the type parsers of the service's pool apply.
   const result = Reflect.get(cursor, '_result') as { _types?: unknown } | undefined
   expectMembers('pg-cursor', cursor, ['_result._types'], 'cursors may ignore custom type parsers')
   if (result) result._types ??= client
-  cursor.submit(new Portal(cursor, run))
+  const count = (cursorCounts.get(branch) ?? 0) + 1
+  cursorCounts.set(branch, count)
+  cursor.submit(new Portal(cursor, `verdict_cursor_${count}`, run))
 }
 
 /** Takes the place of the driver's connection. Its methods are the protocol messages that a cursor sends. */
 class Portal extends EventEmitter {
   readonly #cursor: Cursor
   readonly #run: (statement: Statement) => Promise<unknown>
-  readonly #name = `verdict_cursor_${++cursors}`
+  readonly #name: string
   /** Resolves when all earlier messages have been handled. */
   #last: Promise<void> = Promise.resolve()
   #text = ''
   #rowCount = 0
   #hasFailed = false
 
-  constructor(cursor: Cursor, run: (statement: Statement) => Promise<unknown>) {
+  constructor(cursor: Cursor, name: string, run: (statement: Statement) => Promise<unknown>) {
     super()
     this.#cursor = cursor
+    this.#name = name
     this.#run = run
   }
 

@@ -21,14 +21,16 @@ function tagOf(name: ParticipantName | TransactionId): number {
 /**
  * Tags a session with its transaction, for sessions that wait for its locks. The id is in a comment, which the server
  * shows as the session's last query, to its own role and to monitoring roles. The service sees no change.
+ * It is a simple query, which leaves no snapshot behind (see `releaseSnapshot`).
  */
 export async function tagSession(
   connection: Connection,
   participant: ParticipantName,
   id: TransactionId,
 ): Promise<void> {
-  const text = `select pg_advisory_xact_lock_shared($1, $2) /* verdict: ${id} */`
-  await connection.query({ text, values: [tagOf(participant), tagOf(id)] })
+  await connection.command(
+    `select pg_advisory_xact_lock_shared(${tagOf(participant)}, ${tagOf(id)}) /* verdict: ${id} */`,
+  )
 }
 
 // Each column is null if the role may not see it.
@@ -103,6 +105,7 @@ async function holdersFor(
   const waitingId = owners.get(waiter)
   const values = [waiter, maxLockHolders, tagOf(participant), waitingId === undefined ? null : tagOf(waitingId)]
   const { rows } = await connection.query<Found>({ text: selectHolders, values })
+  if (rows.length === 0) return await holdersBehindQueue(connection, waiter, owners)
   return rows.map((found) => {
     const { pid, mode, kind, gid, isOwn, relation } = found
     const what = relation ?? whatIs(kind)
@@ -111,6 +114,49 @@ async function holdersFor(
     const transaction = transactionOf(gid)
     return { what, mode, ...(transaction ? { transaction } : { other: `prepared transaction ${gid}` }) }
   })
+}
+
+// A statement that conflicts with no holder of a table still waits behind an earlier request that does, such as one of
+// ALTER TABLE. This finds the oldest session for which that request waits.
+const selectBehindQueue = `
+  select session.pid, ahead, waited.relation::regclass::text as relation, ${sessionColumns},
+    (select session.backend_xid::text from pg_locks where pid = session.pid and mode = 'RowExclusiveLock'
+      and relation = to_regclass('verdict.call')) as "callXid"
+  from unnest(pg_blocking_pids($1)) as ahead
+  join pg_locks waited on waited.pid = ahead and not waited.granted and waited.locktype = 'relation'
+  join pg_stat_activity session on session.pid = any(pg_blocking_pids(ahead))
+  order by session.xact_start limit 1`
+
+interface QueueHolder extends SessionRow {
+  readonly ahead: number
+  readonly relation: string
+  /** The holder's local transaction, if it has changed the table of deferred calls. */
+  readonly callXid: string | null
+}
+
+// A running call has deleted its row, which other sessions still see, with the deleting transaction in `xmax`.
+const selectCall = `select format('the deferred call %s.%s (%s)', called, operation, key) as name
+  from verdict.call where xmax = $1::xid and called = participant limit 1`
+
+/** The holder is never given as `transaction`, because that field means that its lock conflicts with the waiter. */
+async function holdersBehindQueue(
+  connection: Connection,
+  waiter: number,
+  owners: SessionOwners,
+): Promise<readonly LockHolder[]> {
+  const [found] = (await connection.query<QueueHolder>({ text: selectBehindQueue, values: [waiter] })).rows
+  if (found === undefined) return []
+  const { pid, ahead, relation, callXid } = found
+  const [call] =
+    callXid === null ? [] : (await connection.query<{ name: string }>({ text: selectCall, values: [callXid] })).rows
+  const { transaction, other } = nameSession(pid, found, owners, undefined)
+  const name = call?.name ?? other ?? `transaction ${transaction}`
+  return [
+    {
+      what: relation,
+      other: `${name}, and session ${ahead}, probably a migration, is ahead in the queue for the table`,
+    },
+  ]
 }
 
 const waitLine = /waits for (\w+) on ([^;]+); blocked by process (\d+)/g

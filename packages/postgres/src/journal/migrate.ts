@@ -3,6 +3,7 @@ import { connectionMessage, droppedTables, noJournal, warnOfLoss } from '@verdic
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { isServerError, sqlState } from '../connection/server-error.ts'
+import { warnIfPublished } from '../server/publications.ts'
 import { queryOf } from '../server/server-settings.ts'
 import { checkFloor, hasEarlierCheck } from './floor.ts'
 import { type Found, readFound, tableNames } from './found-tables.ts'
@@ -38,6 +39,8 @@ export async function migrate(connection: Connection, wasUsed: () => Promise<boo
     if (found.version !== newest || found.needsRepair)
       await bringUpToDate(connection, found) // otherwise no right to create anything is needed
     else if (found.mayAddTables) await addTables(connection)
+    if (found.missing.length > 0)
+      await warnIfPublished(queryOf(connection), found.missing, found.needsRepair ? newest : found.version)
     if ((await connection.query(hasEarlierCheck)).rowCount === 1) await replaceCheck(connection)
   } catch (cause) {
     if (sqlState(cause) !== sqlStates.insufficientPrivilege) throw cause

@@ -1,12 +1,13 @@
 import { ResourceRefusal } from '@verdict/participant'
 import { reasonCodes } from '@verdict/protocol'
-import { warnOnce } from '@verdict/protocol/internal'
 import { attempt, droppedTables, reason, type SessionPools, warnOfLoss } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
 import { schemaCommand } from '../journal/migrate.ts'
 import { version } from '../journal/schema.ts'
+import { warnIfPublished } from '../server/publications.ts'
+import { queryOf } from '../server/server-settings.ts'
 import { createKeyTable } from './key-rows.ts'
 
 const table = 'verdict.idempotency_key'
@@ -16,9 +17,6 @@ const createTimeoutMs = 3_000
 
 const selectRights = `select bool_and(has_table_privilege(to_regclass('${table}'), name)) as "mayUse"
   from unnest(array['select', 'insert', 'update', 'delete']) as name`
-
-const selectPublications = `select pubname as name from pg_publication_tables
-  where schemaname = 'verdict' and tablename = 'idempotency_key'`
 
 /** Creates the table of keys at an instance's first claim, and again if the table is dropped. */
 export class KeyTable {
@@ -76,10 +74,6 @@ async function create(connection: Connection): Promise<boolean> {
     if (found === undefined && sqlState(failure) !== sqlStates.insufficientPrivilege) throw failure
     return found === true
   }
-  for (const { name } of (await connection.query<{ name: string }>({ text: selectPublications })).rows)
-    warnOnce(
-      `Verdict has created the table ${table}, and the publication ${name} includes it. A subscriber that lacks the table stops at the first key. On each subscriber, run the SQL that \`verdict postgres schema --from ${version}\` prints, and then ALTER SUBSCRIPTION … REFRESH PUBLICATION.`,
-      { code: 'VERDICT_TABLE_PUBLISHED' },
-    )
+  await warnIfPublished(queryOf(connection), [table], version)
   return true
 }

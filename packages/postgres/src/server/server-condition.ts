@@ -17,6 +17,7 @@ import { version as newest } from '../journal/schema.ts'
 import { examineQueueIndex } from '../outbox/queue-index.ts'
 import { selectLimits } from './connection-limits.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
+import { examinePublications } from './publications.ts'
 import { type Query, readSettings } from './server-settings.ts'
 
 /** What a server shows of its present state, beside its settings. */
@@ -100,8 +101,12 @@ export async function examineServer(
   const { version, dropped } = await readFound(query)
   const condition = conditionOf(settings, { ...state, readOnly, tables: version, limits, blockers, old }, durability)
   const ofIndex = await examineQueueIndex(query)
+  const ofPublications = version === 0 ? await examinePublications(query) : []
   const ofStandby = findingsOfStandbyWait((await query(selectUnconfirmed)).length, standbyCheck)
-  return { ...condition, findings: [...findingsOfLoss(dropped), ...ofStandby, ...condition.findings, ...ofIndex] }
+  return {
+    ...condition,
+    findings: [...findingsOfLoss(dropped), ...ofStandby, ...ofPublications, ...condition.findings, ...ofIndex],
+  }
 }
 
 /** Returns what is wrong with a server, and how much room it has. */
