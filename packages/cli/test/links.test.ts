@@ -1,4 +1,4 @@
-import { ownerName, type RunningInstance, type StatusReport } from '@verdict/protocol'
+import { ownerName, participantName, type RunningInstance, type StatusReport } from '@verdict/protocol'
 import type { ReachReport } from '@verdict/protocol/internal'
 import { describe, expect, test } from 'vitest'
 import { examine } from '../src/commands/doctor.ts'
@@ -8,6 +8,7 @@ import { headlineOf } from '../src/findings/finding.ts'
 import { leaderReport, type Observation } from '../src/findings/observation.ts'
 import { servicesOf } from '../src/findings/services.ts'
 import { toleranceOf } from '../src/findings/tolerance.ts'
+import { group } from './fake-group.ts'
 import { runningServices, situations } from './situations.ts'
 
 interface Day {
@@ -131,6 +132,16 @@ const mayFail = `act: The servers a and c cannot reach each other. Transactions 
 const hidden =
   'wait: The leader does not hear the orders service, which may reach only a. Transactions across several services cannot commit from there.'
 const noMajority = 'Transactions across several services cannot commit, because no server reaches a majority.'
+
+test('the calls of a service behind a broken link are not reported as left behind', () => {
+  const observed = observe({ faults: stranded })
+  const otherCalls = [{ participant: participantName('orders'), group, count: 5, dueForMs: 700_000 }]
+  const instances = (observed.instances ?? []).map((each) => ({ ...each, otherCalls }))
+  const survey = observed.survey ?? expect.unreachable()
+  const services = survey.services.map((each) => (each.isConnected ? each : { ...each, heardMs: 700_000 }))
+  const later = { ...observed, survey: { ...survey, services } }
+  expect(linesOf({ ...later, instances })).toEqual(linesOf(later))
+})
 
 test.each<[string, Day, readonly string[]]>([
   ['working links are no finding', {}, ['well: All is well.']],

@@ -359,6 +359,13 @@ test.each<[string, Partial<KnownService>, number, string | undefined]>([
   expect(abandonedCalls({ ...service([], known), instances })[0]?.level).toBe(level)
 })
 
+test('calls that are not due yet do not hide those that were not counted', () => {
+  const otherCalls = [{ participant, group: groupId, count: 1_000, dueForMs: 0 }]
+  const instances = [instance({ participant: participantName('billing'), otherCalls })]
+  expect(abandonedCalls({ ...service([], { heardMs: 30_000 }), instances })).toEqual([])
+  expect(abandonedCalls({ ...service([], { heardMs: 700_000 }), instances })).toMatchObject([{ level: 'wait' }])
+})
+
 describe('verdict service retire and restore', () => {
   const key = retiredKey(participant)
   const retire = ['service', 'retire', 'payments', '--by', 'alice', '--because', 'merged']

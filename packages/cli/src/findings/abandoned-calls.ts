@@ -1,3 +1,4 @@
+import { maxCountedCalls } from '@verdict/protocol/internal'
 import { count, type Finding, urgentCallMs } from './finding.ts'
 import type { Observation } from './observation.ts'
 
@@ -18,7 +19,9 @@ export function abandonedCalls(
       const service = survey?.services.find(({ participant }) => participant === name)
       if (service === undefined && survey?.known !== survey?.services.length) continue
       const { reporting = 0, isConnected, isRetired, heardMs = Infinity } = service ?? {}
-      const lateMs = isRetired ? Infinity : Math.min(heardMs, dueForMs)
+      // A call that was not counted may be overdue.
+      const assumedMs = calls >= maxCountedCalls ? restartMs : 0
+      const lateMs = isRetired ? Infinity : Math.min(heardMs, Math.max(dueForMs, assumedMs))
       if (name !== retiring && (reporting > 0 || isConnected || lateMs < restartMs)) continue
       found.set(name, {
         key: `abandoned calls ${name}`,

@@ -6,6 +6,7 @@ import type { Examination } from './check.ts'
 import { commitFindings } from './commits.ts'
 import type { Finding } from './finding.ts'
 import { checkClocks, checkDisks, checkMembers, checkNats, checkVersions } from './group-checks.ts'
+import { networkOf } from './network.ts'
 import { leaderReport } from './observation.ts'
 import { silentReplicas } from './replicas.ts'
 import { failingTransactions, lockTimeouts, overloadedServices, serviceFindings } from './services.ts'
@@ -38,7 +39,8 @@ export const rules: readonly Rule[] = [
   { detect: lockTimeouts },
   { detect: failedCalls },
   { detect: unknownCalls },
-  { detect: abandonedCalls },
+  // A service behind a broken link may be running.
+  { detect: (observed) => (networkOf(observed).cuts.length > 0 ? [] : abandonedCalls(observed)) },
   { detect: withLeader((leader, { atMs }) => lateOutcomes(leader, atMs)) },
   { detect: withLeader(lateVotes) },
   { detect: withLeader((leader, observed) => silentReplicas(observed, leader)) },

@@ -6,7 +6,7 @@ import {
   maxStoreFindings,
   type StoreCondition,
 } from '@verdict/protocol'
-import { type OtherCalls, reachField, version } from '@verdict/protocol/internal'
+import { maxCountedCalls, type OtherCalls, reachField, version } from '@verdict/protocol/internal'
 import { withTimeLimit } from '@verdict/runtime/internal'
 import type { FailedAttempt, OutboxBacklog } from '../core/job-types.ts'
 import type { InstanceContext } from '../instance/instance-context.ts'
@@ -23,9 +23,6 @@ const lateResultMs = 7_000
 
 /** Groups that learn of a planned stop. Any further group reports the service as not running. */
 const maxGroups = 256
-
-/** Deferred calls that are counted of each other participant, so that a backlog does not slow down a report. */
-const maxCountedCalls = 1_000
 
 /** The state of an instance that its report includes. */
 export interface InstanceState {
