@@ -54,7 +54,7 @@ ${warning}`,
 Safe. All are decided, and payments commits or rolls back when it is back.
 The rows that they have changed in payments stay locked. Other services are not affected.
 The group resends the outcomes every 5 s. Once payments is back, the transactions finish within seconds.
-Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token.
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. This finding remains after that command.
 ${warning}`,
   'a hazard': `act: The orders service has lost its part of a committed transaction.
 The data in orders is wrong until you correct it. The other services commit, as decided.
@@ -78,7 +78,7 @@ $ verdict store moved payments --by NAME --because TEXT`,
 Safe. All are decided, and payments commits or rolls back when it is back.
 The rows that they have changed in payments stay locked. Once 250,000 are waiting, new transactions with this service are refused.
 The group resends the outcomes every 5 s. Once payments is back, it catches up, 512 at a time.
-Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. If the database is permanently lost, follow the runbook to resolve the transactions. To list them:
+Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. This finding remains after that command. If the database is permanently lost, follow the runbook to resolve the transactions. To list them:
 $ verdict txn list --in-doubt
 ${warning}`,
   'a failed call': `act: A deferred call from orders has failed permanently: mailer.send.

@@ -22,7 +22,7 @@ test('a backlog of connections delays most transactions of an overloaded service
   watchAcceptBacklog()
   await accept(2)
   let started = 0
-  const turns = Array.from({ length: 10 }, () => afterAcceptBacklog()?.then(() => (started += 1)))
+  const turns = Array.from({ length: 10 }, async () => await afterAcceptBacklog()?.then(() => (started += 1)))
   await accept(40)
   expect(started).toBe(2)
   await Promise.all(turns)

@@ -16,7 +16,7 @@ const immediateEvents: ReadonlySet<unknown> = new Set(['error', errorMonitor, 'n
  * @since 0.8
  */
 export function emitAfterCommit<Emitter extends { emit(...args: never): unknown }>(emitter: Emitter): Emitter {
-  const original: unknown = emitter?.emit
+  const original: unknown = Object(emitter).emit
   if (typeof original !== 'function')
     throw new TypeError(`emitAfterCommit was given ${kindOf(emitter)}: expected an event emitter with a method emit.`)
   emitter.emit = function (this: unknown, ...args: unknown[]): unknown {

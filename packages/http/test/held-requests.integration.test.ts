@@ -149,7 +149,7 @@ describe('a request for an OAuth token', () => {
       const work = async (): Promise<void> => expect(await sender(`${login}/oauth2/token`, body)).toBe(body)
       await Promise.all(Object.values(places).map((place) => place(work)))
     }
-    expect(warnings.mock.calls.join()).not.toContain(login)
+    expect(JSON.stringify(warnings.mock.calls)).not.toContain(login)
   })
 
   test('is refused with another grant or path, and the reason names allow', async () => {

@@ -122,9 +122,10 @@ test('a granted permission is noticed without further calls', async () => {
 /** Forwards each connection to the port that `choose` returns for its number, and counts the connections. */
 async function startProxy(choose: (number: number) => number | Promise<number>) {
   const counts = { opened: 0, closed: 0 }
-  const server = createServer(async (socket) => {
-    const port = await choose(counts.opened++)
-    pipeline(socket, connect(port, '127.0.0.1'), socket, () => counts.closed++)
+  const server = createServer((socket) => {
+    void Promise.resolve(choose(counts.opened++)).then((port) =>
+      pipeline(socket, connect(port, '127.0.0.1'), socket, () => counts.closed++),
+    )
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const servers = `bob:b@127.0.0.1:${(server.address() as AddressInfo).port}`

@@ -47,7 +47,7 @@ test.for(kinds)('the calls of a renamed service are reported on %s', { timeout: 
   const orders = await start('orders')
   await start('checkout')
   for (const operation of ['remind', 'remind', 'discarded', 'foreign'])
-    await orders.transaction(async (tx) => void tx.after('orders', { delayMs: 3_600_000 })[operation]?.({}))
+    await orders.transaction((tx) => tx.after('orders', { delayMs: 3_600_000 })[operation]?.({}))
   await orders[Symbol.asyncDispose]()
   const pool = openPool()
   const table = kind === 'PostgreSQL' ? 'verdict.call' : 'verdict_call'

@@ -181,7 +181,7 @@ export function describeRecover<S extends Server>(
     expect(await unsettled()).toContain('"cloned"')
     const next = defineParticipant({ name: 'cloned', resource: resourceAt(url), operations: { ping() {} } })
     const returned = await next.serve({ servers: token('cloned') })
-    onTestFinished(async () => void (await returned.stop()))
+    onTestFinished(() => returned.stop())
     await expect.poll(() => retryAll().then(unsettled)).not.toContain('"cloned"')
   })
 

@@ -86,7 +86,7 @@ export function adviseOnInDoubt({ transactions }: InDoubtList): string {
   const late = transactions.filter(({ ageMs, hazards }) => ageMs > lateMs && hazards === 0)
   const awaited = [...new Set(late.flatMap(({ waitingFor }) => waitingFor))].join(', ')
   if (awaited === '') return ''
-  return `\nCheck that these services and their databases are running: ${awaited}. The group resends the outcomes every few seconds, so nothing else is needed.
+  return `\nCheck that these services and their databases are running: ${awaited}. The group resends the outcomes every few seconds, so nothing else is needed. If a service cannot start, \`verdict service recover\` frees its rows, and the transactions stay listed.
 ${manualFinishWarning}
 If a database is permanently lost, apply its missing changes manually, then record the repair:
   ${program()} txn resolve ID --participant NAME --gone --by NAME --because TEXT --yes

@@ -106,7 +106,7 @@ export function list(names: readonly string[], word: 'and' | 'or'): string {
 
 /** The advice for a service that has prepared branches and is not running. */
 export function recoverAdvice(participant: string): string {
-  return `If ${participant} cannot start, free its rows by running \`verdict service recover ${participant} --database URL\` with its token.`
+  return `If ${participant} cannot start, free its rows by running \`verdict service recover ${participant} --database URL\` with its token. This finding remains after that command.`
 }
 
 /** Precedes the advice for branches of another group, which would be harmful for a copy. */

@@ -21,7 +21,7 @@ export async function checkRecovery(connection: Connection, participant: string)
     'select history from verdict_branch where participant = ? and history is not null order by written_at desc limit 1',
     [participant],
   )
-  if (newest?.history !== connection.history)
+  if (newest !== undefined && newest.history !== connection.history)
     throw new ResourceUnfitError(
       'This server is a replica, and finishing transactions here would break its replication. Nothing was changed. Use the address of the primary. If this server has been promoted, first run STOP REPLICA and RESET REPLICA ALL on it.',
     )

@@ -24,7 +24,7 @@ export function delayFinalizedHooks(
   list: readonly Middleware[],
   hasJoined: (unit: UnitOfWork) => boolean,
 ): Middleware[] {
-  if (list.includes(contextAdapter) || !list.some((one) => one.activityFinalized)) return [...list]
+  if (list.includes(contextAdapter) || !list.some((one) => one.activityFinalized !== undefined)) return [...list]
   const adapted = list.map((one): Middleware => {
     const hook = one.activityFinalized?.bind(one)
     if (hook === undefined) return one

@@ -48,7 +48,7 @@ export class StaleRefusals {
         if (status.type === 'error' && status.error instanceof errors.PermissionViolationError)
           permitted.delete(status.error.subject)
     })()
-    const isAnswered = await publishTests(second, permitted).finally(() => second.close())
+    const isAnswered = await publishTests(second, permitted).finally(() => void second.close())
     this.#refused.clear()
     // The permission may have been granted just now, in which case the first connection has it too.
     if (!isAnswered || !(await publishTests(this.#connection, permitted))) return

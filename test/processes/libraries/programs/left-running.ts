@@ -7,7 +7,7 @@ import { outside, startService, type Transaction } from 'verdict'
 import { startInProcess } from 'verdict/testing'
 
 // Leaves code running in a route and in a callback, and prints where its rejection arrives. Run by
-// left-running.test.ts, because a test runner has its own listener for unhandled rejections.
+// left-running.slow.test.ts, because a test runner has its own listener for unhandled rejections.
 
 const [connectionString, mode] = process.argv.slice(2)
 const pool = new pg.Pool({ connectionString })
@@ -53,12 +53,12 @@ const leftovers: Record<string, (ended: Promise<void>) => Promise<unknown>> = {
   'a request after the abort': (ended) => read().catch(() => ended.then(later).then(post)),
   'an own error': (ended) => read().catch(() => ended.then(later).then(() => fail('own'))),
 }
-const { emit } = process
+const emit = Reflect.get(process, 'emit')
 for (const [name, leftover] of Object.entries(leftovers))
   for (const place of ['route', 'callback'])
     await report(`${place}, ${name}`, (ended) => {
       process.emit = emit // as signal-exit does when it is unloaded
-      route = async () => void (await read().then(() => void leftover(ended)))
+      route = () => read().then(() => void leftover(ended))
       return place === 'route' ? orders.transaction(post) : stock.transaction(route)
     })
 
@@ -77,7 +77,7 @@ await report('a call after the end', (ended) => orders.transaction((tx) => void 
 
 await report('a call after a failed call', () =>
   orders.transaction((tx) =>
-    call(tx).finally(() => {
+    call(tx).catch(() => {
       void call(tx)
       return arrival.promise
     }),
@@ -109,6 +109,6 @@ await report('a held query that fails', () => {
   return orders.transaction(() => post().then(() => responded.resolve()))
 })
 
-route = async () => void (await read().then(() => void read().catch(() => undefined)))
+route = () => read().then(() => void read().catch(() => undefined))
 await report('an ignored abort', async () => void stock.transaction(route))
 process.exit(0)
