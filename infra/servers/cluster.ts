@@ -96,7 +96,7 @@ export class Cluster implements Group, AsyncDisposable {
     }
     this.secret = await this.#verdict({}, 'secret')
     if (this.#options.retentionMs === undefined) return
-    // A group that servers found has the default retention, so they must continue a group of `verdict group init`.
+    // Servers before release 0.8 cannot set the retention, so the servers continue a group of `verdict group init`.
     const group = join(this.folder, 'group')
     await this.#initialise(group)
     for (const { name, data } of this.members)

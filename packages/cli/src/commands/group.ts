@@ -35,7 +35,7 @@ interface PermissionOptions extends ServiceNames, GroupOptions {
   readonly manifest?: string
   readonly for: 'server' | 'nsc'
   readonly passwords?: string
-  readonly serverLogin?: true
+  readonly serverLogin?: true | readonly string[]
 }
 
 const permissionsHelp = `
@@ -95,9 +95,11 @@ export function addGroupCommand(program: Command, context: CommandContext): void
     .option('--no-replica-operator', "do not give each replica's login the rights of an operator")
     .addOption(
       new Option(
-        '--server-login',
-        'print one user for all servers of `verdict server --nats` instead of one per replica; needs no running group',
-      ).conflicts(['manifest', 'replicas', 'replicaOperator']),
+        '--server-login [groups]',
+        'print one user for all servers of `verdict server --nats` instead of one per replica; needs no running group; with comma-separated names of groups, one user for each',
+      )
+        .argParser(list)
+        .conflicts(['manifest', 'replicas', 'replicaOperator']),
     )
     .addOption(
       new Option('--for <what>', 'output format: a server configuration file, or nsc commands for operator mode')
@@ -110,13 +112,15 @@ export function addGroupCommand(program: Command, context: CommandContext): void
     )
     .addHelpText('after', permissionsHelp)
     .action(async (options: PermissionOptions) => {
-      const { passwords, serverLogin } = options
+      const { passwords } = options
+      const serverLogin = options.serverLogin !== undefined
+      const groups = typeof options.serverLogin === 'object' ? options.serverLogin : [options.group]
       if (passwords !== undefined && options.for === 'nsc')
         throw new CommandError('usage', 'nsc users have keys instead of passwords. Omit --passwords.')
       const members = serverLogin ? undefined : await currentMembers(context, options)
       const users =
         members === undefined
-          ? usersOfServers(groupName(options.group), options)
+          ? usersOfServers([...new Set(groups.map(groupName))], options)
           : usersOf(members.founded, { ...options, replicas: members.replicas })
       const forServer = (all: GroupUsers): string => {
         if (passwords === undefined) return describeForServer(all, undefined, serverLogin)

@@ -81,19 +81,21 @@ export function usersOf(manifest: FoundingMembers, parts: ServiceNames): GroupUs
 }
 
 /**
- * Returns the NATS users for `verdict server --nats` and all that use it. The servers share one user, and the group
- * need not exist yet.
+ * Returns the NATS users for `verdict server --nats` and all that use it. The servers of a group share one user,
+ * and the groups need not exist yet.
  * @throws ProtocolError for an invalid name, CommandError if `calls` has a name that is not listed, or a service has a
  *   name of the servers
  */
-export function usersOfServers(group: GroupName, parts: ServiceNames): GroupUsers {
-  const user = `${group}-${serverOwner}`
+export function usersOfServers(groups: readonly GroupName[], parts: ServiceNames): GroupUsers {
+  const servers = groups.map((group): NatsUser => {
+    const permissions = sharedLoginPermissions(group, namespace(parts.namespace))
+    return { user: `${group}-${serverOwner}`, roles: ['replica'], additionalRoles: ['operator'], ...permissions }
+  })
   const others = mergeRoles(rolesOfServices(parts), parts)
-  const taken = others.find((each) => each.user === user || each.user === serverOwner)
+  const taken = others.find(({ user }) => user === serverOwner || servers.some((each) => each.user === user))
   if (taken !== undefined)
     throw new CommandError('usage', `The name ${taken.user} is reserved for the servers. Choose another one.`)
-  const permissions = sharedLoginPermissions(group, namespace(parts.namespace))
-  return { group, users: [{ user, roles: ['replica'], additionalRoles: ['operator'], ...permissions }, ...others] }
+  return { group: groups.join(), users: [...servers, ...others] }
 }
 
 type UserRole = readonly [user: string, role: Role]
@@ -205,7 +207,7 @@ ${listOf(each.subscribe)}        ]
   )
   return `# NATS users and their permissions for the Verdict group ${group}.
 ${passwords?.join('\n') ?? describeVariables(users)}
-# ${isShared ? 'All servers share the first user.' : 'Each replica has its own permissions, so generate this again when a replica joins.'}
+# ${isShared ? 'All servers of a group share one user.' : 'Each replica has its own permissions, so generate this again when a replica joins.'}
 authorization {
   users: [
 ${blocks.join('')}  ]

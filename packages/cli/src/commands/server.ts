@@ -41,6 +41,7 @@ interface ServerOptions extends Pick<ConfigurationOptions, (typeof shared)[numbe
   readonly backups?: string
   readonly backupEvery: number
   readonly backupsKept: number
+  readonly retentionMinutes?: number
   readonly foundingWait: number
 }
 
@@ -156,6 +157,11 @@ function addServerCommand(program: Command): void {
         .default(24),
     )
     .addOption(
+      new Option('--retention-minutes <n>', 'how long a new group keeps settled transactions (default: 60)')
+        .env(variables.retentionMinutes)
+        .argParser(retention),
+    )
+    .addOption(
       new Option('--nats <urls>', 'use these NATS servers instead of starting one; tokens then do not apply')
         .env(variables.nats)
         .conflicts(['listen', 'revoked']),
@@ -198,6 +204,7 @@ function addServerCommand(program: Command): void {
                 ? undefined
                 : { folder: resolve(backups), everyMs: backupEvery * 60_000, kept: backupsKept },
             listenMs: foundingWait * 1_000,
+            retentionMinutes: options.retentionMinutes,
           },
           context,
         ),
@@ -232,6 +239,12 @@ function localPath(text: string): string {
 /** Reads a list that may be given several times. */
 function addNames(text: string, earlier?: readonly string[]): readonly string[] {
   return [...(earlier ?? []), ...list(text)]
+}
+
+/** Checks the range at startup, because the manifest is made only when all servers have met. */
+function retention(text: string): number {
+  if (Number(text) >= 0.5 && Number(text) <= 525_600) return Number(text)
+  throw new InvalidArgumentError('Expected a number of minutes from 0.5 to 525600, which is one year.')
 }
 
 function count(text: string): number {

@@ -190,6 +190,7 @@ export const serverVariables = {
   backups: 'VERDICT_BACKUPS',
   backupEvery: 'VERDICT_BACKUP_EVERY',
   backupsKept: 'VERDICT_BACKUPS_KEPT',
+  retentionMinutes: 'VERDICT_RETENTION_MINUTES',
 } as const
 
 /** Variables that only services or other commands use. A replica ignores them. */

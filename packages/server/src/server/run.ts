@@ -33,6 +33,8 @@ export interface ServerSettings extends Omit<NatsServerOptions, 'namespace'> {
   readonly backups: BackupSchedule | undefined
   /** How long the founder listens for services of an earlier group. */
   readonly listenMs: number
+  /** The retention of a group that this server founds, if the operator has set one. */
+  readonly retentionMinutes: number | undefined
 }
 
 /**
@@ -40,7 +42,7 @@ export interface ServerSettings extends Omit<NatsServerOptions, 'namespace'> {
  * @throws if NATS, the volume or the replica has failed
  */
 export async function runServer(settings: ServerSettings, context: ReplicaContext): Promise<void> {
-  const { secrets, self, peers, data, replica: replicaSettings, backups, listenMs } = settings
+  const { secrets, self, peers, data, replica: replicaSettings, backups, listenMs, retentionMinutes } = settings
   const { log } = context
   const within = namespace(replicaSettings.namespace)
   const volume = new Volume(data, self.name)
@@ -108,6 +110,7 @@ export async function runServer(settings: ServerSettings, context: ReplicaContex
       volume,
       log,
       listenMs,
+      retentionMinutes,
     })
     scheduled?.start()
     await server.run()
