@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { loadavg } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { patienceMs } from '../../infra/servers/until.ts'
 import { arrange } from './arrange.ts'
 import { faultsOfBooks, readBooks } from './books.ts'
 import { median } from './figures.ts'
@@ -9,9 +10,13 @@ import { Load } from './load.ts'
 import { isCommitted } from './order.ts'
 import { Site, type SiteOptions } from './site.ts'
 
-/** Node collects the garbage of its start during the first seconds of rest. */
-const restMs = 12_000
+/** Long enough to include the periodic work of an idle process, such as polls and reports. */
 const idleMs = 10_000
+/**
+ * Node runs full garbage collections some time after the start, which cost several times as much as a period of rest.
+ * Their time varies, so only the cheapest period of each process counts.
+ */
+const idlePeriods = 5
 const warmUpMs = 15_000
 const loadMs = 15_000
 const atOnce = 32
@@ -52,16 +57,28 @@ async function measureIdle({ orders, stock, c }: Site): Promise<Figures> {
     leader: c.process.runningPid,
     'its NATS': c.natsPid,
   }
-  await sleep(restMs)
-  const before = Object.entries(pids).map(([name, pid]) => ({ name, pid, usedMs: processorMs(pid) }))
-  await sleep(idleMs)
-  return new Map(
-    before.map(({ name, pid, usedMs }) => [`ms/s idle CPU of ${name}`, (1_000 * (processorMs(pid) - usedMs)) / idleMs]),
+  const figures = Object.entries(pids).map(
+    async ([name, pid]): Promise<[string, number]> => [`ms/s idle CPU of ${name}`, await idleMsPerSecond(pid)],
   )
+  return new Map(await Promise.all(figures))
+}
+
+async function idleMsPerSecond(pid: number): Promise<number> {
+  const usedMs: number[] = []
+  while (usedMs.length < idlePeriods) {
+    const beforeMs = processorMs(pid)
+    await sleep(idleMs)
+    usedMs.push(processorMs(pid) - beforeMs)
+  }
+  return (1_000 * Math.min(...usedMs)) / idleMs
 }
 
 async function measureThroughput(site: Site): Promise<Figures> {
   const load = new Load(site, { pace: { atOnce } })
+  if (!(await load.flows(patienceMs))) {
+    await load.stop()
+    throw new Error(`Orders do not commit. The last one was ${JSON.stringify(load.orders.at(-1))}.`)
+  }
   await sleep(warmUpMs)
   const fromMs = Date.now()
   await sleep(loadMs)
