@@ -81,6 +81,7 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
       run: 'hosts -- --costs',
       what: 'compares idle CPU and throughput through `verdict server` with the previous release (needs root)',
     },
+    { run: 'bench -- capacity', what: 'measures the CPU time, memory and disk space that one group needs under load' },
     { run: 'bench -- idle', what: 'measures the resource use of an idle group' },
   ],
   Other: [

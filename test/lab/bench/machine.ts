@@ -120,10 +120,13 @@ export async function watchProcesses(
   )
 }
 
-/** Nanoseconds on a core so far, and how often one was given. */
-function ranOf(pid: number): { readonly ns: number; readonly times: number } {
+/** Nanoseconds on a core so far, and how often one was given. By default it counts all threads, but no children. */
+export function ranOf(
+  pid: number,
+  threads: readonly string[] = readdirSync(`/proc/${pid}/task`),
+): { readonly ns: number; readonly times: number } {
   let [ns, times] = [0, 0]
-  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+  for (const thread of threads) {
     const [ran = 0, , slices = 0] = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ').map(Number)
     ns += ran
     times += slices

@@ -5,6 +5,7 @@ import { isUsageError, UsageError } from './options.ts'
 
 const benchmarks = new Map<string, () => Promise<unknown>>([
   ['branches', () => import('./branches.ts')],
+  ['capacity', () => import('./capacity/capacity.ts')],
   ['chain', () => import('./chain.ts')],
   ['coordination', () => import('./coordination.ts')],
   ['failover', () => import('./failover.ts')],

@@ -133,7 +133,8 @@ const digest = 'a'.repeat(26) as Digest
 const [instance, token] = [makeToken<InstanceId>(new Uint8Array(12)), makeToken<Token>(new Uint8Array(12))]
 const participants = [participantName('payments'), participantName('inventory')]
 
-function decision(id: TransactionId, outcome: Decision['outcome']): Decision {
+/** A decision about two branches. */
+export function decision(id: TransactionId, outcome: Decision['outcome']): Decision {
   // A refusing participant gets no outcome and is not awaited: this load acknowledges no abort.
   const vote = outcome === 'committed' ? 'prepared' : 'refused'
   return {
