@@ -383,7 +383,7 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H8: a bound client uses the surrounding context',
     package: 'context',
-    code: 'enter: AsyncLocalStorage.snapshot()',
+    code: 'enter: captureContext()',
     replacement: 'enter: (work) => work()',
     caughtBy: requests('joins its own transaction from any context: httpAgent'),
   },
