@@ -7,7 +7,7 @@ import {
   type ObservableResult,
 } from '@opentelemetry/api'
 import type { DecisionRecord, HazardKind, Outcome, ParticipantName, TroubleKind, Vote } from '@verdict/protocol'
-import { type BackupReport, isBackupFailing, type ServerReport, version } from '@verdict/protocol/internal'
+import { type BackupReport, ifRecording, isBackupFailing, type ServerReport, version } from '@verdict/protocol/internal'
 import {
   BoundedLabel,
   codeLabel,
@@ -57,20 +57,20 @@ export class CoordinatorMetrics {
   readonly #replicaLabels: Attributes
   readonly #meter: Meter
   readonly #participants = new BoundedLabel()
-  readonly #commits: Histogram
-  readonly #decisions: Counter
-  readonly #votes: Counter
-  readonly #hazards: Counter
-  readonly #refusals: Counter
+  readonly #commits: Histogram | undefined
+  readonly #decisions: Counter | undefined
+  readonly #votes: Counter | undefined
+  readonly #hazards: Counter | undefined
+  readonly #refusals: Counter | undefined
   readonly #senders = new BoundedLabel()
-  readonly #unusables: Counter
+  readonly #unusables: Counter | undefined
 
   constructor(replica: ReplicaId) {
-    const meter = instruments.getMeter('@verdict/coordinator', version)
-    const counter = ({ name, options }: MetricDefinition): Counter => meter.createCounter(name, options)
+    this.#meter = instruments.getMeter('@verdict/coordinator', version)
+    const meter = ifRecording(this.#meter)
+    const counter = ({ name, options }: MetricDefinition): Counter | undefined => meter?.createCounter(name, options)
     this.#replicaLabels = { [labels.replica]: replica }
-    this.#meter = meter
-    this.#commits = meter.createHistogram(metrics.coordinatorCommit.name, metrics.coordinatorCommit.options)
+    this.#commits = meter?.createHistogram(metrics.coordinatorCommit.name, metrics.coordinatorCommit.options)
     this.#decisions = counter(metrics.coordinatorDecisions)
     this.#votes = counter(metrics.coordinatorVotes)
     this.#hazards = counter(metrics.coordinatorHazards)
@@ -81,17 +81,17 @@ export class CoordinatorMetrics {
   /** A commit that its owner requested was decided. */
   committed(durationMs: number, { outcome, path, mode }: DecidedCommit): void {
     const attributes = { ...this.#replicaLabels, [labels.outcome]: outcome, [labels.path]: path, [labels.mode]: mode }
-    this.#commits.record(durationMs / msPerSecond, attributes)
+    this.#commits?.record(durationMs / msPerSecond, attributes)
   }
 
   recorded({ outcome, reason }: DecisionRecord): void {
     const cause = reason === undefined ? {} : { [conventions.errorType]: codeLabel(reason.code) }
-    this.#decisions.add(1, { ...this.#replicaLabels, [labels.outcome]: outcome, ...cause })
+    this.#decisions?.add(1, { ...this.#replicaLabels, [labels.outcome]: outcome, ...cause })
   }
 
   voted(participant: ParticipantName, vote: Vote): void {
     const cause = vote.kind === 'refused' ? { [conventions.errorType]: codeLabel(vote.reason.code) } : {}
-    this.#votes.add(1, {
+    this.#votes?.add(1, {
       ...this.#replicaLabels,
       [labels.participant]: this.#participants.label(participant),
       [labels.vote]: vote.kind,
@@ -100,7 +100,7 @@ export class CoordinatorMetrics {
   }
 
   hazard(participant: ParticipantName, hazard: HazardKind): void {
-    this.#hazards.add(1, {
+    this.#hazards?.add(1, {
       ...this.#replicaLabels,
       [labels.participant]: this.#participants.label(participant),
       [labels.hazard]: hazard,
@@ -109,11 +109,11 @@ export class CoordinatorMetrics {
 
   /** A message could not be used. */
   unusable(sender: string = otherLabel): void {
-    this.#unusables.add(1, { ...this.#replicaLabels, [labels.sender]: this.#senders.label(sender) })
+    this.#unusables?.add(1, { ...this.#replicaLabels, [labels.sender]: this.#senders.label(sender) })
   }
 
   refused(limit: keyof CoordinatorSettings): void {
-    this.#refusals.add(1, { ...this.#replicaLabels, [labels.limit]: limit })
+    this.#refusals?.add(1, { ...this.#replicaLabels, [labels.limit]: limit })
   }
 
   /** Reads these gauges at each collection. Returns a function that stops it. */
