@@ -58,3 +58,12 @@ test('an endless exchange lets the event loop turn', async () => {
   expect(count).toBeGreaterThan(1)
   expect(count).toBeLessThan(1_000)
 })
+
+test('the link reports that it carries only what has a listener and fits the bus', () => {
+  const link = new LocalLink()
+  const bus = { maxPayloadBytes: 10 } as Bus
+  link.listen('inbox.', () => undefined)
+  expect(link.carries(bus, 'inbox.a', 10)).toBe(true)
+  expect(link.carries(bus, 'inbox.a', 11)).toBe(false)
+  expect(link.carries(bus, 'elsewhere', 10)).toBe(false)
+})
