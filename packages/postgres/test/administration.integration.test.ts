@@ -134,7 +134,7 @@ test('the doctor and the first start report a publication of all tables, and the
     `create subscription reports connection '${shop}' publication everything with (create_slot = false, copy_data = false)`,
     reports,
   )
-  const advice = /everything.*subscriber, run the SQL that `verdict postgres schema` prints/
+  const advice = /everything.*subscriber that lacks the tables, run the SQL that `verdict postgres schema` prints/
   expect(await findings()).toMatch(advice)
 
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
@@ -155,4 +155,14 @@ test('the doctor and the first start report a publication of all tables, and the
     'all tables are copied',
   )
   expect(await hasRow('verdict.branch')).toBe(true)
+})
+
+test('a role that may not read the publications starts for the first time', async () => {
+  await testDb.sql('create role clerk login')
+  await testDb.sql('create database hardened owner clerk')
+  const url = new URL('/hardened', testDb.server.url)
+  await testDb.sql('revoke select on pg_publication, pg_publication_tables from public', url.href)
+  url.username = 'clerk'
+  const branch = await opened(await testDb.start({ connectionString: url.href }))
+  expect(await branch.commit({ ...makeNote(), rowAlways: true })).toMatchObject({ kind: 'committed' })
 })

@@ -33,9 +33,9 @@ import { type Figures, System, warmUpTransfers } from './system.ts'
 import { printed, printHeadings, printRows } from './table.ts'
 import { usage } from './usage.ts'
 
-/** The order over HTTP has many short turns, and several starts. */
+/** The order over HTTP has many short turns. V8 keeps compiling its code until about order 12,000. */
 const defaults = process.argv.includes('--http')
-  ? { seconds: '0.5', rounds: '8', warmUp: '2000' }
+  ? { seconds: '0.5', rounds: '24', warmUp: '14000' }
   : { seconds: '5', rounds: '3', warmUp: String(warmUpTransfers) }
 const { values, tokens } = parseArgs({
   tokens: true,
@@ -108,7 +108,7 @@ else if (values.http && values.counts) {
     levels: parseCounts('--in-flight', values['in-flight'] ?? '1,8,32'),
     measureMs: turnMs,
     rounds: roundCount,
-    starts: parseCount('--starts', values.starts ?? '4'),
+    starts: parseCount('--starts', values.starts ?? '1'),
     items: values.contended === undefined ? undefined : parseCount('--contended', values.contended),
     warmUp,
     json: values.json,

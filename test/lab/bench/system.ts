@@ -64,7 +64,7 @@ export interface SystemOptions {
   readonly beside?: ReadonlyMap<string, number>
   /** Where the banks store their money. The default is PostgreSQL. */
   readonly store?: BankStore
-  /** The number of Verdict's replicas on a given NATS server. The default is 3. */
+  /** The number of Verdict's replicas or servers. The default is 3. */
   readonly replicas?: 1 | 3
 }
 
@@ -92,7 +92,7 @@ export class System {
     this.#beside = beside
   }
 
-  /** @param nats a running NATS server, or `servers` to start this checkout's `verdict server` three times */
+  /** @param nats a running NATS server, or `servers` to start this checkout's `verdict server` */
   static async start(
     name: 'floor' | 'saga' | 'baseline' | 'verdict',
     nats: NatsAddress | 'servers',
@@ -110,7 +110,7 @@ export class System {
     const databases = await Promise.all(banks.map(() => store.start()))
     const coordinators =
       nats === 'servers'
-        ? await startMeasured(undefined, folder, { environment })
+        ? await startMeasured(undefined, folder, { environment, replicas })
         : await startMeasured(nats, folder, { replicas: name === 'verdict' ? replicas : 0, checkout, environment })
     const environmentOf = async (service: string, database: number): Promise<Record<string, string>> => {
       const address = await coordinators.cluster.addressFor(service)

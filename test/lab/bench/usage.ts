@@ -1,7 +1,7 @@
 import { warmUpTransfers } from './system.ts'
 
 /** The text of `npm run bench -- --help`. */
-export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--plain-nats] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] [--starts 4] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
+export const usage = `npm run bench -- [--json] [--in-flight 1,8,32] [--seconds 5] [--rounds 3] [--warm-up ${warmUpTransfers}] [--before FOLDER] [--mysql | --mariadb] [--saga] [--plain-nats] [--tls] [--reads] [--calls] [--load-only] [--contended 5,10 | --opposite | --snapshots | --http [--rows saga,verdict] [--starts 1] | --counts [--by-file]] [--transfers 1000] [--flush-ms 1] [--round-trip-ms 0.5]
 
 The row default has the default options: the client waits until plain reads see the transfer. The row decided waits only for the decision (wait: 'decided').
 Prints for each number of transfers in flight: rate, its ratio to the baseline's, median and 99th percentile, milliseconds of CPU for a transfer
@@ -31,10 +31,11 @@ the rate in one direction.
 --snapshots measures only transfers without snapshots and with one snapshot per second, with 32 in flight by default. It prints the ratio of their rates,
 their latencies, how long commits were held, and the attempts per snapshot. It exits with 1 if a sum is wrong, a snapshot fails or the ratio is below 0.9.
 --http measures only the README's example, with Express, pg and fetch, and Verdict's default options. Its rows are floor (without a transaction), saga,
-verdict (three replicas on one NATS server), single (one replica) and servers (three processes of verdict server, with TLS and tokens; it needs
-nats-server). --rows chooses some of them. --before adds the row before, which is the row verdict of a checkout of release 0.5.0 or later.
+verdict (three replicas on one NATS server), single (one replica), server and servers (one and three processes of verdict server, with TLS and tokens; they need
+nats-server). --rows chooses some of them. Two run at a time: each row beside the saga, or else beside the first row.
+--before adds the row before, which is the row verdict of a checkout of release 0.5.0 or later.
 The row baseline has Verdict's SQL, messages and flushes without any safety, and the optional row control is a second copy of verdict.
-Its defaults are --starts 4 --rounds 8 --seconds 0.5 --warm-up 2000. With --contended 1, all orders are for one item.
+Its defaults are --rows saga,server,servers --starts 1 --rounds 24 --seconds 0.5 --warm-up 14000. With --contended 1, all orders are for one item.
 --http --counts prints the NATS messages of an order with one in flight: those between replicas, and the others by their kind of subject. It takes
 --before, --rows verdict,single and --transfers, which is the number of counted orders.
 --counts alone counts the work of a transfer with the default options and one in flight: NATS messages, and each process's allocated kB, promises and timers.

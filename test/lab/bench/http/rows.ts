@@ -17,12 +17,15 @@ export const legends = {
   verdict: 'three replicas on one NATS server',
   control: 'a second copy of verdict, which shows the noise',
   single: 'one replica',
+  server: 'one process of verdict server, with TLS and tokens',
   servers: 'three processes of verdict server, with TLS and tokens',
 } as const
 
 export type Row = keyof typeof legends
 
 const allRows = Object.keys(legends) as readonly Row[]
+
+const hasServers = (row: Row): boolean => row === 'server' || row === 'servers'
 
 /** The values of `--rows` and `--before`. */
 export interface RowOptions {
@@ -48,14 +51,14 @@ export function chooseRows(
       `${resolve(before)} has no ${shopStore.program}: expected a checkout of release 0.5.0 or later.`,
     )
   const chosen = offered.filter((row) => (row === 'before' ? before !== undefined : (named ?? usual).includes(row)))
-  if (!chosen.includes('servers') || whyNoNatsServer() === undefined) return chosen
-  console.error('bench: the row servers is skipped, because verdict server needs nats-server')
-  return chosen.filter((row) => row !== 'servers')
+  if (!chosen.some(hasServers) || whyNoNatsServer() === undefined) return chosen
+  console.error('bench: the rows server and servers are skipped, because verdict server needs nats-server')
+  return chosen.filter((row) => !hasServers(row))
 }
 
 export interface StartedRow {
   readonly system: System
-  /** Its only NATS server. The row `servers` has none. */
+  /** Its only NATS server. The rows `server` and `servers` have none. */
   readonly nats: NatsServer | undefined
 }
 
@@ -69,7 +72,7 @@ export async function startRow(
   const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-bench-')))
   // The server of NATS_URL is not used, because the rows have the same names of groups and services.
   const broker = whyNoNatsServer() === undefined ? 'nats-server' : 'own'
-  const nats = row === 'servers' ? undefined : stack.use(await startBroker(broker))
+  const nats = hasServers(row) ? undefined : stack.use(await startBroker(broker))
   const environment = {
     ...variables,
     NODE_ENV: 'production',
@@ -85,7 +88,7 @@ export async function startRow(
       store: { ...shopStore, program: 'test/lab/bench/http/baseline/service.ts' },
       beside: await startBaselineReplicas(stack, folder, { ...variables, NATS_URL: nats?.url ?? '' }),
     }),
-    ...(row === 'single' && { replicas: 1 }),
+    ...((row === 'single' || row === 'server') && { replicas: 1 }),
     ...(row === 'before' && before !== undefined && { checkout: resolve(before) }),
   })
   stack.defer(() => system.stop())
