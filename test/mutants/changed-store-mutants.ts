@@ -42,7 +42,7 @@ export const changedStoreMutants: readonly Mutant[] = [
   {
     fault: 'service recover commits on a writable replica',
     package: 'mysql',
-    code: 'newest?.history !== connection.history',
+    code: 'newest.history !== connection.history',
     replacement: 'false',
     caughtBy: [
       {

@@ -136,8 +136,8 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a function that ignores that its database cannot take part commits the rest',
     package: 'participant',
-    code: '  work.refuse(message)\n  return new NoSessionError(message)',
-    replacement: '  return new NoSessionError(message)',
+    code: '  work.refuse(message)\n  const error = new NoSessionError(message)',
+    replacement: '  const error = new NoSessionError(message)',
     caughtBy: caught('an error if this process serves no participant on that database'),
   },
   {
