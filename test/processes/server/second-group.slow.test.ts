@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import pg from 'pg'
-import { LeaseUnavailable, startService } from 'verdict'
+import { type Contract, LeaseUnavailable, startService } from 'verdict'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Cluster, canRunServers } from '../../../infra/servers/cluster.ts'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
@@ -11,9 +11,7 @@ import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 
 // Checks docs/operate/scaling.md. Each group has one instance of `orders`, and both call the same instance of `stock`.
 
-interface Stock {
-  add(item: string): Promise<void>
-}
+type Stock = Contract<{ add(item: string): Promise<void> }>
 
 type Orders = Awaited<ReturnType<typeof startOrders>>
 
@@ -55,7 +53,7 @@ async function startOrders(group: string) {
     await startService({
       ...options,
       group,
-      operations: { tick: (_input: undefined, { dueAt }) => add(`tick ${dueAt}`) },
+      operations: { tick: (_input: undefined, { dueAt }) => add(`tick ${String(dueAt)}`) },
       schedules: { tick: '* * * * *' },
     }),
   )

@@ -56,7 +56,7 @@ function spaceOf(database: Database): StateSpace {
   const keyOf = (key: string): Buffer => spaceKey(spacePrefix(0), key)
   return {
     get: (key) => database.get(keyOf(key)),
-    put: (key, value) => void database.putSync(keyOf(key), value as Buffer),
+    put: (key, value) => database.putSync(keyOf(key), value as Buffer),
     delete: (key) => void database.removeSync(keyOf(key)),
     list: () => [],
   }
