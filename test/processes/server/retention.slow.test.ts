@@ -14,6 +14,7 @@ test.skipIf(!canRunServers())('a group keeps the retention of its founder, and s
   c.start({ environment: { VERDICT_RETENTION_MINUTES: '' } })
   await cluster.ready()
   expect(keptEpochs()).toEqual([60, 60, 60])
+  await a.says(/keeps records for 10 minutes/)
   await b.says(/retention of 20 minutes is ignored.* created with 10 minutes/)
   expect([a.said(/retention/), c.said(/retention/)]).toEqual([undefined, undefined])
 
