@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream'
-import { clearTimeout, setTimeout } from './timers.ts'
+import { clearTimeout, setImmediate, setTimeout } from './timers.ts'
 
 /**
  * A stream with the members that HTTP clients and servers expect of a socket. It has no connection: its owner
@@ -23,6 +23,11 @@ export class MemorySocket extends Duplex {
   override destroy(error?: Error): this {
     clearTimeout(this.#timer)
     return super.destroy(error)
+  }
+
+  /** Ends the readable side in a later turn of the event loop than its last data, as a network does. */
+  protected pushEndLater(): void {
+    if (!this.destroyed) setImmediate(() => this.push(null))
   }
 
   setTimeout(ms: number, listener?: () => void): this {
