@@ -1,4 +1,4 @@
-import type { Mutant } from './mutant.ts'
+import { inFile, type Mutant } from './mutant.ts'
 
 const mutant = (fault: string, code: string, replacement: string, name: string): Mutant => ({
   fault: `the client queue ${fault}`,
@@ -48,4 +48,11 @@ export const queueMutants: readonly Mutant[] = [
     '',
     'a refusal lets the event loop turn',
   ),
+  {
+    fault: 'the client queue makes a mixed lane wait before its callbacks',
+    package: 'client',
+    code: 'this.#mixedLanes.has(lane, this.#clock.nowMs())',
+    replacement: 'false',
+    caughtBy: [inFile('test/simulation/overload/busy-programs', 'commit if they do not need it')],
+  },
 ]

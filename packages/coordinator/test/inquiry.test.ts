@@ -2,7 +2,7 @@ import type { DecidedBranch, DecisionRecord, Epoch, HeldBranch } from '@verdict/
 import { digestOf, sealList } from '@verdict/protocol'
 import { describe, expect, test } from 'vitest'
 import { answerHolder, lookUp, trustedList } from '../src/core/inquiry.ts'
-import { called, calledList, decision, id, oneShot, otherDigest, p, q, s, token } from './samples.ts'
+import { calledList, decision, id, oneShot, otherDigest, p, q, s, token } from './samples.ts'
 
 const list = calledList(p, q)
 const digest = digestOf(id(1), list)
@@ -90,7 +90,6 @@ describe('R6: the list in an inquiry', () => {
   test('is trusted with any token if it is a one-shot, which names no opening', () => {
     const shots = sealList([oneShot(p), oneShot(q)])
     expect(trustedList(p, { id: id(1), digest: digestOf(id(1), shots), token: token(p, 3), list: shots })).toBe(shots)
-    expect(called(p).token).toBe(token(p))
   })
 })
 

@@ -145,7 +145,7 @@ test.each([
   },
 )
 
-test('but gets no reply from a leader that lost its leadership, because the next leader may have applied it', async () => {
+test('a membership change gets no reply from a leader that lost its leadership, because the next leader may have applied it', async () => {
   const harness = stageOfThree()
   harness.replica.refusal = new NotLeaderError(undefined)
   expect(await ordered(harness, 'remove', 'r2')).toEqual([])

@@ -62,6 +62,18 @@ test.for<readonly [string, (shop: Shop) => Promise<Visit[]>]>([
   expect(resultsOf(await Shop.run(program, 256))).toEqual(['ok'])
 })
 
+test('transactions that share a wrapper with those of a full database commit if they do not need it', async () => {
+  await Shop.run(async (shop) => {
+    const wrapped: Shop['transact'] = (work, options) => shop.transact((tx) => work(tx), options)
+    const others = () => Promise.all([wrapped((tx) => shop.take(tx, 5)), wrapped(() => 'cached')])
+    const hold = () => shop.insert().then(() => shop.sleep(15_000))
+    await others()
+    const holders = atOnce(capacity + 4, () => wrapped(hold, long))
+    expect(await wrapped(hold, { budgetMs: 500 })).toMatchObject({ result: 'overloaded' })
+    expect(resultsOf([...(await others()), ...(await holders)])).toEqual(['ok'])
+  })
+})
+
 test('a webhook commits on a busy route although its sender has left', async () => {
   await Shop.run(async (shop) => {
     const work = () => shop.transact(() => shop.insert().then(() => shop.sleep(1_000)))

@@ -153,7 +153,7 @@ describe('the option queue', () => {
       await verdict.transaction(insert, { id })
       block(shop)
       expect(await verdict.transaction(insert, { id, queue })).toMatchObject({ replayed: true })
-      const inDoubt = { code: 'in-doubt', retryable: true }
+      const inDoubt = { code: 'in-doubt', retryable: true, status: 503 }
       await expect(verdict.transaction(insert, { id: verdict.newId(), queue })).rejects.toMatchObject(inDoubt)
       await expect(verdict.submit(calls(shop), { id: verdict.newId(), queue })).rejects.toMatchObject(inDoubt)
       const hold = () => shop.insert().then(() => shop.sleep(15_000))

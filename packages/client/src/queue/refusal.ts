@@ -34,6 +34,7 @@ export function refusalError(
   const error = plan.hasIdempotencyKey
     ? new InDoubt(plan.id, 'this service is overloaded and did not run it, but another attempt may have', { cause })
     : cause
+  Object.assign(error, { status: cause.status })
   startStackAtCaller(error) // otherwise the client would add a stack later
   Error.stackTraceLimit = stackTraceLimit
   return error

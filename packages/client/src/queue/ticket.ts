@@ -38,6 +38,7 @@ export class Ticket {
   /** The claim at the first database or service. */
   #first: SlotClaim | undefined
   #hasCalled = false
+  #firstCalled: string | undefined
   #isReported = false
   #firstTurn: Turn
   #unusedTimer: Timer | undefined
@@ -62,6 +63,7 @@ export class Ticket {
         this.#unusedTimer = this.#context.world.clock.after(unusedSlotMs, () => this.#release(this.#first, 'unused'))
       }
       const result = await attempt()
+      this.#context.queue.noteSuccess(this.#plan.lane, this.#firstCalled)
       this.end('success')
       return result
     } catch (error) {
@@ -80,6 +82,7 @@ export class Ticket {
     if (own === undefined && this.#first?.target.kind === 'own') this.#endWait?.(() => this.#claimFirst(name, own))
     if (this.#hasCalled) return this.#firstTurn
     this.#hasCalled = true
+    this.#firstCalled = name
     this.#unusedTimer?.cancel()
     const kind = own === undefined ? 'remote' : 'own'
     const early = this.#first

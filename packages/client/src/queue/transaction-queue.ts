@@ -2,6 +2,7 @@ import type { Clock } from '@verdict/runtime'
 import { pause } from '../abort-signal.ts'
 import type { Plan } from '../core/options.ts'
 import { type Entry, type Limits, SlotQueue, type SlotResult } from './core/slot-queue.ts'
+import { MixedLanes } from './mixed-lanes.ts'
 
 /** While a client has more transactions than this, at most this many begin in one turn of the event loop. */
 const startsPerTurn = 256
@@ -36,6 +37,7 @@ export class TransactionQueue {
     own: new Map(),
     remote: new Map(),
   }
+  readonly #mixedLanes = new MixedLanes()
   #lastTurn: Promise<void> = Promise.resolve()
   #starts = 0
 
@@ -56,7 +58,13 @@ export class TransactionQueue {
 
   /** Returns the database or service for which the transactions of a lane are waiting in a crowd, if there is one. */
   crowdedTarget(lane: string): Target | undefined {
-    return this.#findTarget((queue) => queue.isCrowded(lane))
+    const target = this.#findTarget((queue) => queue.isCrowded(lane))
+    return target === undefined || this.#mixedLanes.has(lane, this.#clock.nowMs()) ? undefined : target
+  }
+
+  /** Records which participant a successful transaction has called first. */
+  noteSuccess(lane: string, first: string | undefined): void {
+    this.#mixedLanes.noteSuccess(lane, first, this.#clock.nowMs())
   }
 
   /** Returns the target for which a new transaction would wait in vain, if there is one. */
