@@ -274,6 +274,12 @@ export function mayWaitForItself(program: Program, traits: Traits): boolean {
   return sitesIn(program).some((site) => usesPoolUnseen(site, traits) && contains(site.step.steps, ['transaction']))
 }
 
+/** Whether this is the warning that any session setting after `sql.reserve()` gets. It excuses no difference. */
+export function isReservationWarning(warning: string, { strands }: Program): boolean {
+  const steps = strands.flat()
+  return warning.includes('sql.reserve()') && contains(steps, ['client']) && contains(steps, ['variable'])
+}
+
 /** Whether the program writes or locks in a read-only transaction or session, which fails on a pool. */
 export function writesWhileReadOnly(program: Program): boolean {
   return sitesIn(program).some((site) => isReadOnly(site) && writes.includes(site.step.kind))

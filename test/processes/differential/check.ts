@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { TransactionAborted } from '@verdict/client'
 import { reasonCodes } from '@verdict/protocol'
-import { allowedDifference, mayWaitForItself } from './allowed-differences.ts'
+import { allowedDifference, isReservationWarning, mayWaitForItself } from './allowed-differences.ts'
 import { lockTimeoutMs, type Unit } from './interpreter.ts'
 import { cellKinds, contains, everyStep, isRace, type Program } from './programs.ts'
 import type { BranchRun, Ending, Observation, RaceRun, Subject } from './subject.ts'
@@ -45,7 +45,8 @@ export async function checkProgram(subject: Subject, program: Program): Promise<
   const budgetMs = budgetOf(subject, program)
   for (let attempt = 1; ; attempt += 1) {
     const startMs = performance.now()
-    const run = await (isRace(program) ? subject.raceInBranches(program) : subject.runInBranch(program, budgetMs))
+    const seen = await (isRace(program) ? subject.raceInBranches(program) : subject.runInBranch(program, budgetMs))
+    const run = { ...seen, warnings: seen.warnings.filter((warning) => !isReservationWarning(warning, program)) }
     // On a busy machine any statement can take as long as the lock timeout, which Verdict may then report.
     const wasSlow = performance.now() - startMs > lockTimeoutMs / 2
     const checkResult = await ('endings' in run ? checkRace(subject, program, run) : checkRun(subject, program, run))

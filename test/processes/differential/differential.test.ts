@@ -49,6 +49,14 @@ describe.each(serverNames)('on %s', (name) => {
     })
 
     if (name === 'postgres')
+      test('a setting on a reserved connection of postgres.js has the same result as on the pool', async () => {
+        const programs = ['local, pool at read-committed: client(variable)']
+        const range = { mode: 'strict', from: 1, seeds: 0, programs } as const
+        const report = await runCampaign({ server, library: 'postgres-js', examples: 1, ...range })
+        expect(report).toEqual({ counts: { equal: 1 }, failures: [] })
+      })
+
+    if (name === 'postgres')
       test('programs that an earlier release got wrong silently cause a warning', async () => {
         const range = { mode: 'default', from: 1, seeds: 0, programs: postgresWarnings } as const
         const report = await runCampaign({ server, library: 'pg', examples: 1, ...range })
