@@ -197,17 +197,24 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: requests('a path outside the declared one is refused: /stockings'),
   },
   {
-    fault: 'a request that waits behind a failed one ends the process',
+    fault: 'an error response that is awaited later ends the process',
     package: 'client',
     code: '      end()\n      this.#surviveAbort()\n',
     replacement: '      end()\n',
+    caughtBy: requests('does not end the process if its error response is awaited later'),
+  },
+  {
+    fault: 'a request that waits behind a failed one ends the process',
+    package: 'client',
+    code: "this.#surviveAbort()\n      if (result.kind === 'refused' && result.response === undefined)",
+    replacement: 'if (false)',
     caughtBy: requests('does not end the process if it fails because of another call: started before'),
   },
   {
     fault: 'a request that starts after a failed call ends the process',
     package: 'client',
     code: '    this.#surviveAbort()\n    this.#state.checkNotAborted()',
-    replacement: '    this.#state.checkNotAborted()',
+    replacement: "    if (this.#state.branches.rollbackReason) throw new Error('aborted')",
     caughtBy: requests('does not end the process if it fails because of another call: started after'),
   },
   {
