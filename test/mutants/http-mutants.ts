@@ -204,11 +204,11 @@ export const httpMutants: readonly Mutant[] = [
     caughtBy: requests('does not end the process if its error response is awaited later'),
   },
   {
-    fault: 'a request that waits behind a failed one ends the process',
-    package: 'client',
-    code: "this.#surviveAbort()\n      if (result.kind === 'refused' && result.response === undefined)",
-    replacement: 'if (false)',
-    caughtBy: requests('does not end the process if it fails because of another call: started before'),
+    fault: 'a rejection that Verdict did not throw ends the process after an abort',
+    package: 'context',
+    code: 'ended.add(operation)',
+    replacement: 'ended.delete(operation)',
+    caughtBy: requests('does not end the process if its error response is awaited later'),
   },
   {
     fault: 'a request that starts after a failed call ends the process',

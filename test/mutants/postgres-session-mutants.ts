@@ -21,7 +21,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'mostMs - (mostMs %',
     replacement: 'mostMs + (mostMs %',
-    caughtBy: [test('postgres/timeouts', 'the limit on silence lasts beyond the budget')],
+    caughtBy: [test('postgres/timeouts', 'the limit on silence lasts beyond the budget, by at most a second')],
   },
   rule(
     'a deferred trigger uses another tenant silently',

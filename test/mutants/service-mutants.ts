@@ -247,8 +247,8 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'an operation that forgets an await in forEach ends the process',
     package: 'context',
-    code: 'ended.add(operation)',
-    replacement: 'ended.delete(operation)',
+    code: 'if (error instanceof Error) noteOwnRejection(operation, error)\n  ended.add(operation)',
+    replacement: '',
     caughtBy: [
       test(
         'participant/session-work',
