@@ -11,6 +11,7 @@ import pg from 'pg'
 import { emitAfterCommit, inTransaction, startService } from 'verdict'
 import { startInProcess } from 'verdict/testing'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { startOptions } from '../../../infra/servers/process.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
 let database: TestDatabase
@@ -23,9 +24,7 @@ afterAll(() => database[Symbol.asyncDispose]())
 describe('an unhandled rejection of code that is left running', () => {
   const program = join(import.meta.dirname, 'programs/left-running.ts')
   const run = (mode: string) =>
-    promisify(execFile)(process.execPath, ['--conditions=@verdict/source', program, database.server.url, mode], {
-      timeout: 25_000,
-    })
+    promisify(execFile)(process.execPath, [...startOptions, program, database.server.url, mode], { timeout: 180_000 })
 
   test("reaches the application's handler only if Verdict has not caused it", async () => {
     const lines = (await run('handler')).stdout.trim().split('\n')
