@@ -48,6 +48,16 @@ describe.each(serverNames)('on %s', (name) => {
       expect(failures).toEqual([])
     })
 
+    if (name !== 'postgres')
+      test('a read view that the log entry of a wrapper keeps alive causes a warning', async () => {
+        const programs = [
+          'local, pool at repeatable-read, unawaited-log: survey transaction(guard.function withdraw.debitFirst)',
+        ]
+        const range = { mode: 'default', from: 1, seeds: 0, programs } as const
+        const report = await runCampaign({ server, library: 'mysql2-callbacks', examples: 1, ...range })
+        expect(report).toEqual({ counts: { warned: 1 }, failures: [] })
+      })
+
     if (name === 'postgres')
       test('a setting on a reserved connection of postgres.js has the same result as on the pool', async () => {
         const programs = ['local, pool at read-committed: client(variable)']
