@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { AuditTally, type Totals } from '../../../infra/demo/audit-tally.ts'
+import { customers } from '../../../infra/demo/customers.ts'
 import { latencyTable, splitByOutages } from '../../../infra/demo/latencies.ts'
 import { findLoyaltyServer } from '../../../infra/demo/loyalty-server.ts'
 import { repeatOrders } from '../../../infra/demo/without-transactions.ts'
@@ -124,7 +125,10 @@ describe('npm run demo', () => {
       expect(demo.text).toMatch(/kill -9: loyalty \(pid \d+\) with [1-9]\d* orders? in the middle of a commit/)
     else expect(demo.text).toContain('skipping the loyalty service')
     expect(demo.text).toContain(`refused insufficient-funds: ${withoutMoney}\n`)
-    expect(demo.text).toContain(`refused out-of-stock: ${withoutStock}\n`)
+    // The killed server can lose the responses that are under way. Their orders are refused with the status alone.
+    const lost = Number(/refused http-409: (\d+)\n/.exec(demo.text)?.[1] ?? 0)
+    expect(lost).toBeLessThanOrEqual(customers)
+    expect(demo.text).toContain(`refused out-of-stock: ${withoutStock - lost}\n`)
     expect(demo.text).toMatch(/the services' totals agreed in all \d+ audits, [1-9]\d* of them under load\n/)
     expect(demo.text).toMatch(/audits that were unavailable.*: \d+\n/)
     expect(demo.text).toContain('The books balance.')
