@@ -1,4 +1,5 @@
 import { channel } from 'node:diagnostics_channel'
+import { Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { afterAcceptBacklog, watchAcceptBacklog } from '../src/queue/accept-backlog.ts'
@@ -6,7 +7,7 @@ import { afterAcceptBacklog, watchAcceptBacklog } from '../src/queue/accept-back
 /** Accepts one connection in each turn, as Node does while connections are waiting. */
 async function accept(count: number): Promise<void> {
   for (let accepted = 0; accepted < count; accepted += 1) {
-    channel('net.server.socket').publish({})
+    channel('net.server.socket').publish({ socket: new Socket() })
     await nextTurn()
   }
 }
