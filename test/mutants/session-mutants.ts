@@ -20,6 +20,19 @@ export const sessionMutants: readonly Mutant[] = [
     caughtBy: shared('PostgreSQL', 'parallel transactions that lock a row and pause run one after another'),
   },
   {
+    fault: 'a rollback undoes the set-up of a client that is in use',
+    package: 'sql',
+    code: '!this.#session.isReleased(setup.client)',
+    replacement: 'false',
+    caughtBy: [
+      {
+        kind: 'test',
+        file: 'packages/sql/test/savepoints.property.test.ts',
+        name: 'a rollback must not undo the set-up of a client that is in use',
+      },
+    ],
+  },
+  {
     fault: 'a pool skips the checks for code outside of transactions',
     package: 'sql',
     code: '    if (resource === undefined) return undefined\n    try {',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isPlainRead, labelOf, takesNamedLock } from '../src/branch/statement.ts'
+import { isPlainRead, labelOf, onlyChangesSettings, takesNamedLock } from '../src/branch/statement.ts'
 
 test.each([
   'select 1',
@@ -46,4 +46,15 @@ test.each([
   ['update t1 set pieces = 12\n  where id = 7', 'update t1 set pieces = … where id = …'],
 ])('the label of %j has no value', (text, label) => {
   expect(labelOf(text)).toBe(label)
+})
+
+test.each([
+  ["set time_zone = '+00:00';", true],
+  ['use shop', true],
+  ['set @number = take_number()', false],
+  ['set @tenant = 1; delete from stock', false],
+  ['set statement max_statement_time = 1 for delete from stock', false],
+  ['delete from stock', false],
+])('%j only changes settings: %s', (text, expected) => {
+  expect(onlyChangesSettings(text)).toBe(expected)
 })

@@ -48,6 +48,16 @@ describe.each(serverNames)('on %s', (name) => {
       expect(failures).toEqual([])
     })
 
+    test('a rollback may undo the set-up that a wrapper has sent for another, released client', async () => {
+      const layers = name === 'postgres' ? ['ping', 'one-set', 'two-sets'] : ['ping', 'one-set']
+      const library = name === 'postgres' ? 'pg' : 'mysql2-callbacks'
+      const programs = layers.map(
+        (layer) => `local, pool at read-committed, ${layer}: transaction(add0 pool(transaction) throw) add1`,
+      )
+      const report = await runCampaign({ server, library, programs, mode: 'default', from: 1, seeds: 0, examples: 1 })
+      expect(report).toEqual({ counts: { equal: layers.length }, failures: [] })
+    })
+
     if (name !== 'postgres')
       test('a read view that the log entry of a wrapper keeps alive causes a warning', async () => {
         const programs = [
