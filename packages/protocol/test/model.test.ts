@@ -209,8 +209,9 @@ describe('payloads', () => {
       fc.property(fc.jsonValue({ maxDepth: 5 }), (json) => {
         // The library renames the key that would reach a prototype.
         fc.pre(!JSON.stringify(json).includes('__proto__'))
-        expect(decodePayload(encodePayload(json, 'it'), 'it')).toEqual(JSON.parse(JSON.stringify(json)))
+        expect(decodePayload(encodePayload(json, 'it'), 'it')).toEqual(json)
       }),
+      { examples: [[-0]] },
     )
   })
 
