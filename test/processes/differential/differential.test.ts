@@ -58,6 +58,16 @@ describe.each(serverNames)('on %s', (name) => {
       expect(report).toEqual({ counts: { equal: layers.length }, failures: [] })
     })
 
+    test('the health check of a wrapper does not ask for the isolation level of its pool', async () => {
+      const library = name === 'postgres' ? 'pg' : 'mysql2-callbacks'
+      const programs = ['ping', 'one-set'].map(
+        (layer) =>
+          `local, pool at serializable, ${layer}: transaction.read-committed(add0) transaction.read-committed(add1)`,
+      )
+      const report = await runCampaign({ server, library, programs, mode: 'strict', from: 1, seeds: 0, examples: 1 })
+      expect(report).toEqual({ counts: { equal: 2 }, failures: [] })
+    })
+
     if (name !== 'postgres')
       test('a read view that the log entry of a wrapper keeps alive causes a warning', async () => {
         const programs = [
