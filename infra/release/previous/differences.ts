@@ -1,5 +1,5 @@
 /** The commit of the previous release. When you change it, keep only the entries about private names below. */
-export const previousCommit = 'd0c06dbe'
+export const previousCommit = 'eabaabdb'
 
 /** Tests of the previous release that must fail now. */
 export interface Difference {
@@ -17,11 +17,6 @@ export interface Difference {
  * code.
  */
 export const differences: readonly Difference[] = [
-  {
-    file: 'packages/postgres/test/schema.integration.test.ts',
-    titles: ['are migrated to those that a service creates'],
-    reason: 'The printed SQL includes the new table of idempotency keys, which a service creates at its first key.',
-  },
   {
     file: 'packages/participant/test/graceful-shutdown.slow.test.ts',
     titles: [

@@ -17,13 +17,19 @@ import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../i
 const root: string = join(import.meta.dirname, '..', '..', '..')
 
 /** The releases that tests run beside this checkout. */
-export const commits = { '0.4.0': 'd049d837', '0.5.0': '41ad3b33', '0.6.0': '9b0a8c19', '0.7.0': 'd0c06dbe' } as const
+export const commits = {
+  '0.4.0': 'd049d837',
+  '0.5.0': '41ad3b33',
+  '0.6.0': '9b0a8c19',
+  '0.7.0': 'd0c06dbe',
+  '0.8.0': 'eabaabdb',
+} as const
 export type ReleasedVersion = keyof typeof commits
 
-export const previousVersion: ReleasedVersion = '0.7.0'
+export const previousVersion: ReleasedVersion = '0.8.0'
 
 /** The releases that have `verdict server` and `startService`. */
-export const versionsWithServers: readonly ReleasedVersion[] = ['0.5.0', '0.6.0', '0.7.0']
+export const versionsWithServers: readonly ReleasedVersion[] = ['0.5.0', '0.6.0', '0.7.0', '0.8.0']
 
 /** Whether this clone has a commit. A shallow clone has only the newest ones. */
 export function hasCommit(commit: string): boolean {
