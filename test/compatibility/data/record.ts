@@ -29,6 +29,7 @@ import { journalText } from './journal-text.ts'
 import { mysqlJournalText } from './mysql-journal-text.ts'
 import { raftMessages } from './raft-messages.ts'
 import { recordBackup } from './record-backup.ts'
+import { recordKeys } from './record-keys.ts'
 import { recordServers } from './record-servers.ts'
 import { hexOf, type RecordedMessages, type RecordedRows, Recording, recordedLog } from './recording.ts'
 import { LoneReplica } from './replica.ts'
@@ -67,6 +68,7 @@ try {
   await recordMysqlJournal()
   await recordBackup(recording, draft)
   await recordServers(recording)
+  await recordKeys(recording, draft)
 } catch (error) {
   rmSync(recording.path, { recursive: true })
   throw error

@@ -1,0 +1,45 @@
+/** The requests whose idempotency keys are recorded. Add new ones under new names, and never change one. */
+import { type IdempotencyOptions, type RunningService, startService } from 'verdict'
+import { startInProcess } from 'verdict/testing'
+import { everyKind } from './samples.ts'
+
+/** The id of each request's transaction, by the request's name. */
+export type RequestIds = Readonly<Record<string, string>>
+
+/** The contents of `keys.json`. */
+export type RecordedKeys = Readonly<Record<'PostgreSQL' | 'MariaDB' | 'LMDB', RequestIds>>
+
+class Order {
+  readonly placedAt = new Date(0)
+  readonly cents = 90n
+}
+
+/** Large enough that code which hashes in pieces needs several. */
+const upload = Uint8Array.from({ length: 70_001 }, (_, index) => index % 251)
+
+/** Each has a kind of key or fingerprint that is hashed in its own way. */
+export const keyedRequests: Readonly<Record<string, IdempotencyOptions>> = {
+  'no fingerprint': { idempotencyKey: 'order-1' },
+  'a number as key': { idempotencyKey: 2, fingerprint: null },
+  'escaped text': { idempotencyKey: '"3 €"\n\ud83d', fingerprint: '\\ \u0000 😀 \ud83d' },
+  'unsorted fields': { idempotencyKey: 'order-4', fingerprint: { b: [{ z: 1, Z: 2 }, undefined], a: {}, 10: 1, 9: 2 } },
+  'every kind of value': { idempotencyKey: 'order-5', fingerprint: everyKind },
+  classes: { idempotencyKey: 'order-6', fingerprint: [new Order(), new URL('https://example.com/orders')] },
+  iterables: { idempotencyKey: 'order-7', fingerprint: [new URLSearchParams('b=1&a=2'), Float64Array.of(1.5, -0)] },
+  'a Buffer': { idempotencyKey: 'order-8', fingerprint: Buffer.from(upload) },
+  'other bytes': { idempotencyKey: 'order-9', fingerprint: [upload.subarray(1), upload.buffer, Buffer.alloc(0)] },
+}
+
+/** What the callback of a request returns. */
+export function resultOf(name: string): unknown {
+  return name === 'no fingerprint' ? undefined : { name, ...(name === 'every kind of value' && everyKind) }
+}
+
+/** A century, so that the recorded keys do not expire. */
+const keyRetentionMs = 100 * 365 * 86_400_000
+
+/** Starts the service that owns the keys, until `end` is disposed. */
+export async function startKeyedService(database: object, end: AsyncDisposableStack): Promise<RunningService> {
+  const { world } = end.use(await startInProcess())
+  return end.use(await startService({ name: 'orders', database, world, settings: { keyRetentionMs }, signals: [] }))
+}
