@@ -1,0 +1,2 @@
+export type { IdempotencyOptions, IdempotentResult } from 'verdict/client'
+export { emitAfterCommit } from 'verdict/client'

@@ -1,0 +1,2 @@
+export type { KeyClaim, NewKey } from 'verdict/participant'
+export { emitAfterCommit } from 'verdict/participant'

@@ -1,0 +1,2 @@
+export type { IdempotencyOptions, IdempotentResult, KeyClaim, NewKey } from 'verdict'
+export { emitAfterCommit } from 'verdict'
