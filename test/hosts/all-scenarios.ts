@@ -36,7 +36,7 @@ const candidateScenarios = [
   'five-two-down',
   'old-services-leader-down',
   'rolling-upgrade',
-  'rolling-upgrade-from-v06',
+  'rolling-upgrade-from-v07',
   'rolling-upgrade-with-nats',
 ]
 
