@@ -13,10 +13,10 @@ function instanceWith(capacity: number, extraCapacity = 0) {
   const queue = new AdmissionQueue(context as unknown as InstanceContext)
   const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
   /** Returns the branches that are admitted, in a list that grows. */
-  const arrive = async (count: number, otherBranches?: number, owner = 'shop') => {
+  const arrive = async (count: number, otherBranches?: number, owner = 'shop', spare = false) => {
     const admitted: Admittable[] = []
     for (let n = 0; n < count; n += 1) {
-      const item = { owner: owner as OwnerName, otherBranches }
+      const item = { owner: owner as OwnerName, otherBranches, spare }
       void queue.admit(item, 10_000).then((isAdmitted) => isAdmitted && admitted.push(item))
     }
     await pass(1)
@@ -54,6 +54,25 @@ test.each([
   await pass(200)
   expect(admitted).toHaveLength(expected)
 })
+
+test.each([
+  [8, 3, 1, [1, 1, 0]],
+  [8, 2, 0, [1, 1, 0]],
+  [64, 10, 3, [1, 1, 1, 1, 1, 1, 1, 0]],
+  [64, 7, 3, [1, 1, 1, 1, 0]],
+])(
+  'a capacity of %i with room for %i more has %i spare slots beside the ranks',
+  async (capacity, extra, spare, ranks) => {
+    const { arrive, queue, pass } = instanceWith(capacity, extra)
+    await arrive(capacity, 0)
+    const quiet = await arrive(10, 0, 'shop', true)
+    expect(quiet).toHaveLength(spare)
+    for (const item of quiet) queue.release(item)
+    await pass(1)
+    expect(quiet).toHaveLength(2 * spare)
+    for (const [index, slots] of ranks.entries()) expect(await arrive(2, index + 1)).toHaveLength(slots)
+  },
+)
 
 test('the share of an owner does not keep its higher ranks from their slots', async () => {
   const { arrive } = instanceWith(64)

@@ -1,11 +1,19 @@
 import { describe, expect, test } from 'vitest'
 import { runBurstHistory } from './burst-history.ts'
-import { styles } from './burst-plan.ts'
+import { ringWithQuietRoutes, styles } from './burst-plan.ts'
 
 describe('transactions without a shared row all commit, although they fill every service', () => {
   test.each(styles)('in a ring of the style %s', async (style) => {
     expect((await runBurstHistory(1, { style })).committed).toBe(48)
     expect((await runBurstHistory(1, { style, given: [['batches', 1]] })).committed).toBe(48)
+  })
+
+  test.for([
+    [8, 8, 8],
+    [32, 8, 12],
+  ])('with quiet routes and the capacities %i, %i and %i', async (capacities) => {
+    const plan = ringWithQuietRoutes(capacities)
+    expect((await runBurstHistory(1, { plan })).committed).toBe(plan.visits.length)
   })
 
   test('with parallel calls to services that have two instances each', async () => {

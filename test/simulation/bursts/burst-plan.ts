@@ -27,12 +27,15 @@ export interface Visit {
   /** The service and the number of the instance whose process begins it. */
   readonly from: readonly [service: string, instance: number]
   readonly delayMs: number
+  /** A transaction of a quiet route passes its client's queue with a spare slot. */
+  readonly isQuiet: boolean
 }
 
 export interface BurstPlan {
   readonly services: readonly string[]
   readonly instances: number
-  readonly capacity: number
+  /** The capacity of each service. */
+  readonly capacities: readonly number[]
   /** How long each operation takes. */
   readonly workMs: number
   /**
@@ -77,16 +80,36 @@ export function drawBurst(random: SeededRandom, style?: Style): BurstPlan {
     const isOwn = chosen === 'own-branch' || chosen === 'local'
     const [service = ''] = hasOneOwner && !isOwn ? services : route
     const from = [service, random.integer(1, instances)] as const
-    return { key: `k${n}`, style: chosen, route, from, delayMs: random.between(0, spreadMs) }
+    return {
+      key: `k${n}`,
+      style: chosen,
+      route,
+      from,
+      delayMs: random.between(0, spreadMs),
+      isQuiet: style === undefined && n % 7 === 6,
+    }
   })
   const workMs = random.pick([1, 20])
   return {
     services,
     instances,
-    capacity,
     jitterMs,
     reorders: style !== undefined || random.chance(0.5),
+    capacities: services.map(() => capacity + (style === undefined ? random.pick([0, 0, 8]) : 0)),
     workMs,
     visits,
   }
+}
+
+/** A ring in which each service fills its capacity from a busy route, and then gets transactions of quiet routes. */
+export function ringWithQuietRoutes(capacities: readonly number[]): BurstPlan {
+  const services = capacities.map((_, at) => `service${at}`)
+  const visits = capacities.flatMap((capacity, at) =>
+    Array.from({ length: capacity + 3 }, (_, n): Visit => {
+      const route = [...services.slice(at), ...services.slice(0, at)]
+      const from = [`service${at}`, 1] as const
+      return { key: `k${at}-${n}`, style: 'own-branch', route, from, delayMs: 0, isQuiet: n >= capacity }
+    }),
+  )
+  return { services, instances: 1, capacities, workMs: 1, jitterMs: 30, reorders: true, visits }
 }

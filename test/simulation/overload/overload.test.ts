@@ -129,6 +129,21 @@ describe('the option queue', () => {
     expect(visits.map(({ tookMs }) => Math.round(tookMs / 1_000))).toEqual([1, 1, 2, 2, 3, 3])
   })
 
+  test.for([
+    ['two waiters', [60_000, 300, 400]],
+    ['the holder', [2_000]],
+  ] as const)('keeps the order of a key after a timeout of %s', async ([, budgets]) => {
+    const begun: number[] = []
+    await Shop.run((shop) =>
+      atOnce(12, (n) => {
+        const work = () => shop.sleep(begun.push(n) === 1 ? 3_000 : 5)
+        const options = { queue, budgetMs: budgets[n] ?? 20_000 - 500 * n }
+        return shop.request(`/${n % 2}`, 60_000, () => shop.transact(work, options))
+      }),
+    )
+    expect(begun.slice(-9)).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11])
+  })
+
   test('without a key, limits each callback of join separately', async () => {
     const visit = await Shop.run((shop) => {
       void shop.verdict.join(() => shop.sleep(5_000), { queue: { limit: 1 } })

@@ -28,8 +28,8 @@ type Turn = Promise<Reason | undefined> | undefined
  * a slot of the first database or service that it uses. It has no branch while it waits for either.
  */
 export class Ticket {
-  /** Added to the rank of each branch. It lets the holder of a spare slot pass the branches that fill an instance. */
-  addedRank = 0
+  /** Whether it has passed the queue with a spare slot. Its branches may then use the spare slots of instances. */
+  hasSpareSlot = false
   /** Why the transaction got no slot. */
   refusal: Reason | undefined
   readonly #context: ClientContext
@@ -166,17 +166,17 @@ export class Ticket {
     return promise
   }
 
-  /** Returns whether the claim has a slot, and sets the rank that goes with the slot. */
+  /** Returns whether the claim has a slot, and records its kind. */
   #takeSlot(claim: SlotClaim): boolean {
     const slot = claim.queue.slotOf(claim)
-    this.addedRank = slot === 'spare' ? claim.target.limits.spareSlots : 0
+    this.hasSpareSlot = slot === 'spare'
     return slot !== undefined
   }
 
   #abandon(): void {
     watchAcceptBacklog()
     if (this.#endWait !== undefined) this.#reportOverload()
-    for (const claim of this.#claims) claim.queue.abandon(claim, this.#context.world.clock.nowMs())
+    for (const claim of this.#claims) claim.queue.noteLoss(claim, this.#context.world.clock.nowMs())
   }
 
   #refuse({ target }: SlotClaim): Reason {
@@ -193,5 +193,6 @@ export class Ticket {
 
 function resultOf(failure: Reason | undefined): SlotResult {
   if (failure === undefined) return 'success'
-  return failure.code === reasonCodes.overloaded || failure.code === reasonCodes.budgetSpent ? 'too-slow' : 'other'
+  if (failure.code === reasonCodes.overloaded) return 'overloaded'
+  return failure.code === reasonCodes.budgetSpent ? 'too-slow' : 'other'
 }

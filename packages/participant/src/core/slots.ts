@@ -9,9 +9,15 @@ import type { OwnerName } from '@verdict/protocol'
 //
 // The slots for higher ranks come on top of the capacity, as far as the resource has room for them (`extraCapacity`).
 // The others are part of the capacity.
+//
+// *Spare* slots let the quiet routes of a client pass a route that fills the instance. They come on top of both, and a
+// branch never waits for a spare slot alone, so they do not affect the argument above.
 
 /** The most slots that are kept for higher ranks. They are enough for transactions with eight participants. */
 const maxReserved = 7
+
+/** If a resource has no room for spare slots, they may replace the slots of the ranks above this one. */
+const highestCommonRank = 4
 
 /** A small capacity keeps fewer slots, so that most of it remains for new transactions. */
 const maxReservedShare = 1 / 4
@@ -37,12 +43,9 @@ export function rankOf(capacity: number, otherBranches: number = maxReserved): n
   return Math.min(otherBranches, maxReserved, Math.floor(capacity * maxReservedShare))
 }
 
-/**
- * How many slots an instance with this capacity keeps for higher ranks. A resource should offer as many as its
- * `extraCapacity`.
- */
-export function reservedSlots(capacity: number): number {
-  return rankOf(capacity)
+/** The slots for higher ranks, and half as many spare slots. A resource should offer them as its `extraCapacity`. */
+export function extraSlots(capacity: number): number {
+  return Math.floor(1.5 * rankOf(capacity))
 }
 
 /** The limits of a resource. */
@@ -51,20 +54,32 @@ export interface Room {
   readonly extraCapacity?: number
 }
 
-/** All slots of an instance, including the reserved ones. */
+/** All slots of an instance. */
 export function totalSlots({ capacity, extraCapacity = 0 }: Room): number {
-  return capacity + Math.min(extraCapacity, reservedSlots(capacity))
+  return capacity + Math.min(extraCapacity, extraSlots(capacity))
+}
+
+/** The slots that are given out by rank. */
+export function rankedSlots(room: Room): number {
+  return Math.min(totalSlots(room), room.capacity + rankOf(room.capacity))
+}
+
+/** How many branches may hold a spare slot. */
+export function spareSlots(room: Room): number {
+  const topRank = rankOf(room.capacity)
+  const onTop = totalSlots(room) - rankedSlots(room)
+  return Math.max(onTop, topRank - highestCommonRank)
 }
 
 /**
- * The limits for the queue of a client in the instance's process. Its spare slots are the lower half of the reserved
- * ones. If reserved slots are part of the capacity, the instance keeps them free only while it sees more demand than
- * its capacity, so the client must not hide all of that demand.
+ * The limits for the queue of a client in the instance's process. If reserved slots are part of the capacity, the
+ * instance keeps them free only while it sees more demand than its capacity, so the client must not hide all of that
+ * demand.
  */
 export function clientLimitsOf(room: Room): { readonly slots: number; readonly spareSlots: number } {
-  const reserved = reservedSlots(room.capacity)
-  const hasRoomOnTop = totalSlots(room) === room.capacity + reserved
-  return { slots: room.capacity + (hasRoomOnTop ? 0 : 2 * reserved), spareSlots: Math.floor(reserved / 2) }
+  const reserved = rankOf(room.capacity)
+  const hasRoomOnTop = rankedSlots(room) === room.capacity + reserved
+  return { slots: room.capacity + (hasRoomOnTop ? 0 : 2 * reserved), spareSlots: spareSlots(room) }
 }
 
 /** The slots that an owner holds. */
@@ -75,7 +90,7 @@ export function heldBy(shares: readonly Share[], owner: OwnerName): number {
 /** Whether a further branch of this rank leaves one slot to each higher rank. */
 export function fitsRank(room: Room, shares: readonly Share[], rank: number): boolean {
   const topRank = rankOf(room.capacity)
-  const total = totalSlots(room)
+  const total = rankedSlots(room)
   for (let upTo = rank; upTo <= topRank; upTo += 1) {
     let held = 0
     for (const share of shares) if (share.rank <= upTo) held += share.held

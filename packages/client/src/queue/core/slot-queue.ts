@@ -1,14 +1,25 @@
 import { WaitingList } from './waiting-list.ts'
 
 /**
- * How many turns go to the newest waiter for each transaction that the wait has ruined. Serving the newest ruins the
- * oldest, so it continues only while more than one transaction is lost for this many that are served. A pool of workers
- * loses fewer, and returns to the order of arrival. Customers leave long before their budget ends, and usually try
- * again, so they count for more.
+ * A lane is *late* if, in the order of arrival, one of its waiters would need more than this share of its time. The
+ * rest is a margin for errors in the forecast. Only late lanes leave the order of arrival.
  */
-const newestTurnsFor = { 'budget-spent': 3, 'client-left': 8 } as const
+const lateShare = 0.8
 
-/** A lane that holds less than this share of the slots is served before the others. */
+/** A forecast visits every waiter, so it is reused for this long per waiter. */
+const forecastMsPerWaiter = 0.02
+
+/** How many of a lane's latest holders show the time for which the next one will need its slot. */
+const sampleSize = 32
+
+/**
+ * For each transaction that a late lane loses, this many of its next slots go to its newest waiter. That makes the
+ * oldest time out, so it continues only while the lane loses more than one transaction for this many that it serves.
+ * A pool of workers loses fewer, and returns to the order of arrival.
+ */
+const newestTurnsPerLoss = 3
+
+/** A late lane that holds less than this share of the slots is served before the others. */
 const smallShare = 1 / 8
 
 /** From this many waiters on, a lane counts as crowded although it has lost nothing. */
@@ -21,8 +32,8 @@ const hopelessWaiters = crowdedWaiters + 128
 const marginShare = 0.1
 const maxMarginMs = 2_000
 
-/** The slots that an adapting limit gives up for each failure. It gains one for each success. */
-const slotsPerFailure = 4
+/** The slots that an adapting limit gives up for each refusal by the service. It gains one for each success. */
+const slotsPerRefusal = 4
 
 /** A transaction that holds a slot or waits for one. */
 export interface Entry {
@@ -37,44 +48,45 @@ export interface Limits {
   readonly slots: number
   /** Further slots for lanes that hold next to none. */
   readonly spareSlots: number
-  /** If set, the real capacity is unknown, and failures lower the limit as far as this. */
+  /** If set, the real capacity is unknown, and refusals lower the limit as far as this. */
   readonly minSlots?: number
 }
 
 class Lane<E extends Entry> {
   held = 0
   readonly waiting = new WaitingList<E>()
-  /** The waiters whose HTTP client has left. */
-  readonly abandoned = new WaitingList<E>()
-  /** How many of the next turns go to the newest waiter. The lane is overloaded while there are any. */
+  /** The result of the latest forecast. */
+  isLate = false
+  /** How many of the next turns go to the newest waiter. Only a late lane has any. */
   newestTurns = 0
   /** The shortest time for which a success held its slot, since the lane last had no waiter. */
   shortestMs: number | undefined
-  /** A moving average of the time for which a success holds its slot. */
-  usualMs: number | undefined
   /** Whether its callbacks have so far used the slot at once when they got it in advance. */
   isPredictable = true
+  readonly #heldMs: number[] = []
+  #usualMs: number | undefined = 0
 
   get size(): number {
-    return this.waiting.size + this.abandoned.size
+    return this.waiting.size
   }
 
-  /** A few abandoned waiters keep their turn. More go last, because serving them would make further clients leave. */
-  get oldest(): E | undefined {
-    const awaited = this.waiting.first
-    const abandoned = this.abandoned.first
-    if (awaited === undefined || abandoned === undefined) return awaited ?? abandoned
-    return this.abandoned.size <= this.held + 1 && abandoned.enteredAtMs < awaited.enteredAtMs ? abandoned : awaited
+  /** The mean time for which a slot was held. It omits the longest, because one timeout says little about the rest. */
+  get usualMs(): number {
+    const times = this.#heldMs
+    this.#usualMs ??= (times.reduce((sum, ms) => sum + ms) - Math.max(...times)) / Math.max(1, times.length - 1)
+    return this.#usualMs
   }
 
-  /** How long a new transaction would take if all were served in the order of arrival. */
-  get expectedMs(): number {
-    return (this.usualMs ?? Infinity) * (1 + this.waiting.size / Math.max(1, this.held))
+  noteEnd(result: SlotResult, heldMs: number): void {
+    if (result === 'success') this.shortestMs = Math.min(this.shortestMs ?? Infinity, heldMs)
+    if (result === 'unused') this.isPredictable = false
+    if (this.#heldMs.push(heldMs) > sampleSize) this.#heldMs.shift()
+    this.#usualMs = undefined
   }
 
-  noteSuccess(heldMs: number): void {
-    this.shortestMs = Math.min(this.shortestMs ?? Infinity, heldMs)
-    this.usualMs = 0.9 * (this.usualMs ?? heldMs) + 0.1 * heldMs
+  /** There are never more such turns than waiters, so that a past overload does not affect the next burst. */
+  addNewestTurns(count: number): void {
+    this.newestTurns = this.isLate ? Math.max(0, Math.min(this.newestTurns + count, this.size)) : 0
   }
 }
 
@@ -86,8 +98,11 @@ export class SlotQueue<E extends Entry> {
   limits: Limits
   readonly #lanes = new Map<string, Lane<E>>()
   readonly #holders = new Map<E, { readonly sinceMs: number; readonly isSpare: boolean }>()
+  /** The waiters of all lanes, in the order of arrival. */
+  readonly #waiting = new WaitingList<E>()
+  #nextForecastMs = -Infinity
   #sparesHeld = 0
-  /** By how much failures have lowered the limit. */
+  /** By how much refusals have lowered the limit. */
   #withheld = 0
 
   constructor(limits: Limits) {
@@ -120,6 +135,7 @@ export class SlotQueue<E extends Entry> {
     }
     if (lane.size === 0) lane.shortestMs = undefined
     lane.waiting.add(entry, position)
+    this.#waiting.add(entry, position)
     return false
   }
 
@@ -131,7 +147,8 @@ export class SlotQueue<E extends Entry> {
   isHopeless(name: string, budgetMs: number, nowMs: number): boolean {
     const lane = this.#lanes.get(name)
     if (lane === undefined || lane.waiting.size < hopelessWaiters) return false
-    return nowMs - (lane.oldest?.enteredAtMs ?? nowMs) > budgetMs / 10 && lane.expectedMs > budgetMs
+    const waitedMs = nowMs - (lane.waiting.first?.enteredAtMs ?? nowMs)
+    return waitedMs > budgetMs / 10 && lane.usualMs * (1 + lane.size / this.#limit) > budgetMs
   }
 
   /**
@@ -144,70 +161,98 @@ export class SlotQueue<E extends Entry> {
     return entry.endsAtMs - Math.min(neededMs, leftMs / 2)
   }
 
-  /**
-   * Records that the HTTP client of a waiter or a holder has left. The order stays as it is if it now serves others in
-   * half of the time that this client has waited.
-   */
-  abandon(entry: E, nowMs: number): void {
-    const lane = this.#laneOf(entry)
-    if (lane.waiting.delete(entry)) lane.abandoned.add(entry)
-    const isTooSlow = lane.expectedMs > (nowMs - entry.enteredAtMs) / 2
-    addNewestTurns(lane, isTooSlow ? newestTurnsFor['client-left'] : 0)
+  /** Records that a waiter or a holder has run out of time, or that its HTTP client has left. */
+  noteLoss(entry: E, nowMs: number): void {
+    this.#forecast(nowMs)
+    this.#laneOf(entry).addNewestTurns(newestTurnsPerLoss)
   }
 
-  /**
-   * Removes a waiter or a holder, and returns the waiters that have a slot now.
-   * @param result `too-slow` if the transaction ran out of time or met an overloaded service, and `unused` if it got
-   *   the slot in advance and did not need it then
-   */
+  /** Removes a waiter or a holder, and returns the waiters that have a slot now. */
   leave(entry: E, result: SlotResult, nowMs: number): E[] {
     const lane = this.#laneOf(entry)
     const holder = this.#holders.get(entry)
-    if (holder === undefined) stopWaiting(lane, entry)
+    if (holder === undefined) this.#stopWaiting(entry, lane)
     else {
       this.#adaptLimit(result)
       this.#holders.delete(entry)
       lane.held -= 1
       if (holder.isSpare) this.#sparesHeld -= 1
-      if (result === 'success') lane.noteSuccess(nowMs - holder.sinceMs)
-      if (result === 'unused') lane.isPredictable = false
+      lane.noteEnd(result, nowMs - holder.sinceMs)
     }
-    addNewestTurns(lane, result === 'too-slow' ? newestTurnsFor['budget-spent'] : 0)
+    if (result === 'too-slow' || result === 'overloaded') this.noteLoss(entry, nowMs)
     if (lane.held === 0 && lane.size === 0) this.#lanes.delete(entry.lane)
     return this.#fillSlots(nowMs)
   }
 
   #fillSlots(nowMs: number): E[] {
     const started: E[] = []
+    this.#forecast(nowMs)
     for (;;) {
       const lane = this.#nextLane()
-      const entry = lane && (lane.newestTurns > 0 ? lane.waiting.last : lane.oldest)
+      const entry = lane && (lane.newestTurns > 0 ? lane.waiting.last : lane.waiting.first)
       if (lane === undefined || entry === undefined) return started
-      stopWaiting(lane, entry)
-      addNewestTurns(lane, -1)
+      lane.addNewestTurns(-1)
+      this.#stopWaiting(entry, lane)
       this.#occupy(entry, lane, nowMs)
       started.push(entry)
     }
   }
 
-  /** Small lanes go first and overloaded ones last. Among equals, the budget that ends first wins. */
+  #stopWaiting(entry: E, lane: Lane<E>): void {
+    this.#waiting.delete(entry)
+    lane.waiting.delete(entry)
+    lane.addNewestTurns(0)
+  }
+
+  /**
+   * Finds the late lanes. The longest budget in a lane counts for all of its waiters, so that an impatient waiter does
+   * not change the order of the others.
+   */
+  #forecast(nowMs: number): void {
+    if (this.#waiting.size === 0 || nowMs < this.#nextForecastMs) return
+    this.#nextForecastMs = nowMs + Math.floor(forecastMsPerWaiter * this.#waiting.size)
+    const longest = new Map<Lane<E>, { neededMs: number; budgetMs: number }>()
+    let startMs = nowMs
+    for (const entry of this.#waiting) {
+      const lane = this.#laneOf(entry)
+      const times = longest.get(lane) ?? { neededMs: 0, budgetMs: 0 }
+      longest.set(lane, times)
+      times.neededMs = Math.max(times.neededMs, startMs + lane.usualMs - entry.enteredAtMs)
+      times.budgetMs = Math.max(times.budgetMs, entry.endsAtMs - entry.enteredAtMs)
+      startMs += lane.usualMs / this.#limit
+    }
+    for (const [lane, { neededMs, budgetMs }] of longest) {
+      lane.isLate = neededMs > lateShare * budgetMs
+      lane.addNewestTurns(0)
+    }
+  }
+
+  /** Among late lanes of equal priority, the budget that ends first wins. The others keep the order of arrival. */
   #nextLane(): Lane<E> | undefined {
-    let best: { readonly lane: Lane<E>; readonly priority: number; readonly endsAtMs: number } | undefined
+    let best: { readonly lane: Lane<E>; readonly priority: number; readonly order: number } | undefined
     for (const lane of this.#lanes.values()) {
-      const endsAtMs = lane.oldest?.endsAtMs
-      if (endsAtMs === undefined || !this.#hasSlotFor(lane)) continue
-      const priority = (lane.held < smallShare * this.#limit ? 2 : 0) + (lane.newestTurns === 0 ? 1 : 0)
-      if (best === undefined || (priority - best.priority || best.endsAtMs - endsAtMs) > 0)
-        best = { lane, priority, endsAtMs }
+      const oldest = lane.waiting.first
+      if (oldest === undefined || !this.#hasSlotFor(lane)) continue
+      const priority = this.#priorityOf(lane)
+      const order = lane.isLate ? oldest.endsAtMs : this.#waiting.orderOf(oldest)
+      if (best === undefined || (priority - best.priority || best.order - order) > 0) best = { lane, priority, order }
     }
     return best?.lane
   }
 
+  /** A late lane passes the others, unless it loses transactions although it holds many slots. */
+  #priorityOf({ isLate, held, newestTurns }: Lane<E>): number {
+    if (!isLate) return 0
+    if (held < smallShare * this.#limit) return newestTurns === 0 ? 3 : 2
+    return newestTurns === 0 ? 1 : -1
+  }
+
+  /** A timeout does not count, because it can mean a short budget as well as a full service. */
   #adaptLimit(result: SlotResult): void {
     const { slots, minSlots } = this.limits
     if (minSlots === undefined) return
     if (result === 'success') this.#withheld = Math.max(0, this.#withheld - 1)
-    if (result === 'too-slow') this.#withheld = Math.min(slots - minSlots, this.#withheld + slotsPerFailure)
+    if (result === 'overloaded') this.#withheld = Math.min(slots - minSlots, this.#withheld + slotsPerRefusal)
   }
 
   get #limit(): number {
@@ -237,14 +282,8 @@ export class SlotQueue<E extends Entry> {
   }
 }
 
-/** How a transaction has fared when it leaves a queue. */
-export type SlotResult = 'success' | 'too-slow' | 'unused' | 'other'
-
-function stopWaiting<E extends Entry>(lane: Lane<E>, entry: E): void {
-  if (!lane.waiting.delete(entry)) lane.abandoned.delete(entry)
-}
-
-/** There are never more such turns than waiters, so that a past overload does not affect the next burst. */
-function addNewestTurns<E extends Entry>(lane: Lane<E>, count: number): void {
-  lane.newestTurns = Math.max(0, Math.min(lane.newestTurns + count, lane.waiting.size))
-}
+/**
+ * How a transaction has fared when it leaves a queue. `too-slow` means that its budget has ended, `overloaded` that it
+ * was refused, and `unused` that it got the slot in advance and did not need it then.
+ */
+export type SlotResult = 'success' | 'too-slow' | 'overloaded' | 'unused' | 'other'

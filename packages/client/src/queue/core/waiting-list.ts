@@ -1,5 +1,6 @@
 interface Link<Item> {
   readonly item: Item
+  readonly order: number
   previous: Link<Item> | undefined
   next: Link<Item> | undefined
 }
@@ -22,19 +23,28 @@ export class WaitingList<Item> {
     return this.#last?.item
   }
 
+  *[Symbol.iterator](): Iterator<Item> {
+    for (let link = this.#first; link !== undefined; link = link.next) yield link.item
+  }
+
+  /** Returns a number that grows from the first item to the last. */
+  orderOf(item: Item): number {
+    return this.#links.get(item)?.order ?? Infinity
+  }
+
   add(item: Item, position: 'first' | 'last' = 'last'): void {
     const [previous, next] = position === 'first' ? [undefined, this.#first] : [this.#last, undefined]
-    const link = { item, previous, next }
+    const order = next === undefined ? (previous?.order ?? 0) + 1 : next.order - 1
+    const link = { item, order, previous, next }
     this.#links.set(item, link)
     this.#connect(previous, link)
     this.#connect(link, next)
   }
 
-  /** Returns whether the item was in the list. */
-  delete(item: Item): boolean {
+  delete(item: Item): void {
     const link = this.#links.get(item)
     if (link !== undefined) this.#connect(link.previous, link.next)
-    return this.#links.delete(item)
+    this.#links.delete(item)
   }
 
   #connect(previous: Link<Item> | undefined, next: Link<Item> | undefined): void {

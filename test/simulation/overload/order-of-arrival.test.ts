@@ -1,0 +1,73 @@
+import { SeededRandom } from '@verdict/runtime/simulated'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { SlotQueue } from '../../../packages/client/src/queue/core/slot-queue.ts'
+import { clientLimitsOf, extraSlots } from '../../../packages/participant/src/core/slots.ts'
+import { orderOfArrival, type Queue, QueueModel } from './queue-model.ts'
+
+/** The order of arrival must need at most this share of each budget. */
+const share = 2 / 3
+const durationMs = 15_000
+const limitsOf = (capacity: number) => clientLimitsOf({ capacity, extraCapacity: extraSlots(capacity) })
+
+/** Runs random routes. The duration of a route's transactions varies by up to half of its mean. */
+function runRoutes(seed: number, capacity: number, queue: Queue, budgetOf: (lane: string) => number): QueueModel {
+  const model = new QueueModel(queue)
+  const count = new SeededRandom(seed).integer(1, 10)
+  for (let route = 0; route < count; route += 1) {
+    const lane = `route ${route}`
+    const random = new SeededRandom(seed, lane)
+    const [meanMs, spread] = [random.pick([100, 300, 1_000, 3_000]), random.pick([0, 0.2, 0.5])]
+    const [leaving, patienceMs] = [random.pick([0, 0.1, 1]), random.between(200, 5_000)]
+    const budgetMs = budgetOf(lane) * random.pick([1, 1, 1, 2, 10])
+    const request = (leaves = random.chance(leaving)) => ({
+      lane,
+      budgetMs: budgetMs * (route % 4 === 3 ? random.pick([1, 3]) : 1),
+      holdMs: meanMs * random.between(1 - spread, 1 + spread),
+      patienceMs: leaves ? patienceMs : undefined,
+    })
+    const sendAt = (atMs: number, planned = request()) => model.plan(atMs, () => model.send(planned))
+    const work = (): void => model.send(request(false), () => model.nowMs < durationMs && work())
+    const repeat = (chance: number, most: number, action: () => void): void => {
+      if (random.chance(chance)) for (let left = random.between(0, most); left > 0; left -= 1) action()
+    }
+    const burstAtMs = random.between(0, durationMs / 2)
+    repeat(route === 0 ? 1 : 0.2, (5_000 * capacity) / meanMs, () => sendAt(burstAtMs))
+    repeat(0.8, (1.6 * durationMs * capacity) / meanMs / count, () => sendAt(random.between(0, durationMs)))
+    repeat(0.25, (3 * capacity) / count, () => model.plan(0, work))
+  }
+  return model.run()
+}
+
+test('nobody is refused if the order of arrival would serve everyone within two thirds of their budgets', () => {
+  const property = fc.property(fc.noBias(fc.nat()), fc.constantFrom(1, 2, 4, 8, 16, 64), (seed, capacity) => {
+    const limits = limitsOf(capacity)
+    const { longestMs } = runRoutes(seed, capacity, orderOfArrival(limits), () => 1e9)
+    // The budgets are as tight as the rule allows, so that every example tests its limit.
+    const budgetOf = (lane: string) => (longestMs.get(lane) ?? 0) / share
+    expect(runRoutes(seed, capacity, new SlotQueue(limits), budgetOf).failures).toBe(0)
+  })
+  fc.assert(property, { numRuns: 150, endOnFailure: true })
+})
+
+test.for([
+  [88, 350, 2_000],
+  [88, 700, 2_000],
+  [60, 400, 2_000],
+  [88, 700, 4_000],
+] as const)(
+  'at %i a second, customers who retry recover from a burst of %i within 20 s',
+  ([rate, burst, patienceMs]) => {
+    const model = new QueueModel(new SlotQueue(limitsOf(64)))
+    let lastUnservedMs = 0
+    const visit = (arrivedMs = model.nowMs, tries = 1): void =>
+      model.send({ lane: 'orders', holdMs: 510, budgetMs: 10_000, patienceMs }, (isServed) => {
+        if (!isServed) lastUnservedMs = Math.max(lastUnservedMs, arrivedMs)
+        if (!isServed && tries < 4) visit(arrivedMs, tries + 1)
+      })
+    for (let n = 0; n < burst; n += 1) visit()
+    for (let n = 0; n < 60 * rate; n += 1) model.plan((1_000 * n) / rate, visit)
+    model.run()
+    expect(lastUnservedMs).toBeLessThan(20_000)
+  },
+)
