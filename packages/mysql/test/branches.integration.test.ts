@@ -1,9 +1,10 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { connect } from 'node:net'
 import type { Resource, ResourceFacts } from '@verdict/participant'
 import { groupOf, parseId, participantName } from '@verdict/protocol'
 import { raw } from 'mysql2'
 import { createConnection, createPool, type Pool, type PoolOptions, type RowDataPacket } from 'mysql2/promise'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { Wire } from '../../postgres/test/wire.ts'
@@ -662,6 +663,57 @@ describe.each([
         expect([await own.value('b'), await own.value('c')]).toEqual([undefined, undefined])
       },
     )
+  })
+
+  describe('with an account that may have 10 connections', () => {
+    async function startLimited(stack: AsyncDisposableStack, user: string) {
+      const admin = stack.adopt(await createConnection({ uri: server.url, multipleStatements: true }), (one) =>
+        one.end(),
+      )
+      await admin.query(`create database ${user}; create user ${user}@'127.0.0.1' with max_user_connections 10;
+        grant all on ${user}.* to ${user}@'127.0.0.1'`)
+      if (kind === 'MySQL') await admin.query(`grant xa_recover_admin on *.* to ${user}@'127.0.0.1'`)
+      const pool = stack.adopt(createPool(`mysql://${user}@127.0.0.1:${server.port}/${user}`), (one) => one.end())
+      const resource = stack.adopt(mysql({ pool }), (one) => one.stop())
+      await resource.start(payments)
+      const open = async ({ budgetMs = 60_000 } = {}) =>
+        stack.adopt(await resource.open({ lockTimeoutMs, budgetMs }), (one) => one.rollback())
+      return { admin, pool, open }
+    }
+
+    test('branches leave connections for the pool, and are limited only if the server counts them', async () => {
+      await using stack = new AsyncDisposableStack()
+      using warn = vi.spyOn(process, 'emitWarning')
+      const { pool, open } = await startLimited(stack, 'peak')
+      for (let count = 0; count < (kind === 'MySQL' ? 6 : 12); count += 1) await open()
+      await pool.query('select 1')
+      expect(JSON.stringify(warn.mock.calls)).not.toContain('max_user_connections')
+      if (kind === 'MariaDB') return
+      await expect(open({ budgetMs: 0 })).rejects.toMatchObject({
+        reason: { code: 'overloaded', message: expect.stringContaining('Raise max_user_connections of the account') },
+      })
+    })
+
+    // Other systems have only one loopback address.
+    test.runIf(process.platform === 'linux')('another account with the same user name does not count', async () => {
+      await using stack = new AsyncDisposableStack()
+      const { admin, open } = await startLimited(stack, 'twin')
+      await admin.query(`create user twin@'127.0.0.2'`)
+      const stream = () => connect({ host: '127.0.0.1', port: server.port, localAddress: '127.0.0.2' })
+      const other = stack.adopt(createPool({ user: 'twin', stream }), (one) => one.end())
+      await Promise.all(Array.from({ length: 10 }, () => other.getConnection()))
+      await expect(open()).resolves.toBeDefined()
+    })
+
+    test('a branch waits while the pool has all connections', async () => {
+      await using stack = new AsyncDisposableStack()
+      const { pool, open } = await startLimited(stack, 'busy')
+      const taken = await Promise.allSettled(Array.from({ length: 10 }, () => pool.getConnection()))
+      const waiting = open()
+      await expect(open({ budgetMs: 0 })).rejects.toMatchObject({ reason: { code: 'overloaded', retryable: true } })
+      for (const one of taken) if (one.status === 'fulfilled') one.value.destroy()
+      await (await waiting).session.sql.query('select 1')
+    })
   })
 
   test('a branch whose server has restarted does not kill the session that now has its connection id', async () => {

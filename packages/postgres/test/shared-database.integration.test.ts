@@ -1,6 +1,7 @@
 import type { OpenBranch, Resource } from '@verdict/participant'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { PostgresSession } from '../src/resource.ts'
+import { selectLimits } from '../src/server/connection-limits.ts'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
 
 const connections = 43 // and 3 of them are for superusers: 40, of which 8 are reserved for phase two
@@ -56,6 +57,17 @@ test('R14: after a restart under load every instance can end its branches, which
   expect(await testDb.gids()).toEqual([])
   await Promise.all(branches.map((branch) => branch.rollback()))
   await Promise.all(instances.map((instance) => instance.stop()))
+})
+
+test('reserved_connections lowers the limit of the server, unless the role may use them', async ({ skip }) => {
+  const settings = await testDb.sql("select from pg_settings where name = 'reserved_connections'")
+  skip(settings.length === 0, 'the setting needs PostgreSQL 16')
+  await using own = await TestDatabase.make({ maxConnections: connections, settings: { reserved_connections: '15' } })
+  await own.sql('create role shop login; create role monitor login in role pg_use_reserved_connections')
+  const limitsOf = (role: string) => own.sql(selectLimits, own.server.url.replace('postgres@', `${role}@`))
+  expect(await limitsOf('shop')).toMatchObject([{ most: 25 }])
+  expect(await limitsOf('monitor')).toMatchObject([{ most: 40 }])
+  expect(await limitsOf('postgres')).toMatchObject([{ most: 40 }])
 })
 
 test('idle sessions of branches are closed, and those of phase two stay', async () => {

@@ -99,6 +99,7 @@ const remedies: ReadonlyMap<number | string, string> = new Map<number | string, 
   [errorNumbers.unknownDatabase, 'Create the database, or name another one.'],
   [errorNumbers.tooManyConnections, 'Raise max_connections, or run fewer instances.'],
   [errorNumbers.tooManyOfUser, 'Raise the limit of the user, or run fewer instances.'],
+  [errorNumbers.accountLimit, 'Raise that limit with ALTER USER, or run fewer instances.'],
   [errorNumbers.encryptionRequired, 'The server accepts only encrypted connections: add ssl: {}.'],
   [
     'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED',

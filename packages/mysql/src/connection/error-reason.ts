@@ -18,14 +18,13 @@ import {
   isOfReadOnlyDatabase,
   isQueryTimeout,
   isServerError,
+  isTooManyConnections,
   missingTableOf,
   withoutInput,
 } from './server-error.ts'
 
 /** Errors after which a retry may succeed. They are caused by locks, by a lack of resources, or by an operator. */
 const transientErrors: ReadonlySet<number> = new Set([
-  errorNumbers.tooManyConnections,
-  errorNumbers.tooManyOfUser,
   errorNumbers.lockTimeout,
   errorNumbers.lockNotFree,
   errorNumbers.deadlock,
@@ -43,7 +42,9 @@ const transientErrors: ReadonlySet<number> = new Set([
 export function isTransient(error: Error): boolean {
   if (error instanceof ResourceUnfitError) return false
   const number = errorNumber(error)
-  return number === undefined || transientErrors.has(number) || isOfReadOnlyDatabase(error)
+  return (
+    number === undefined || transientErrors.has(number) || isTooManyConnections(error) || isOfReadOnlyDatabase(error)
+  )
 }
 
 /** Causes that an operator can remove, by the number of the error. */
@@ -53,7 +54,6 @@ const troubles: ReadonlyMap<number, TroubleCode> = new Map([
   [errorNumbers.accessDenied, 'no-right'],
   [errorNumbers.tableAccessDenied, 'no-right'],
   [errorNumbers.lockTimeout, 'held'],
-  [errorNumbers.tooManyConnections, 'unreachable'],
   [errorNumbers.shuttingDown, 'unreachable'],
 ])
 
@@ -61,7 +61,7 @@ const troubles: ReadonlyMap<number, TroubleCode> = new Map([
 export function troubleCodeOf(error: unknown): TroubleCode | undefined {
   for (const one of errorsWithin(error)) {
     const number = errorNumber(one)
-    if (number === undefined && isStoreError(one)) return 'unreachable'
+    if ((number === undefined && isStoreError(one)) || isTooManyConnections(one)) return 'unreachable'
     const found = number === undefined ? undefined : troubles.get(number)
     if (found !== undefined) return found
   }
@@ -97,6 +97,10 @@ export function reasonOf(error: Error): Reason {
   if (isOfReadOnlyDatabase(error)) return databaseReadOnly
   const table = missingTableOf(error)
   if (table !== undefined) return reason(reasonCodes.resourceRefused, missingTable(table), false)
+  if (isTooManyConnections(error)) {
+    const text = `The database accepts no more connections: ${withoutInput(error)}. Raise max_connections, or the limit of the user, or run fewer instances.`
+    return reason(reasonCodes.overloaded, text, true)
+  }
   switch (error.errno) {
     case errorNumbers.lockTimeout:
     case errorNumbers.lockNotFree:
@@ -111,11 +115,6 @@ export function reasonOf(error: Error): Reason {
         `A row was changed since the transaction had begun to read${statementOf(error)}.`,
         true,
       )
-    case errorNumbers.tooManyConnections:
-    case errorNumbers.tooManyOfUser: {
-      const text = `The database accepts no more connections: ${withoutInput(error)}. Raise max_connections, or the limit of the user, or run fewer instances.`
-      return reason(reasonCodes.overloaded, text, true)
-    }
     case errorNumbers.wrongState: {
       const text = `The database refused${statementOf(error)}: it would end the transaction of the branch, as COMMIT, LOCK TABLES and schema changes do. Run it outside of operations.`
       return reason(reasonCodes.resourceRefused, text, false)

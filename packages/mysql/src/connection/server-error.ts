@@ -5,6 +5,8 @@ export const errorNumbers = {
   duplicateKey: 1062,
   tooManyConnections: 1040,
   tooManyOfUser: 1203,
+  /** The account has reached its own limit on connections, or an hourly quota. The message names which. */
+  accountLimit: 1226,
   unknownSession: 1094,
   lockTimeout: 1205,
   lockNotFree: 3572,
@@ -63,6 +65,13 @@ export function errorNumber(error: unknown): number | undefined {
   return isServerError(error) ? error.errno : undefined
 }
 
+/** Whether a connection was refused because the server or the account has too many open ones. */
+export function isTooManyConnections(error: unknown): boolean {
+  if (!isServerError(error)) return false
+  if (error.errno === errorNumbers.accountLimit) return error.message.includes('max_user_connections')
+  return error.errno === errorNumbers.tooManyConnections || error.errno === errorNumbers.tooManyOfUser
+}
+
 const ofReadOnlyDatabase = new WeakSet<Error>()
 
 /**
@@ -102,8 +111,8 @@ export function missingTableOf(error: unknown): string | undefined {
  * statement.
  */
 const withoutValues: ReadonlySet<number> = new Set([
-  1020, 1044, 1045, 1048, 1054, 1142, 1146, 1205, 1213, 1216, 1217, 1264, 1364, 1397, 1399, 1406, 1451, 1452, 1613,
-  1614, 1792, 3572, 3819,
+  1020, 1044, 1045, 1048, 1054, 1142, 1146, 1205, 1213, 1216, 1217, 1226, 1264, 1364, 1397, 1399, 1406, 1451, 1452,
+  1613, 1614, 1792, 3572, 3819,
 ])
 
 /** The server's message without the values and the part of the statement that it quotes, which may be secret. */

@@ -26,9 +26,9 @@ export interface InitialState {
   readonly knowsSnapshotIsolation: boolean
 }
 
-/** These variables change by themselves, or with USE. */
+/** These variables change by themselves, or with USE. A session cannot set `max_user_connections`. */
 const volatile =
-  /^(?:timestamp|rand_seed\d|statement_id|identity|(?:last_)?insert_id|last_gtid|in_transaction|(?:warning|error)_count|(?:character_set|collation)_database)$/
+  /^(?:timestamp|rand_seed\d|statement_id|identity|(?:last_)?insert_id|last_gtid|in_transaction|max_user_connections|(?:warning|error)_count|(?:character_set|collation)_database)$/
 
 /** These variables are always set, because the driver learns from the reply how to encode statements. */
 const encoding = /^(?:character_set_(?:client|results)|collation_connection)$/
