@@ -1,6 +1,6 @@
 import { syncBuiltinESMExports } from 'node:module'
 import { constants } from 'node:os'
-import { flushHeldRequests } from '@verdict/context'
+import { flushHeldRequests, noteStopSignal } from '@verdict/context'
 import { sharedValue } from '@verdict/protocol/internal'
 import { systemClock, timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
@@ -106,6 +106,7 @@ class GracefulShutdown {
   }
 
   #receive(signal: EndSignal): void {
+    noteStopSignal(signal)
     const isAlone = process.listenerCount(signal) === 1
     const listeners = endSignals.flatMap((each) => process.rawListeners(each))
     if (signal === 'SIGINT' && !this.#isInterrupted) {

@@ -27,7 +27,10 @@ describe('an unhandled rejection of code that is left running', () => {
     promisify(execFile)(process.execPath, [...startOptions, program, database.server.url, mode], { timeout: 180_000 })
 
   test("reaches the application's handler only if Verdict has not caused it", async () => {
-    const lines = (await run('handler')).stdout.trim().split('\n')
+    const ended = await run('handler').catch((error: { stdout: string }) => error)
+    // The cached read has stopped code outside any transaction.
+    expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining('Verdict sets the exit code to 1') })
+    const lines = ended.stdout.trim().split('\n')
     expect(lines).toHaveLength(23)
     expect(lines.filter((line) => !line.endsWith('abort, warning'))).toEqual([
       'route, an own error: abort, handler',
