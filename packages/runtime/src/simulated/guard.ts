@@ -1,5 +1,6 @@
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
+import util from 'node:util'
 
 /** Restores what was replaced. */
 type Restore = () => void
@@ -13,7 +14,9 @@ export function forbidTheRealWorld(): Restore {
   const forbid = (holder: object, names: readonly string[], instead: string): void => {
     for (const name of names) {
       const before = Object.getOwnPropertyDescriptor(holder, name)
-      const forbidden = (): never => {
+      const real = Reflect.get(holder, name)
+      const forbidden = (...args: unknown[]): unknown => {
+        if (isBackgroundWorkOfFetch(util.getCallSites().slice(1))) return Reflect.apply(real, holder, args)
         throw new Error(
           `${name} was used while a simulation runs, where only its seed decides. Use ${instead} instead.`,
         )
@@ -37,6 +40,15 @@ export function forbidTheRealWorld(): Restore {
     for (const restore of restores.reverse()) restore()
     syncBuiltinESMExports()
   }
+}
+
+/**
+ * Node's `fetch` uses the global clock and timers, and may still be working on a request from before the simulation. A
+ * request that simulated code starts has that code among its callers.
+ */
+function isBackgroundWorkOfFetch(callers: readonly { readonly scriptName: string }[]): boolean {
+  const files = callers.map(({ scriptName }) => scriptName)
+  return files[0] === 'node:internal/deps/undici/undici' && files.every((file) => file.startsWith('node:'))
 }
 
 /** `new Date()` reads the clock, too, and throws. `new Date(milliseconds)` does not, and is allowed. */

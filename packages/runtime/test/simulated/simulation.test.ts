@@ -275,6 +275,27 @@ describe('the real world', () => {
     }
   })
 
+  test('a fetch from before the simulation can finish while it runs', async () => {
+    const simulation = new Simulation({ seed: 1 })
+    simulation
+      .process('a', ({ clock }) => {
+        const tick = (): void => void clock.after(1, tick)
+        tick()
+      })
+      .start()
+    let text: string | undefined
+    void fetch('data:,done').then(async (response) => (text = await response.text()))
+    await simulation.runUntil(() => text !== undefined, { withinMs: 10_000 })
+    expect(text).toBe('done')
+  })
+
+  test('a fetch that simulated code starts fails the simulation', async () => {
+    const simulation = new Simulation({ seed: 1 })
+    void Response // loads Node's fetch
+    simulation.process('a', () => void fetch('data:,')).start()
+    await expect(simulation.run({ untilMs: 1 })).rejects.toThrow(/was used while a simulation runs/)
+  })
+
   test('a date with a given time can be created', async () => {
     const simulation = new Simulation({ seed: 1 })
     const read: string[] = []
