@@ -1,3 +1,4 @@
+import { dispatcherKeys, globalOfFetch } from '@verdict/context'
 import { sharedValue } from '@verdict/protocol/internal'
 import { Dispatcher, interceptors } from 'undici'
 
@@ -61,3 +62,10 @@ function recordInterceptors(prototype: { compose: (this: Dispatcher, ...args: ne
 }
 
 recordInterceptors(Dispatcher.prototype)
+
+// The global dispatchers may come from another copy of undici. Node's own copy can replace them when it is loaded, so
+// it is loaded first.
+globalOfFetch()
+for (const key of dispatcherKeys)
+  for (let at = Reflect.get(globalThis, key); at; at = Object.getPrototypeOf(at))
+    if (Object.hasOwn(at, 'compose')) recordInterceptors(at)
