@@ -9,6 +9,7 @@ import { messageOf } from '@verdict/protocol/internal'
 import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
+import type { Cleanup } from './cleanup-stack.ts'
 import { checkLibpqParameters, libpqEnvironment } from './libpq-environment.ts'
 
 /** Reads the server's facts, and turns off the timeouts that would end a session while it keeps a snapshot. */
@@ -49,11 +50,7 @@ export interface DumpSource {
  * @param sessions closes the connection
  * @throws CommandError
  */
-export async function openDumpSource(
-  participant: string,
-  variable: string,
-  sessions: AsyncDisposableStack,
-): Promise<DumpSource> {
+export async function openDumpSource(participant: string, variable: string, sessions: Cleanup): Promise<DumpSource> {
   const { client, address } = await databaseClient(variable, 'verdict backup')
   await client.connect().catch((error: unknown) => {
     throw new CommandError('failure', `${variable}: ${messageOf(unreached(error, address))}`)

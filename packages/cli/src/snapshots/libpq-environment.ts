@@ -6,6 +6,7 @@ import { CommandError } from '@verdict/admin'
 import { parametersOf, tlsOfClient } from '@verdict/postgres/internal'
 import type { Client } from 'pg'
 import type { Tls } from '../findings/tls.ts'
+import type { Cleanup } from './cleanup-stack.ts'
 
 /** The variable of libpq for each parameter that is passed on as it is. */
 const variables: Readonly<Record<string, string>> = {
@@ -32,11 +33,7 @@ const modes: Readonly<Record<Exclude<Tls, 'none'>, string>> = {
  * machine could read an address in the arguments of `pg_dump`.
  * @param cleanup removes the file with the trusted certificates
  */
-export async function libpqEnvironment(
-  client: Client,
-  url: string,
-  cleanup: AsyncDisposableStack,
-): Promise<NodeJS.ProcessEnv> {
+export async function libpqEnvironment(client: Client, url: string, cleanup: Cleanup): Promise<NodeJS.ProcessEnv> {
   const { host, port, user, password, database } = client
   const { PGSERVICE: _service, PGHOSTADDR: _address, ...env } = process.env // these would override the address
   const parameters = parametersOf(url)
@@ -53,7 +50,7 @@ export async function libpqEnvironment(
 }
 
 /** Writes the certificates that Node trusts to a file, because libpq trusts none by default. */
-async function writeTrustedCertificates(cleanup: AsyncDisposableStack): Promise<string> {
+async function writeTrustedCertificates(cleanup: Cleanup): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'verdict-certificates-'))
   cleanup.defer(() => rm(folder, { recursive: true, force: true }))
   const file = join(folder, 'trusted.pem')
