@@ -8,6 +8,9 @@ on:
 permissions:
   contents: read
 
+env:
+  MYSQL_FROM: conda-forge # AppArmor confines the runner's own mysqld to its usual folders
+
 jobs:
   test:
     runs-on: ubuntu-latest
@@ -25,6 +28,27 @@ jobs:
       - name: Check that no test will be skipped for a missing server
         run: node infra/bootstrap.mjs node --conditions=@verdict/source infra/release/check/requirements.ts servers
       - run: bash .ci/run
+
+  # The tests of the code that patches Node. The release check also runs the README's commands on these versions.
+  node:
+    strategy:
+      fail-fast: false
+      matrix:
+        node: ["22", "24", latest]
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: ${{ matrix.node }}
+          check-latest: true
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: npm run test:node -- "$(command -v node)"
 
   # These jobs have not run yet. When they have passed, update docs/start/installation.md.
   install:

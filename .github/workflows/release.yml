@@ -11,6 +11,9 @@ permissions:
 
 concurrency: release
 
+env:
+  MYSQL_FROM: conda-forge # AppArmor confines the runner's own mysqld to its usual folders
+
 jobs:
   # This job runs the code of all dependencies, so it gets no secrets.
   pack:

@@ -54,7 +54,8 @@ const account = process.getuid?.() === 0 ? ['--user=root'] : []
  * @param version - Uses this version from conda-forge, even if MySQL is installed.
  */
 export function mysqlPrograms(version?: string): MysqlPrograms | undefined {
-  const installed = version === undefined ? installedProgram('mysqld') : undefined
+  const mayUseInstalled = version === undefined && process.env['MYSQL_FROM'] !== 'conda-forge'
+  const installed = mayUseInstalled ? installedProgram('mysqld') : undefined
   const folder = installed === undefined || installed.includes('mariadb') ? condaForge(version) : dirname(installed)
   if (folder === undefined) return undefined
   const server = join(folder, 'mysqld')

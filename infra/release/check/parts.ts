@@ -1,5 +1,7 @@
 // Divides the work between the check of a release candidate and the long run.
 
+import { nodeLines } from '../../servers/node-versions.ts'
+import { testsOfPatches } from '../../test-runner/node-patches.ts'
 import { setOf, type TestSet, testFiles, testSets } from '../../test-runner/test-sets.ts'
 import { type Tree, usesPages } from './fingerprint.ts'
 import type { Command, Part } from './part.ts'
@@ -64,17 +66,30 @@ function testShares(name: string, shares: number, files: readonly string[]): Par
   )
 }
 
-function slowFolder(name: keyof typeof slowFolders): Part {
+function slowFolder(name: keyof typeof slowFolders, env?: Command['env']): Part {
   return tests(
     name,
     filesOf('slow').filter((file) => file.startsWith(slowFolders[name])),
+    env,
   )
 }
 
 /** Tests that hide this machine's servers. Their result also depends on the tests that they run in their clone. */
-function onNewMachine(name: 'readme' | 'npm', innerTests: readonly string[] = []): Part {
-  const part = slowFolder(name)
+function onNewMachine(name: 'readme' | 'npm', innerTests: readonly string[] = [], env?: Command['env']): Part {
+  const part = slowFolder(name, env)
   return { ...part, entries: [...part.entries, ...innerTests], needs: [], maySkip: false }
+}
+
+/** The README's commands and the tests of the code that patches Node, on the newest release of a line of Node. */
+function onNode(line: string): Part[] {
+  return [
+    { ...onNewMachine('readme', filesOf('quick'), { NODE_LINE: line }), name: `readme-${line}` },
+    {
+      ...tests(`node-${line}`, testsOfPatches()),
+      needs: ['servers'],
+      commands: () => [{ script: 'test:node', args: [line], count: countTests }],
+    },
+  ]
 }
 
 /** The tests that use pages are kept apart, so that a changed page leaves the results of the others valid. */
@@ -126,7 +141,7 @@ function properties(tree: Tree): Part {
 export function candidateParts(tree: Tree): Part[] {
   return [
     previous('npm'),
-    onNewMachine('readme', filesOf('quick')),
+    ...nodeLines.flatMap(onNode),
     onNewMachine('npm'),
     { ...tests('image', filesOf('image')), maySkip: false },
     { ...slowFolder('chart'), maySkip: false },

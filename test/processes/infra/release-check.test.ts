@@ -158,14 +158,25 @@ test('the summary of each command gives its counts', () => {
 })
 
 test('the two checks together run each test that CI leaves out once, and both installers', () => {
-  const files = argsOf(both, 'slow', 'manual', 'chart', 'upgrades', 'trial', 'versions', 'image', 'readme', 'npm')
+  const files = argsOf(both, 'slow', 'manual', 'chart', 'upgrades', 'trial', 'versions', 'image', 'readme-24', 'npm')
   expect(files.toSorted()).toEqual(testFiles('slow', 'versions', 'image'))
   expect(argsOf(both, 'previous')).toEqual(['npm', 'pnpm'])
 })
 
-test.each(['readme', 'npm'])("the candidate's part %s fails if it cannot simulate a new machine", (name) => {
-  expect(named(candidate, name)).toMatchObject([{ maySkip: false }])
+test.each(['22', '24', 'latest'])("a candidate runs the README's commands and the patches on Node %s", (line) => {
+  const commands = named(candidate, `readme-${line}`, `node-${line}`).flatMap((part) => [...part.commands(1, 0)])
+  expect(commands).toMatchObject([
+    { args: ['test/processes/install/readme-commands.slow.test.ts'], env: { NODE_LINE: line } },
+    { script: 'test:node', args: [line] },
+  ])
 })
+
+test.each(['readme-22', 'readme-24', 'readme-latest', 'npm'])(
+  "the candidate's part %s fails if it cannot simulate a new machine",
+  (name) => {
+    expect(named(candidate, name)).toMatchObject([{ maySkip: false }])
+  },
+)
 
 test.each(['ci', 'release'])('the workflow %s requires all servers before it runs the tests', (name) => {
   expect(readFileSync(`.github/workflows/${name}.yml`, 'utf8')).toMatch(/requirements\.ts servers\n.*\.ci\/run/s)

@@ -3,6 +3,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempDisposableSync, symlin
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
+import { installNode } from '../../../infra/servers/node-versions.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 
@@ -26,13 +27,16 @@ export interface Machine extends Disposable {
   run(cwd: string, command: string): Promise<string>
 }
 
-/** Simulates a machine that has Node, this version of npm, Git and a shell, but no server, compiler or installer. */
-export function newMachine(npmVersion: string): Machine {
+/**
+ * Simulates a machine that has Node, this version of npm, Git and a shell, but no server, compiler or installer.
+ * @param nodeLine - Uses the newest Node of this line instead of the one that runs the test.
+ */
+export function newMachine(npmVersion: string, nodeLine?: string): Machine {
   using cleanUp = new DisposableStack()
   const { path } = cleanUp.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-machine-')))
   chmodSync(path, 0o755) // PostgreSQL runs as another user
   execFileSync('npm', ['install', '--prefix', path, '--no-audit', '--no-fund', `npm@${npmVersion}`], { stdio: 'pipe' })
-  linkPrograms(join(path, 'bin'))
+  linkPrograms(join(path, 'bin'), nodeLine === undefined ? process.execPath : installNode(join(path, 'node'), nodeLine))
   const clone = join(path, 'My Projects', 'verdict')
   cloneCheckout(clone)
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !hiddenVariables.test(name)))
@@ -49,10 +53,10 @@ export function newMachine(npmVersion: string): Machine {
   }
 }
 
-function linkPrograms(folder: string): void {
+function linkPrograms(folder: string, node: string): void {
   mkdirSync(folder)
   const files = execFileSync('dpkg', ['--listfiles', ...basicPackages], { encoding: 'utf8' }).split('\n')
-  const programs = [process.execPath, ...files.filter((file) => /^(?:\/usr)?\/s?bin\/./.test(file))]
+  const programs = [node, ...files.filter((file) => /^(?:\/usr)?\/s?bin\/./.test(file))]
   for (const [name, file] of new Map(programs.map((program) => [basename(program), program])))
     symlinkSync(file, join(folder, name))
 }

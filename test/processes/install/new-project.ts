@@ -25,6 +25,7 @@ export function newProject() {
   const env = {
     ...process.env,
     NODE_ENV: undefined,
+    NODE_OPTIONS: undefined,
     NODE_PATH: undefined,
     VITEST: undefined,
     YARN_NODE_LINKER: 'node-modules',

@@ -5,16 +5,17 @@ import { canHideServers, type Machine, newMachine } from './new-machine.ts'
 const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8')
 const [, block = ''] = /^## Try it$.*?^```sh\n(.*?)^```/ms.exec(readme) ?? []
 const commands = block.match(/^[^#\n]*[^#\s]/gm) ?? []
+const nodeLine = process.env['NODE_LINE'] ?? 'latest'
 
 test("the README's first commands include the quickstart", () => {
   expect(commands).toContain('npm run example -- quickstart')
 })
 
-describe.runIf(canHideServers)('with the newest npm and no installed server', () => {
+describe.runIf(canHideServers)(`with Node ${nodeLine}, the newest npm and no installed server`, () => {
   let machine: Machine
 
   beforeAll(() => {
-    machine = newMachine('latest')
+    machine = newMachine('latest', nodeLine)
   })
 
   afterAll(() => machine[Symbol.dispose]())
