@@ -19,7 +19,9 @@ registerHooks({
     if (!/\busing [\w$]+(?: =|:| of)|mkdtempDisposableSync/.test(text)) return next(url, context)
     const { code, errors } = transformSync(file, text, { target: 'node22' })
     if (errors.length > 0) throw new AggregateError(errors, `${file} could not be compiled for Node 22.`)
-    const source = code.replace(helper, helperUrl).replace(/(?<=mkdtempDisposableSync.* from ")node:fs/, import.meta.url)
+    const source = code
+      .replace(helper, helperUrl)
+      .replace(/(?<=mkdtempDisposableSync.* from ")node:fs/, import.meta.url)
     return { format: 'module', source, shortCircuit: true }
   },
 })
