@@ -76,7 +76,10 @@ export class LocalBranches {
     let ended: PromiseWithResolvers<void> | undefined
     const accepted = this.#accept(participant, work, async (context) => {
       const branch = currentContext().operation?.branch
-      if (branch !== undefined) this.#usedByLocal.set(participantName(participant.name), branch)
+      if (branch !== undefined) {
+        this.#usedByLocal.set(name, branch)
+        this.#calls.trackLocks(name, branch)
+      }
       extend(context)
       ended = Promise.withResolvers()
       this.#state.localCallbacks += 1

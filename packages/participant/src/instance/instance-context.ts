@@ -13,6 +13,7 @@ import type { Routes } from '../http/routes.ts'
 import type { KeyCleanup } from '../keys/key-cleanup.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
+import type { VisibilityHost } from '../visibility/branch-visibility.ts'
 import type { Publisher } from './publisher.ts'
 import type { StuckBranches } from './stuck-branches.ts'
 
@@ -24,7 +25,7 @@ export interface Access {
 }
 
 /** What the parts of one instance share. */
-export interface InstanceContext {
+export interface InstanceContext extends VisibilityHost {
   readonly participant: ParticipantName
   readonly operations: Readonly<Record<string, AnyOperation>>
   /** The operation that runs code given to `tx.local`. */

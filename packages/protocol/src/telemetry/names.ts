@@ -100,6 +100,8 @@ export const labels = {
    * known route, and for all routes after the first 100.
    */
   route: 'verdict.route',
+  /** What has stopped waiting for a commit: `transaction` or `deferred call`. */
+  waiter: 'verdict.waiter',
   /** Name of the replica. */
   replica: 'verdict.replica',
   /** Name of a server in `--peers`. */
@@ -299,6 +301,7 @@ export type MetricKey =
   | 'participantLone'
   | 'participantEndings'
   | 'participantDeadlocks'
+  | 'participantStoppedWaits'
   | 'participantBranches'
   | 'participantInDoubt'
   | 'participantInDoubtAge'
@@ -414,6 +417,11 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'verdict.participant.deadlocks',
     '{branch}',
     'Branches that Verdict rolled back to break a deadlock. Deadlocks that the database breaks by itself are not counted.',
+  ),
+  participantStoppedWaits: amount(
+    'verdict.participant.stopped_waits',
+    '{wait}',
+    'Transactions and deferred calls that continued without an earlier commit, and may have read old data.',
   ),
   participantBranches: amount(
     'verdict.participant.branches',

@@ -1,0 +1,67 @@
+import { type ParticipantName, type Reason, reasonCodes, type WaitForCommits } from '@verdict/protocol'
+import type { OtherBranches } from '@verdict/protocol/internal'
+
+/** What the other branches have done since a branch last waited. */
+type News = 'nothing' | 'work' | 'lock'
+
+/** Tracks which branches of a transaction must wait for earlier commits, because of locks elsewhere (rule R38). */
+export class LockTracker {
+  #option: WaitForCommits | undefined
+  readonly #news = new Map<ParticipantName, News>()
+  /** The news for a branch that opens later. */
+  #allNews: News
+  readonly #withHiddenLocks = new Set<ParticipantName>()
+
+  constructor(option: WaitForCommits | undefined, hasLease: boolean) {
+    this.#option = option
+    this.#allNews = hasLease ? 'lock' : 'work'
+  }
+
+  /** Gives the rest of the transaction the option `'always'`. */
+  alwaysWait(): void {
+    this.#option = 'always'
+    this.noteWork(undefined, true)
+  }
+
+  /** Records that a statement or a call has ended, at this participant if there is one. */
+  noteWork(at: ParticipantName | undefined, mayHaveLocked: boolean): void {
+    for (const [participant, news] of this.#news)
+      if (participant !== at && news !== 'lock') this.#news.set(participant, mayHaveLocked ? 'lock' : 'work')
+    if (mayHaveLocked) this.#allNews = 'lock'
+  }
+
+  /** Returns the field `waitForCommits` for the next call to a participant. */
+  forCall(participant: ParticipantName): WaitForCommits | undefined {
+    const wait = this.#takeWait(participant, false)
+    return this.#option === 'always' || this.#option === 'never' ? this.#option : wait
+  }
+
+  /**
+   * Records the reply to a call, and returns a reason if the transaction cannot rely on it.
+   * @param locked undefined if the participant's release does not wait
+   */
+  noteReply(participant: ParticipantName, locked: boolean | undefined): Reason | undefined {
+    this.noteWork(participant, locked !== false)
+    if (locked !== undefined || this.#option !== 'always') return undefined
+    const message = `${participant} runs a release before Verdict 0.9, so it cannot honour waitForCommits: 'always'. Upgrade all of its instances before you set this option.`
+    return { code: reasonCodes.callNotAllowed, message, retryable: false, participant }
+  }
+
+  /** Returns the view for a branch in this process. */
+  beside(participant: ParticipantName): OtherBranches {
+    return {
+      option: this.#option,
+      takeWait: (countsReads) => this.#takeWait(participant, countsReads),
+      noteWork: (mayHaveLocked) => this.noteWork(participant, mayHaveLocked),
+      noteHiddenLocks: () => void this.#withHiddenLocks.add(participant),
+    }
+  }
+
+  #takeWait(participant: ParticipantName, countsReads: boolean): WaitForCommits | undefined {
+    for (const other of this.#withHiddenLocks) this.noteWork(other, true)
+    const news = this.#news.get(participant) ?? this.#allNews
+    this.#news.set(participant, 'nothing')
+    const isNeeded = news === 'lock' || (news === 'work' && (countsReads || this.#option === 'always'))
+    return isNeeded ? (this.#option ?? 'after-locks') : undefined
+  }
+}

@@ -1,0 +1,212 @@
+import type { TransactionId } from '@verdict/protocol'
+
+/**
+ * How long a prepared branch may delay the waiters that are not strict. It is below the shortest default lock timeout,
+ * because other transactions may be waiting for the locks of these waiters.
+ */
+export const patienceMs = 1_000
+
+/** An instance waits this long even for a branch that is older than `patienceMs`. It may have been decided just now. */
+const minPatienceMs = 250
+
+/** Most branches end within this time, so the leader is rarely asked. */
+const inquireAfterMs = 20
+const inquiryPauseMs = 100
+
+/** The range of the pause between two lists. Only a list shows that another instance has ended a branch. */
+const minListPauseMs = 2
+const maxListPauseMs = 50
+
+/** A branch that waits until its database shows every commit that was decided before the wait began. */
+export interface Waiter {
+  readonly id: TransactionId
+  readonly untilMs: number
+  /** Whether it also waits for branches that have exhausted the patience of others. */
+  readonly isStrict: boolean
+}
+
+/** A prepared branch. `isLocal` means that this instance holds it, and will probably report its end. */
+export interface Listed {
+  readonly id: TransactionId
+  readonly isLocal: boolean
+}
+
+export type WaitEvent<W> =
+  | { readonly kind: 'began'; readonly waiter: W }
+  | { readonly kind: 'listed'; readonly branches: readonly Listed[] }
+  | { readonly kind: 'list-failed' }
+  /** These branches were prepared more than `patienceMs` ago. */
+  | { readonly kind: 'listed-old'; readonly ids: readonly TransactionId[] }
+  /** This instance has applied the outcome. */
+  | { readonly kind: 'finished'; readonly id: TransactionId }
+  /** These transactions were not committed when the leader received the inquiry with this number. */
+  | { readonly kind: 'not-committed'; readonly inquiry: number; readonly ids: readonly TransactionId[] }
+  /** The leader of these transactions runs a release that cannot be asked. */
+  | { readonly kind: 'not-asked'; readonly ids: readonly TransactionId[] }
+  | { readonly kind: 'leader-changed' }
+  | { readonly kind: 'timer' }
+
+export type WaitEffect<W> =
+  | { readonly kind: 'list' }
+  | { readonly kind: 'list-old' }
+  | { readonly kind: 'inquire'; readonly inquiry: number; readonly ids: readonly TransactionId[] }
+  | { readonly kind: 'caught-up'; readonly waiter: W }
+  /** `missed` is one of the branches that are still prepared, or undefined if the database has sent no list. */
+  | { readonly kind: 'gave-up'; readonly waiter: W; readonly missed: TransactionId | undefined }
+
+interface Prepared extends Listed {
+  /** For how long it has had waiters, since it was last known to be undecided. */
+  delayedMs: number
+  /** Whether an earlier waiter has skipped it. It may stay undecided for long, so the next waiter asks at once. */
+  wasSkipped?: boolean
+}
+
+interface Wait {
+  readonly beganAtMs: number
+  /** Lists and inquiries with a lower number were sent before the wait began, so they may miss its commits. */
+  readonly firstRequest: number
+  inquireAtMs: number
+  /** Undefined until its first list has arrived. */
+  awaited: Map<TransactionId, Prepared> | undefined
+}
+
+/** Decides how long the branches of one instance wait for earlier commits (rule R38). It uses no I/O and no clock. */
+export class CommitWaits<W extends Waiter> {
+  readonly #waits = new Map<W, Wait>()
+  /** The branches of the latest list. */
+  #prepared = new Map<TransactionId, Prepared>()
+  /** The list that the database is reading, and the branches that have ended since it was requested. */
+  #listing: { readonly request: number; readonly sinceMs: number; readonly ended: Set<TransactionId> } | undefined
+  #lastList = { atMs: 0, hasFailed: false }
+  #nextRequest = 1
+  #nowMs = 0
+
+  /** When the next `timer` is due, or undefined if nothing waits. */
+  get wakeAtMs(): number | undefined {
+    if (this.#waits.size === 0) return undefined
+    let atMs = Math.min(this.#listAtMs(), this.#nowMs + maxListPauseMs)
+    for (const [{ untilMs }, { awaited, inquireAtMs }] of this.#waits)
+      atMs = Math.min(atMs, untilMs, awaited === undefined ? Infinity : inquireAtMs)
+    return atMs
+  }
+
+  /** Whether a branch has delayed waiters for so long that its own instance has probably not received the outcome. */
+  isOverdue(id: TransactionId): boolean {
+    return (this.#prepared.get(id)?.delayedMs ?? 0) >= inquiryPauseMs
+  }
+
+  advance(event: WaitEvent<W>, nowMs: number): WaitEffect<W>[] {
+    for (const branch of awaitedBy(this.#waits.values())) branch.delayedMs += nowMs - this.#nowMs
+    this.#nowMs = nowMs
+    this.#record(event)
+    return [...this.#endWaits(event.kind === 'list-failed'), ...this.#list(), ...this.#inquire()]
+  }
+
+  #record(event: WaitEvent<W>): void {
+    switch (event.kind) {
+      case 'began': {
+        const times = { beganAtMs: this.#nowMs, inquireAtMs: this.#nowMs + inquireAfterMs }
+        this.#waits.set(event.waiter, { ...times, firstRequest: this.#nextRequest, awaited: undefined })
+        return
+      }
+      case 'listed':
+      case 'list-failed':
+        if (event.kind === 'listed') this.#recordList(event.branches)
+        this.#listing = undefined
+        this.#lastList = { atMs: this.#nowMs, hasFailed: event.kind === 'list-failed' }
+        return
+      case 'listed-old':
+        for (const branch of this.#find(event.ids)) if (branch.delayedMs >= minPatienceMs) branch.delayedMs = patienceMs
+        return
+      case 'finished':
+        this.#listing?.ended.add(event.id)
+        for (const { awaited } of this.#waits.values()) awaited?.delete(event.id)
+        return
+      case 'not-committed':
+        this.#skip(event.ids, (_, { firstRequest }) => event.inquiry >= firstRequest)
+        return
+      case 'not-asked':
+        this.#skip(event.ids, ({ isStrict }) => !isStrict)
+        return
+      case 'leader-changed':
+        for (const branch of this.#prepared.values()) branch.delayedMs = 0
+        return
+      case 'timer':
+        return
+    }
+  }
+
+  #recordList(branches: readonly Listed[]): void {
+    if (this.#listing === undefined) throw new Error('Broken invariant: a list has arrived that was not requested.')
+    const { request, ended } = this.#listing
+    const before = this.#prepared
+    this.#prepared = new Map()
+    for (const { id, isLocal } of branches)
+      if (!ended.has(id)) this.#prepared.set(id, before.get(id) ?? { id, isLocal, delayedMs: 0 })
+    const hasSkipped = [...this.#prepared.values()].some(({ wasSkipped }) => wasSkipped)
+    for (const [waiter, wait] of this.#waits) {
+      if (request < wait.firstRequest) continue
+      if (wait.awaited === undefined && hasSkipped) wait.inquireAtMs = this.#nowMs
+      wait.awaited ??= new Map(this.#prepared)
+      for (const id of wait.awaited.keys()) if (id === waiter.id || !this.#prepared.has(id)) wait.awaited.delete(id)
+    }
+  }
+
+  #find(ids: readonly TransactionId[]): Prepared[] {
+    return ids.flatMap((id) => this.#prepared.get(id) ?? [])
+  }
+
+  #skip(ids: readonly TransactionId[], applies: (waiter: W, wait: Wait) => boolean): void {
+    for (const branch of this.#find(ids)) Object.assign(branch, { delayedMs: 0, wasSkipped: true })
+    for (const [waiter, wait] of this.#waits) if (applies(waiter, wait)) for (const id of ids) wait.awaited?.delete(id)
+  }
+
+  #endWaits(hasListFailed: boolean): WaitEffect<W>[] {
+    const effects: WaitEffect<W>[] = []
+    const lacksList = hasListFailed || this.#nowMs - (this.#listing?.sinceMs ?? this.#nowMs) >= patienceMs
+    for (const [waiter, { awaited }] of this.#waits) {
+      const isHopeless = awaited ? [...awaited.values()].every(({ delayedMs }) => delayedMs >= patienceMs) : lacksList
+      if (awaited?.size === 0) effects.push({ kind: 'caught-up', waiter })
+      else if (this.#nowMs >= waiter.untilMs || (isHopeless && !waiter.isStrict))
+        effects.push({ kind: 'gave-up', waiter, missed: awaited?.keys().next().value })
+      else continue
+      this.#waits.delete(waiter)
+    }
+    return effects
+  }
+
+  #list(): WaitEffect<W>[] {
+    if (this.#nowMs < this.#listAtMs()) return []
+    this.#listing = { request: this.#nextRequest++, sinceMs: this.#nowMs, ended: new Set() }
+    return [{ kind: 'list' }]
+  }
+
+  /** The pause grows with the time for which the newest waiter has waited. */
+  #listAtMs(): number {
+    if (this.#listing !== undefined) return Infinity
+    const { atMs, hasFailed } = this.#lastList
+    const pauseOf = ({ awaited, beganAtMs }: Wait): number => {
+      if (awaited === undefined) return hasFailed ? maxListPauseMs : 0
+      if (hasFailed || [...awaited.values()].every(({ isLocal }) => isLocal)) return maxListPauseMs
+      return Math.min(maxListPauseMs, minListPauseMs + (atMs - beganAtMs) / 4)
+    }
+    return atMs + Math.min(...Array.from(this.#waits.values(), pauseOf))
+  }
+
+  /** Once the inquiry of one waiter is due, it asks for all waiters. */
+  #inquire(): WaitEffect<W>[] {
+    const waits = [...this.#waits.values()].filter(({ awaited }) => awaited !== undefined)
+    if (!waits.some(({ inquireAtMs }) => this.#nowMs >= inquireAtMs)) return []
+    for (const wait of waits) wait.inquireAtMs = this.#nowMs + inquiryPauseMs
+    const branches = [...awaitedBy(waits)]
+    const inquiry = { kind: 'inquire', inquiry: this.#nextRequest++, ids: branches.map(({ id }) => id) } as const
+    const mayBeOld = branches.some(({ delayedMs }) => delayedMs >= minPatienceMs && delayedMs < patienceMs)
+    return mayBeOld ? [inquiry, { kind: 'list-old' }] : [inquiry]
+  }
+}
+
+function awaitedBy(waits: Iterable<Wait>): Set<Prepared> {
+  const branches = new Set<Prepared>()
+  for (const { awaited } of waits) for (const branch of awaited?.values() ?? []) branches.add(branch)
+  return branches
+}

@@ -1,0 +1,147 @@
+import {
+  type Announce,
+  type GroupId,
+  groupOf,
+  type InquiryAnswer,
+  maxIdsPerMessage,
+  type TransactionId,
+} from '@verdict/protocol'
+import type { Clock } from '@verdict/runtime'
+import { BoundedMap, inRootContext, WakeTimer } from '@verdict/runtime/internal'
+import type { Resource } from '../contract/resource.ts'
+import type { BranchKey } from '../core/row.ts'
+import { CommitWaits, patienceMs, type WaitEffect, type WaitEvent, type Waiter } from './core/commit-waits.ts'
+
+/** Far more branches than a database can hold prepared. A list of this length would be incomplete. */
+const maxListed = 1_000_000
+
+/** Beyond this many groups, the leaders of the oldest are forgotten. */
+const maxGroups = 64
+
+/** The shortest delay of a timer. A shorter one might not advance the clock at all. */
+const minTimerMs = 1
+
+/** What the waits use of their instance. */
+export interface WaitPorts {
+  readonly clock: Clock
+  readonly resource: Pick<Resource<object>, 'inDoubt'>
+  readonly holds: (id: TransactionId) => boolean
+  readonly inquire: (group: GroupId, branches: readonly BranchKey[], n: number) => void
+}
+
+/** Why a wait has ended early: a branch is still prepared, or the database has not listed its branches. */
+export interface Missed {
+  readonly missed: TransactionId | undefined
+}
+
+interface PendingWait extends Waiter {
+  readonly resolve: (result: Missed | undefined) => void
+}
+
+/** Lets the branches of an instance wait for earlier commits (rule R38). It drives `core/commit-waits.ts`. */
+export class EarlierCommits {
+  readonly #ports: WaitPorts
+  readonly #waits = new CommitWaits<PendingWait>()
+  readonly #timer: WakeTimer
+  readonly #leaders = new BoundedMap<GroupId, { readonly term: number; readonly canBeAsked: boolean }>(maxGroups)
+  /** The latest list. */
+  #branches: readonly BranchKey[] = []
+  #isListingOld = false
+  #isStopped = false
+
+  constructor(ports: WaitPorts) {
+    this.#ports = ports
+    this.#timer = new WakeTimer(ports.clock, () => this.#apply({ kind: 'timer' }))
+  }
+
+  /** Resolves with undefined once the database shows every commit that was decided before this call. Never rejects. */
+  wait(waiter: Waiter): Promise<Missed | undefined> {
+    if (this.#isStopped) return Promise.resolve({ missed: undefined })
+    // The queries and timers are shared, so they must not belong to the transaction that happens to cause them.
+    return new Promise((resolve) => inRootContext(() => this.#apply({ kind: 'began', waiter: { ...waiter, resolve } })))
+  }
+
+  /** Called when this instance has applied an outcome. */
+  finished(id: TransactionId): void {
+    this.#apply({ kind: 'finished', id })
+  }
+
+  leaderSeen(
+    group: GroupId,
+    { term = 0, reportsVisibility }: Partial<Pick<Announce, 'term' | 'reportsVisibility'>>,
+  ): void {
+    const knownTerm = this.#leaders.get(group)?.term ?? 0
+    this.#leaders.set(group, { term: Math.max(term, knownTerm), canBeAsked: reportsVisibility === true })
+    if (term > knownTerm) this.#apply({ kind: 'leader-changed' })
+  }
+
+  /** Whether the group's leader accepts questions about visibility. One of 0.8.0 does not, and an unknown one may. */
+  canAsk(group: GroupId): boolean {
+    return this.#leaders.get(group)?.canBeAsked !== false
+  }
+
+  /** Takes the reply to an inquiry, and returns the answers that the instance should apply. */
+  answered({ n, answers }: InquiryAnswer): InquiryAnswer['answers'] {
+    if (n === undefined) return answers
+    const ids = answers.filter(({ answer }) => answer === 'pending').map(({ id }) => id)
+    this.#apply({ kind: 'not-committed', inquiry: n, ids })
+    return answers.filter(({ id }) => this.#waits.isOverdue(id))
+  }
+
+  /** Ends all waits, as if their time had run out. */
+  stop(): void {
+    this.#isStopped = true
+    this.#timer.stop()
+    for (const effect of this.#waits.advance({ kind: 'timer' }, Infinity)) this.#perform(effect)
+  }
+
+  #apply(event: WaitEvent<PendingWait>): void {
+    if (this.#isStopped) return
+    const nowMs = this.#ports.clock.nowMs()
+    for (const effect of this.#waits.advance(event, nowMs)) this.#perform(effect)
+    const { wakeAtMs } = this.#waits
+    if (wakeAtMs !== undefined) this.#timer.setNoLaterThan(Math.max(wakeAtMs, nowMs + minTimerMs))
+  }
+
+  #perform(effect: WaitEffect<PendingWait>): void {
+    if (effect.kind === 'list') void this.#list()
+    else if (effect.kind === 'list-old') void this.#listOld()
+    else if (effect.kind === 'inquire') this.#inquire(effect.inquiry, new Set(effect.ids))
+    else effect.waiter.resolve(effect.kind === 'gave-up' ? effect : undefined)
+  }
+
+  async #list(): Promise<void> {
+    const rows = await this.#read(0)
+    this.#branches = rows ?? this.#branches
+    const branches = rows?.map(({ id }) => ({ id, isLocal: this.#ports.holds(id) }))
+    this.#apply(branches === undefined ? { kind: 'list-failed' } : { kind: 'listed', branches })
+  }
+
+  async #listOld(): Promise<void> {
+    if (this.#isListingOld) return
+    this.#isListingOld = true
+    const rows = (await this.#read(patienceMs)) ?? []
+    this.#isListingOld = false
+    this.#apply({ kind: 'listed-old', ids: rows.map(({ id }) => id) })
+  }
+
+  /** Returns undefined for a failure. The sweep for branches in doubt runs the same query, and reports its errors. */
+  async #read(minAgeMs: number): Promise<readonly BranchKey[] | undefined> {
+    try {
+      const rows = await this.#ports.resource.inDoubt(minAgeMs, maxListed)
+      return rows.length < maxListed ? rows : undefined
+    } catch {
+      return undefined
+    }
+  }
+
+  #inquire(n: number, ids: ReadonlySet<TransactionId>): void {
+    const awaited = this.#branches
+      .filter(({ id }) => ids.has(id))
+      .map(({ id, digest, token }) => ({ id, digest, token }))
+    for (const [group, branches] of Map.groupBy(awaited, ({ id }) => groupOf(id))) {
+      if (!this.canAsk(group)) this.#apply({ kind: 'not-asked', ids: branches.map(({ id }) => id) })
+      else while (branches.length > 0) this.#ports.inquire(group, branches.splice(0, maxIdsPerMessage), n)
+    }
+  }
+}
