@@ -174,6 +174,19 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
     pictured: false,
   },
+  'stopped wait': {
+    happen: async (shop) => {
+      shop.bus.hold({ type: 'outcome', of: 'payments' }, { type: 'finish', of: 'payments' })
+      shop.bus.lose({ type: 'inquiry' })
+      const { receipt } = await order(shop, 70, { wait: 'decided' })
+      await shop.client.transaction(async (tx) => {
+        await tx.on<Inventory>('inventory').reserve({ sku: 'tea' })
+        await tx.on<Payments>('payments').balance({})
+      })
+      await shop.settled(receipt.id)
+    },
+    pictured: false,
+  },
   'refused call': { happen: (shop) => failed(order(shop, 7_000)) },
   'refused vote': {
     happen: async (shop) => {
