@@ -1,4 +1,4 @@
-import { attack, type Catcher, type Mutant, test } from './mutant.ts'
+import { attack, type Catcher, inFile, type Mutant, test } from './mutant.ts'
 
 const burst = (name: string): Catcher => ({
   kind: 'test',
@@ -8,7 +8,7 @@ const burst = (name: string): Catcher => ({
 
 const ring = (style: string): Catcher => burst(`in a ring of the style ${style}`)
 
-/** The rules that keep transactions from deadlocking on the slots of instances. */
+/** The rules that keep transactions from deadlocking on the slots of instances, or from being refused needlessly. */
 export const admissionMutants: readonly Mutant[] = [
   {
     fault: 'admission keeps no slot for higher ranks',
@@ -69,5 +69,26 @@ export const admissionMutants: readonly Mutant[] = [
     caughtBy: [
       test('testing/admission-rank', 'while the branch of tx.local is open has the rank 1 for admission (R7)'),
     ],
+  },
+  {
+    fault: 'the client queue raises the rank for admission of a spare holder',
+    package: 'client',
+    code: 'call.hasSpareSlot && { spare: true }',
+    replacement: 'call.hasSpareSlot && { otherBranches: call.countOpenBranches() + 1 }',
+    caughtBy: [burst('with quiet routes and the capacities 8, 8 and 8')],
+  },
+  {
+    fault: 'the client queue treats every lane as late',
+    package: 'client',
+    code: 'lane.isLate = neededMs > lateShare * budgetMs',
+    replacement: 'lane.isLate = true',
+    caughtBy: [inFile('test/simulation/overload/order-of-arrival', 'within two thirds of their budgets')],
+  },
+  {
+    fault: 'the client queue lowers its limit after a timeout',
+    package: 'client',
+    code: "if (result === 'overloaded') this.#withheld",
+    replacement: "if (result === 'overloaded' || result === 'too-slow') this.#withheld",
+    caughtBy: [inFile('test/simulation/overload/slot-queue', 'do not lower an adapting limit')],
   },
 ]

@@ -25,15 +25,15 @@ export const queueMutants: readonly Mutant[] = [
     withId,
   ),
   mutant(
-    'does not raise the rank for a spare slot',
-    "slot === 'spare' ?",
-    'false ?',
+    'does not tell the instance about a spare slot',
+    "this.hasSpareSlot = slot === 'spare'",
+    '',
     'for a service do not delay a third',
   ),
   mutant(
     'ignores clients that leave',
-    "'client-left': 8",
-    "'client-left': 0",
+    'claim.queue.noteLoss(claim, this.#context.world.clock.nowMs())',
+    'void claim',
     'customers who leave and try again are served normally within 15 s',
   ),
   mutant(

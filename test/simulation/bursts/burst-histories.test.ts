@@ -12,8 +12,9 @@ describe('transactions without a shared row all commit, although they fill every
     [8, 8, 8],
     [32, 8, 12],
   ])('with quiet routes and the capacities %i, %i and %i', async (capacities) => {
-    const plan = ringWithQuietRoutes(capacities)
-    expect((await runBurstHistory(1, { plan })).committed).toBe(plan.visits.length)
+    const ring = ringWithQuietRoutes(capacities)
+    for (const plan of [ring, { ...ring, jitterMs: 30, reorders: true }])
+      expect((await runBurstHistory(1, { plan })).committed).toBe(plan.visits.length)
   })
 
   test('with parallel calls to services that have two instances each', async () => {

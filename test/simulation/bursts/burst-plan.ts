@@ -111,5 +111,6 @@ export function ringWithQuietRoutes(capacities: readonly number[]): BurstPlan {
       return { key: `k${at}-${n}`, style: 'own-branch', route, from, delayMs: 0, isQuiet: n >= capacity }
     }),
   )
-  return { services, instances: 1, capacities, workMs: 1, jitterMs: 30, reorders: true, visits }
+  // Without delays, the quiet transactions reach their own service before the calls of other services do.
+  return { services, instances: 1, capacities, workMs: 1, jitterMs: 0, reorders: false, visits }
 }
