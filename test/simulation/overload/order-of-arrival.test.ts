@@ -39,7 +39,7 @@ function runRoutes(seed: number, capacity: number, queue: Queue, budgetOf: (lane
   return model.run()
 }
 
-test('nobody is refused if the order of arrival would serve everyone within two thirds of their budgets', () => {
+test('no transaction is refused if the order of arrival would serve all within two thirds of their budgets', () => {
   const property = fc.property(fc.noBias(fc.nat()), fc.constantFrom(1, 2, 4, 8, 16, 64), (seed, capacity) => {
     const limits = limitsOf(capacity)
     const { longestMs } = runRoutes(seed, capacity, orderOfArrival(limits), () => 1e9)
