@@ -678,20 +678,42 @@ describe.each([
       await resource.start(payments)
       const open = async ({ budgetMs = 60_000 } = {}) =>
         stack.adopt(await resource.open({ lockTimeoutMs, budgetMs }), (one) => one.rollback())
-      return { admin, pool, open }
+      return { admin, pool, resource, open }
     }
 
-    test('branches leave connections for the pool, and are limited only if the server counts them', async () => {
+    test('branches may use the whole limit, and free connections for the pool after the peak', async () => {
       await using stack = new AsyncDisposableStack()
       using warn = vi.spyOn(process, 'emitWarning')
       const { pool, open } = await startLimited(stack, 'peak')
-      for (let count = 0; count < (kind === 'MySQL' ? 6 : 12); count += 1) await open()
-      await pool.query('select 1')
+      const branches = []
+      while (branches.length < (kind === 'MySQL' ? 8 : 12)) branches.push(await open())
+      if (kind === 'MySQL')
+        await expect(open({ budgetMs: 0 })).rejects.toMatchObject({
+          reason: { code: 'overloaded', message: expect.stringContaining('max_user_connections') },
+        })
+      for (const branch of branches) await branch.rollback()
+      const closed = branches.filter(({ session }) => (session.sql as BranchSession).connection.lost)
+      expect(closed).toHaveLength(kind === 'MySQL' ? 2 : 0)
+      await vi.waitFor(() => Promise.all([pool.query('select 1'), pool.query('select 1')]), 10_000)
       expect(JSON.stringify(warn.mock.calls)).not.toContain('max_user_connections')
-      if (kind === 'MariaDB') return
-      await expect(open({ budgetMs: 0 })).rejects.toMatchObject({
-        reason: { code: 'overloaded', message: expect.stringContaining('Raise max_user_connections of the account') },
-      })
+    })
+
+    test('branches commit on the last two connections, and reuse them', async () => {
+      await using stack = new AsyncDisposableStack()
+      const { pool, resource, open } = await startLimited(stack, 'tight')
+      await pool.query('create table entry (id int auto_increment primary key, session int)')
+      await Promise.all(Array.from({ length: 6 }, () => pool.getConnection()))
+      for (let round = 0; round < 3; round += 1) {
+        const commits = [await open(), await open()].map(async (branch) => {
+          const note = makeNote()
+          await branch.session.sql.query('insert into entry (session) values (connection_id())')
+          await branch.prepare(note)
+          return resource.finish(note, 'committed')
+        })
+        expect(await Promise.all(commits)).toEqual(['done', 'done'])
+      }
+      const [sessions] = await (await open()).session.sql.query('select count(*) as n from entry group by session')
+      expect(sessions).toEqual([{ n: 3 }, { n: 3 }])
     })
 
     // Other systems have only one loopback address.
@@ -702,7 +724,7 @@ describe.each([
       const stream = () => connect({ host: '127.0.0.1', port: server.port, localAddress: '127.0.0.2' })
       const other = stack.adopt(createPool({ user: 'twin', stream }), (one) => one.end())
       await Promise.all(Array.from({ length: 10 }, () => other.getConnection()))
-      await expect(open()).resolves.toBeDefined()
+      expect(await ((await open()).session.sql as BranchSession).connection.isLast()).toBe(false)
     })
 
     test('a branch waits while the pool has all connections', async () => {
