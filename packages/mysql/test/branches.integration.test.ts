@@ -15,6 +15,7 @@ import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-r
 import { describeClients } from './client-rules.ts'
 import { describeKeys } from './key-rules.ts'
 import { describeQueues } from './queue-rules.ts'
+import { describeWaits } from './wait-rules.ts'
 
 // What one branch may do, on a server and with a pool as services have them.
 
@@ -603,6 +604,8 @@ describe.each([
   })
 
   describeClients(kind, () => server.url)
+
+  describeWaits(kind, () => server.url)
   describeCalls(kind, () => Started.on())
   describeKeys(
     kind,

@@ -14,6 +14,7 @@ type AddNote = (text: string) => PromiseLike<unknown>
 export interface Service {
   readonly resource: Resource<MysqlSession>
   readonly add: AddNote
+  readonly list: () => PromiseLike<readonly unknown[]>
   /** Runs work in a transaction of the library. */
   readonly transaction: (work: (add: AddNote) => Promise<unknown>) => Promise<unknown>
   readonly end: () => Promise<unknown>
@@ -34,6 +35,7 @@ async function useTypeOrm(
   return {
     resource,
     add: (text) => source.getRepository(Note).save({ text }),
+    list: () => source.getRepository(Note).find(),
     transaction: (work) => source.transaction((manager) => work((text) => manager.getRepository(Note).save({ text }))),
     end: () => source.destroy(),
   }
@@ -51,6 +53,7 @@ export const mysqlServices: Readonly<Record<string, (url: string) => Promise<Ser
     return {
       resource: mysql(db, { capacity }),
       add: addOn(db),
+      list: () => db.select().from(note),
       transaction: (work) => db.transaction((transaction) => work(addOn(transaction))),
       end: () => db.$client.promise().end(),
     }
@@ -66,6 +69,7 @@ export const mysqlServices: Readonly<Record<string, (url: string) => Promise<Ser
     return {
       resource: mysql(pool, { capacity }),
       add: addOn(db),
+      list: () => db.selectFrom('note').selectAll().execute(),
       transaction: (work) => db.transaction().execute((transaction) => work(addOn(transaction))),
       end: () => db.destroy(),
     }
@@ -80,6 +84,7 @@ export const mysqlServices: Readonly<Record<string, (url: string) => Promise<Ser
     return {
       resource: mysql(knex, { capacity }),
       add: addOn(knex),
+      list: () => knex('note').select(),
       transaction: (work) => knex.transaction((transaction) => work(addOn(transaction))),
       end: () => knex.destroy(),
     }
@@ -95,6 +100,7 @@ export const mysqlServices: Readonly<Record<string, (url: string) => Promise<Ser
     return {
       resource: mysql(sequelize, { capacity }),
       add: (text) => Note.create({ text }),
+      list: () => Note.findAll(),
       transaction: (work) =>
         sequelize.transaction((transaction) => work((text) => Note.create({ text }, { transaction }))),
       end: () => sequelize.close(),
