@@ -71,3 +71,12 @@ test.for([
     expect(lastUnservedMs).toBeLessThan(20_000)
   },
 )
+
+test('a route passes a long batch, although a few of its transactions could wait for all of it', () => {
+  const model = new QueueModel(new SlotQueue(limitsOf(64)))
+  const send = (lane: string, holdMs: number, budgetMs: number) =>
+    model.send({ lane, holdMs, budgetMs, patienceMs: undefined })
+  for (let n = 0; n < 2_000; n += 1) send('batch', 1_000, 120_000)
+  for (let n = 0; n < 800; n += 1) model.plan(50 * n, () => send('orders', 300, n % 20 === 0 ? 60_000 : 10_000))
+  expect(model.run().failures).toBe(0)
+})

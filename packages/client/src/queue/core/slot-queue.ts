@@ -1,8 +1,8 @@
 import { WaitingList } from './waiting-list.ts'
 
 /**
- * A lane is *late* if, in the order of arrival, one of its waiters would need more than this share of its time. The
- * rest is a margin for errors in the forecast. Only late lanes leave the order of arrival.
+ * A waiter is *late* if, in the order of arrival, it would need more than this share of its time. The rest is
+ * a margin for errors in the forecast.
  */
 const lateShare = 0.8
 
@@ -19,7 +19,7 @@ const sampleSize = 32
  */
 const newestTurnsPerLoss = 3
 
-/** A late lane that holds less than this share of the slots is served before the others. */
+/** A lane that holds less than this share of the slots is not the cause of an overload. */
 const smallShare = 1 / 8
 
 /** From this many waiters on, a lane counts as crowded although it has lost nothing. */
@@ -57,6 +57,8 @@ class Lane<E extends Entry> {
   readonly waiting = new WaitingList<E>()
   /** The result of the latest forecast. */
   isLate = false
+  /** The earliest deadline of its waiters in that forecast. */
+  endsAtMs = Infinity
   /** How many of the next turns go to the newest waiter. Only a late lane has any. */
   newestTurns = 0
   /** The shortest time for which a success held its slot, since the lane last had no waiter. */
@@ -100,6 +102,8 @@ export class SlotQueue<E extends Entry> {
   readonly #holders = new Map<E, { readonly sinceMs: number; readonly isSpare: boolean }>()
   /** The waiters of all lanes, in the order of arrival. */
   readonly #waiting = new WaitingList<E>()
+  /** When a waiter was last found late. Deadlines decide the order until all waiters of that time have left. */
+  #lateAtMs = -Infinity
   #nextForecastMs = -Infinity
   #sparesHeld = 0
   /** By how much refusals have lowered the limit. */
@@ -205,46 +209,50 @@ export class SlotQueue<E extends Entry> {
   }
 
   /**
-   * Finds the late lanes. The longest budget in a lane counts for all of its waiters, so that an impatient waiter does
-   * not change the order of the others.
+   * Finds late waiters. A whole lane is late only if even its longest budget is too short, so that an impatient waiter
+   * does not change the order within its lane.
    */
   #forecast(nowMs: number): void {
     if (this.#waiting.size === 0 || nowMs < this.#nextForecastMs) return
     this.#nextForecastMs = nowMs + Math.floor(forecastMsPerWaiter * this.#waiting.size)
-    const longest = new Map<Lane<E>, { neededMs: number; budgetMs: number }>()
+    const forecasts = new Map<Lane<E>, { neededMs: number; budgetMs: number; endsAtMs: number }>()
     let startMs = nowMs
     for (const entry of this.#waiting) {
       const lane = this.#laneOf(entry)
-      const times = longest.get(lane) ?? { neededMs: 0, budgetMs: 0 }
-      longest.set(lane, times)
-      times.neededMs = Math.max(times.neededMs, startMs + lane.usualMs - entry.enteredAtMs)
-      times.budgetMs = Math.max(times.budgetMs, entry.endsAtMs - entry.enteredAtMs)
+      const times = forecasts.get(lane) ?? { neededMs: 0, budgetMs: 0, endsAtMs: Infinity }
+      forecasts.set(lane, times)
+      const neededMs = startMs + lane.usualMs - entry.enteredAtMs
+      const budgetMs = entry.endsAtMs - entry.enteredAtMs
+      if (neededMs > lateShare * budgetMs) this.#lateAtMs = nowMs
+      times.neededMs = Math.max(times.neededMs, neededMs)
+      times.budgetMs = Math.max(times.budgetMs, budgetMs)
+      times.endsAtMs = Math.min(times.endsAtMs, entry.endsAtMs)
       startMs += lane.usualMs / this.#limit
     }
-    for (const [lane, { neededMs, budgetMs }] of longest) {
+    for (const [lane, { neededMs, budgetMs, endsAtMs }] of forecasts) {
+      lane.endsAtMs = endsAtMs
       lane.isLate = neededMs > lateShare * budgetMs
       lane.addNewestTurns(0)
     }
   }
 
-  /** Among late lanes of equal priority, the budget that ends first wins. The others keep the order of arrival. */
+  /** Without a late waiter, this is the lane of the oldest. Under overload, small lanes go first and losing ones last. */
   #nextLane(): Lane<E> | undefined {
+    const { first } = this.#waiting
+    if (first === undefined) return undefined
+    // With one slot, programs rely on the order, so only a late lane may pass.
+    const isByDeadline = this.#limit > 1 && first.enteredAtMs <= this.#lateAtMs
+    const isSmall = ({ held }: Lane<E>): boolean => held < smallShare * this.#limit
+    const isOverloaded = [...this.#lanes.values()].some((lane) => lane.newestTurns > 0 && !isSmall(lane))
     let best: { readonly lane: Lane<E>; readonly priority: number; readonly order: number } | undefined
     for (const lane of this.#lanes.values()) {
       const oldest = lane.waiting.first
       if (oldest === undefined || !this.#hasSlotFor(lane)) continue
-      const priority = this.#priorityOf(lane)
-      const order = lane.isLate ? oldest.endsAtMs : this.#waiting.orderOf(oldest)
+      const priority = (isSmall(lane) && (lane.isLate || isOverloaded) ? 2 : 0) + (lane.newestTurns === 0 ? 1 : 0)
+      const order = isByDeadline ? Math.min(oldest.endsAtMs, lane.endsAtMs) : this.#waiting.orderOf(oldest)
       if (best === undefined || (priority - best.priority || best.order - order) > 0) best = { lane, priority, order }
     }
     return best?.lane
-  }
-
-  /** A late lane passes the others, unless it loses transactions although it holds many slots. */
-  #priorityOf({ isLate, held, newestTurns }: Lane<E>): number {
-    if (!isLate) return 0
-    if (held < smallShare * this.#limit) return newestTurns === 0 ? 3 : 2
-    return newestTurns === 0 ? 1 : -1
   }
 
   /** A timeout does not count, because it can mean a short budget as well as a full service. */
