@@ -15,6 +15,7 @@ import { draw } from './draw.ts'
 import { runHistory } from './history.ts'
 import { snapshotStates } from './snapshots/snapshot-coverage.ts'
 import { runSnapshotHistory } from './snapshots/snapshot-history.ts'
+import { runVisibilityHistory, visibilityStates } from './visibility/visibility-history.ts'
 
 const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within SECONDS] [--first] [--trace] [--with NAME=VALUE ...]
 
@@ -35,6 +36,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
   --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults
   --with bursts=1  run histories of bursts instead, which have no faults and print no trace
   --with snapshots=1  run histories of snapshots instead; further --with set the rates of their faults
+  --with visibility=1  run histories of reads after locks instead; further --with set the rates of their faults
 `
 
 /** The separate kinds of histories, by the name that selects them. */
@@ -44,6 +46,7 @@ const kinds = [
   { name: 'deadlocks', run: runDeadlockHistory, states: deadlockStates },
   { name: 'bursts', run: runBurstHistory, states: styles },
   { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },
+  { name: 'visibility', run: runVisibilityHistory, states: visibilityStates },
 ]
 
 const { values, positionals } = parseArgs({

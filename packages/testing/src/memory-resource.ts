@@ -2,7 +2,7 @@ import type { Resource } from '@verdict/participant'
 import { type InstanceId, makeToken, type Token } from '@verdict/protocol'
 import { systemClock, systemRandom } from '@verdict/runtime'
 import { SimulatedDatabase } from './simulated-resource/database.ts'
-import { simulatedResource } from './simulated-resource/resource.ts'
+import { watchedResource } from './simulated-resource/resource.ts'
 import type { SimulatedSession } from './simulated-resource/table.ts'
 import type { SimulatedValue } from './simulated-resource/tables.ts'
 
@@ -43,7 +43,7 @@ export function memoryResource(held?: SimulatedDatabase | Readonly<Record<string
         ? new SimulatedDatabase({ clock: systemClock, random: systemRandom, faults })
         : memoryDatabase(held)
   const instance = makeToken<InstanceId>(systemRandom.bytes(12))
-  return Object.assign(simulatedResource(database, { clock: systemClock, instance, reportsLockWaits: true }), {
+  return Object.assign(watchedResource(database, { clock: systemClock, instance, reportsLockWaits: true }), {
     value: (key: string) => database.value(key),
     prepared: () => database.prepared().length,
   })

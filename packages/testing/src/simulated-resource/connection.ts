@@ -14,7 +14,7 @@ export interface ConnectionOptions {
   readonly onEnd: () => void
 }
 
-type Statement<T> = (backend: Backend) => Promise<T> | T
+export type Statement<T> = (backend: Backend) => Promise<T> | T
 
 /**
  * What happens to a request: it never arrives, it arrives after the connection broke, its reply is lost, or it is

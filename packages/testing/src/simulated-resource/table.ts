@@ -1,6 +1,5 @@
-import type { SessionWork } from '@verdict/participant'
-import type { Backend } from './backend.ts'
-import type { Connection } from './connection.ts'
+import type { SessionWork, StatementHooks } from '@verdict/participant'
+import type { Connection, Statement } from './connection.ts'
 import type { SimulatedValue } from './tables.ts'
 
 /**
@@ -34,30 +33,49 @@ export interface SimulatedSession {
 
 /**
  * Returns the table for one branch. `check` throws once the branch has ended, `onWrite` is called before a statement
- * that changes a value.
+ * that changes a value, and `hooks` returns the hooks for statements, if the branch has any.
  */
 export function tableOn(
   connection: Connection,
   work: SessionWork,
   check: () => void,
   onWrite: () => void,
+  hooks: () => StatementHooks | undefined,
 ): SimulatedTable {
-  const request = <T>(description: string, statement: (backend: Backend) => Promise<T> | T): Promise<T> =>
+  /** The wait of the latest statement that is not sent yet. Later statements must not overtake it. */
+  let lastWait: Promise<unknown> | undefined
+  const requestWatched = async <T>(watcher: StatementHooks, statement: Statement<T>, locks: boolean): Promise<T> => {
+    const waiting = watcher.beforeStatement()
+    if (waiting !== undefined || lastWait !== undefined) {
+      const wait = Promise.all([lastWait, waiting])
+      lastWait = wait
+      await wait
+      if (lastWait === wait) lastWait = undefined
+      check()
+    }
+    try {
+      return await connection.request(statement)
+    } finally {
+      watcher.afterStatement(locks)
+    }
+  }
+  const request = <T>(description: string, statement: Statement<T>, { locks = true } = {}): Promise<T> =>
     work.ask(description, async () => {
       check()
-      return connection.request(statement)
+      const watcher = hooks()
+      return watcher === undefined ? connection.request(statement) : requestWatched(watcher, statement, locks)
     })
-  const write = <T>(description: string, statement: (backend: Backend) => Promise<T> | T): Promise<T> => {
+  const write = <T>(description: string, statement: Statement<T>): Promise<T> => {
     onWrite()
     return request(description, statement)
   }
   return {
-    peek: (key) => request('a peek', (backend) => backend.peek(key)),
+    peek: (key) => request('a peek', (backend) => backend.peek(key), { locks: false }),
     getForUpdate: (key) => request('a getForUpdate', (backend) => backend.getForUpdate(key)),
     get: (key) => request('a get', (backend) => backend.get(key)),
     put: (key, value) => write('a put', (backend) => backend.put(key, value)),
     add: (key, delta, { min = Number.NEGATIVE_INFINITY } = {}) =>
       write('an add', (backend) => backend.add(key, delta, min)),
-    notify: (text) => request('a notify', (backend) => backend.notify(text)),
+    notify: (text) => request('a notify', (backend) => backend.notify(text), { locks: false }),
   }
 }
