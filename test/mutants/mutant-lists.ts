@@ -40,6 +40,7 @@ import { sessionMutants } from './session-mutants.ts'
 import { snapshotMutants } from './snapshot-mutants.ts'
 import { tokenMutants } from './token-mutants.ts'
 import { valueMutants } from './value-mutants.ts'
+import { visibilityMutants } from './visibility-mutants.ts'
 
 /** All mutants, by the names that `npm run mutants` takes. */
 export const lists: Readonly<Record<string, readonly Mutant[]>> = {
@@ -75,6 +76,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   chains: chainMutants,
   http: httpMutants,
   snapshots: snapshotMutants,
+  visibility: visibilityMutants,
   tables: [
     ...lostTableMutants,
     ...changedStoreMutants,

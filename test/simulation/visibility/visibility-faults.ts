@@ -5,7 +5,7 @@ import { readMessage } from '../read-message.ts'
 import type { Fault, VisibilityPlan } from './visibility-plan.ts'
 
 /** The longest delays: before a waiter inquires, before it applies an outcome, and beyond its patience. */
-const delayLimitsMs = [15, 60, 60, 150, 150, 400, 2_500]
+const delayLimitsMs = [15, 60, 60, 150, 150, 400, 5_000]
 
 /** Injects faults where a commit is applied, and into the lists and inquiries of the waiters. */
 export class VisibilityFaults {

@@ -64,7 +64,8 @@ export class VisibilityService {
     this.#checker.onBegin(planned, tx.id)
     if (style === 'calls') for (const step of steps) await send(planned, [step], on)
     else if (style === 'own-branch') await this.#runSteps(planned, steps, on, ownSession)
-    else if (style === 'local') await tx.local(own, (session) => this.#runSteps(planned, steps, on, async () => session))
+    else if (style === 'local')
+      await tx.local(own, (session) => this.#runSteps(planned, steps, on, async () => session))
     else if (style === 'parallel') {
       await send(planned, steps.slice(0, 1), on)
       await Promise.all(steps.slice(1).map((step) => send(planned, [step], on)))

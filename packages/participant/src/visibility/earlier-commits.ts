@@ -71,6 +71,7 @@ export class EarlierCommits {
     { term = 0, reportsVisibility }: Partial<Pick<Announce, 'term' | 'reportsVisibility'>>,
   ): void {
     const knownTerm = this.#leaders.get(group)?.term ?? 0
+    if (term > 0 && term < knownTerm) return // a deposed leader may run another release than its successor
     this.#leaders.set(group, { term: Math.max(term, knownTerm), canBeAsked: reportsVisibility === true })
     if (term > knownTerm) this.#apply({ kind: 'leader-changed' })
   }
