@@ -1,6 +1,7 @@
 import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
 import { modelMutants } from '../protocol/model-mutants.ts'
 import { admissionMutants } from './admission-mutants.ts'
+import { callerWaitMutants } from './caller-wait-mutants.ts'
 import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
 import { changedStoreMutants } from './changed-store-mutants.ts'
@@ -61,6 +62,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...releaseMutants,
     ...admissionMutants,
     ...queueMutants,
+    ...callerWaitMutants,
     ...clientKeyMutants,
     ...postgresTlsMutants,
   ],

@@ -149,3 +149,16 @@ test("wait: 'decided' sends one request, and returns at once", async () => {
   expect(peers.commits).toHaveLength(1)
   expect(tookMs).toBeLessThan(50)
 })
+
+test("after an unapplied commit under a lease, only 'always' refuses a participant of an earlier release", async () => {
+  const peers = newPeers()
+  const options = { under: { name: 'stock', token: 1 }, wait: 'visible' } as const
+  peers.onCommit = () => committed(false)
+  peers.onLook = () => 'silence'
+  await peers.run(async (verdict) => {
+    await transfer(verdict, options)
+    await transfer(verdict, options)
+    expect(peers.calls.at(-1)?.call.waitForCommits).toBe('always')
+    await expect(transfer(verdict, { ...options, waitForCommits: 'always' })).rejects.toThrow('before Verdict 0.9')
+  })
+})

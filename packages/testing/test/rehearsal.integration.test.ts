@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { afterCommit, outside, type TransactionOptions } from '@verdict/client'
 import { defineParticipant, refuse } from '@verdict/participant'
+import { timers } from '@verdict/runtime'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { warnOfDifference } from '../../sql/src/branch/pool-differences.ts'
 import {
@@ -11,6 +12,7 @@ import {
   rehearse,
   startInProcess,
 } from '../src/index.ts'
+import { applyLate } from '../src/rehearsal/late-commits.ts'
 
 function defineService<const Name extends string>(name: Name) {
   const resource = memoryResource({})
@@ -57,7 +59,7 @@ async function start() {
   const { client } = verdict
   const addBoth = (n: number, options: TransactionOptions = {}) =>
     client.transaction((tx) => Promise.all([tx.on('left').add(n), tx.on('right').add(n)]), options)
-  return { client, rehearsal, addBoth, outcomes, seat: () => `seat ${runs[0]}` }
+  return { client, services, rehearsal, addBoth, outcomes, seat: () => `seat ${runs[0]}` }
 }
 
 type Started = Awaited<ReturnType<typeof start>>
@@ -97,7 +99,8 @@ test.for(Object.entries(forms))('the scenes commit and abort %s', async ([, crea
   const report = await rehearse(create(started))
   expect(faultsOf(report)).toEqual([])
   expect(started.outcomes.slice(0, 4)).toEqual([[1], [], [3], [4, 5, 6, 7]])
-  expect(started.outcomes.slice(4).map(({ length }) => length)).toEqual([2, 2])
+  expect(started.outcomes.slice(4, 6).map(({ length }) => length)).toEqual([2, 2])
+  expect(report.warnings).toEqual([])
 })
 
 test.for(['left', 'right'] as const)(
@@ -282,3 +285,51 @@ test('the report lists each difference from a pool once, even if it was logged b
   expect(String(report)).toContain('warning: A level is ignored.')
   report.assert()
 })
+
+test.for(['left', 'right'] as const)('a late commit at %s is only a warning', async (late) => {
+  const { rehearsal, addBoth, services } = await start()
+  // A busy machine can delay any commit, so only the first run in the round of this branch measures the time.
+  const measuredRun = { left: 16, right: 20 }[late]
+  const isSoonVisible = async (n: number): Promise<boolean> => {
+    const beganAtMs = timers.nowMs()
+    await addBoth(n, { wait: 'decided' })
+    while (services[late].resource.value(`${n}`) !== 1) await setTimeout(1)
+    return n !== measuredRun || timers.nowMs() - beganAtMs < 95
+  }
+  const report = await rehearse({
+    ...rehearsal([], isSoonVisible),
+    check: ({ values }) => expect(values).not.toContain(false),
+    timeoutMs: 30_000,
+  })
+  expect(faultsOf(report)).toEqual([])
+  expect(report.warnings).toEqual([expect.stringContaining('only when one database applied its commits later')])
+})
+
+test.for(['reset', 'check'] as const)('a %s without data for the late commits causes no warning', async (step) => {
+  const { rehearsal, addBoth } = await start()
+  let calls = 0
+  const limited = (): void => expect(++calls).toBeLessThanOrEqual(6)
+  const report = await rehearse({ ...rehearsal([], addBoth), [step]: limited, timeoutMs: 30_000 })
+  expect([report.faults, report.warnings]).toEqual([[], []])
+  expect(calls).toBeGreaterThan(6)
+})
+
+test('transactions with one writer get no rounds with late commits', async () => {
+  const { rehearsal, client, outcomes } = await start()
+  await rehearse(rehearsal([], (n) => client.transaction((tx) => tx.on('left').add(n), { id: client.newId() })))
+  expect(outcomes).toHaveLength(6)
+})
+
+test.for([
+  [0, false, true],
+  [3_700, false, false],
+  [3_700, true, true],
+  [5_001, false, true],
+] as const)(
+  'late commits after %i ms, with timeoutMs: %s, are rehearsed: %s',
+  async ([spentMs, hasOwnTimeout, runs]) => {
+    const reset = vi.fn(() => Promise.reject(new Error('No data is left.')))
+    await applyLate({ beganAtMs: timers.nowMs() - spentMs, hasOwnTimeout, mostBranches: 2, reset } as never, 100)
+    expect(reset).toHaveBeenCalledTimes(Number(runs))
+  },
+)

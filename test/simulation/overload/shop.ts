@@ -28,13 +28,21 @@ export class Shop {
   /** Connects another client in the process of `orders`. */
   connect!: (owner: string) => Promise<Verdict>
   readonly #simulation = new Simulation({ seed: Number(process.env['SEED'] ?? 1) })
+  readonly group: Group = new Group(this.#simulation, 'main', 'n', { hasBatches: true })
+  /** Delays or fails the attempts of a service to apply an outcome. */
+  beforeFinish: ((service: string) => Promise<void> | undefined) | undefined
   #orders!: LocalParticipant<object>
   #openedAtMs = 0
   #stall = { fromMs: 0, untilMs: 0 }
   #rows = 0
 
-  static async run<T>(program: (shop: Shop) => Promise<T>, calledCapacity = capacity): Promise<T> {
+  static async run<T>(
+    program: (shop: Shop) => Promise<T>,
+    calledCapacity = capacity,
+    onSimulation?: (simulation: Simulation) => void,
+  ): Promise<T> {
     const shop = new Shop()
+    onSimulation?.(shop.#simulation)
     try {
       await shop.#open(calledCapacity)
       let isDone = false
@@ -49,19 +57,22 @@ export class Shop {
 
   async #open(calledCapacity: number): Promise<void> {
     const simulation = this.#simulation
-    for (const replica of new Group(simulation, 'main', 'n', { hasBatches: true }).replicas) replica.start()
+    for (const replica of this.group.replicas) replica.start()
     const starting = new Set(['orders', 'stock', 'points'])
     for (const name of starting) {
       const service = simulation.process(name, async (world) => {
         const { clock, random } = world
         const database = new SimulatedDatabase({ clock, random, values: {} })
+        const resource = simulatedResource(database, {
+          clock,
+          instance: name,
+          capacity: name === 'orders' ? capacity : calledCapacity,
+        })
+        const finish = resource.finish.bind(resource)
+        resource.finish = (...args) => this.beforeFinish?.(name)?.then(() => finish(...args)) ?? finish(...args)
         const participant = defineParticipant({
           name,
-          resource: simulatedResource(database, {
-            clock,
-            instance: name,
-            capacity: name === 'orders' ? capacity : calledCapacity,
-          }),
+          resource,
           operations: {
             take: async ({ row, holdMs }: { row: string; holdMs: number }, { table }) => {
               const { fromMs, untilMs } = this.#stall

@@ -7,6 +7,7 @@ type News = 'nothing' | 'work' | 'lock'
 /** Tracks which branches of a transaction must wait for earlier commits, because of locks elsewhere (rule R38). */
 export class LockTracker {
   #option: WaitForCommits | undefined
+  #acceptsOldReleases = false
   readonly #news = new Map<ParticipantName, News>()
   /** The news for a branch that opens later. */
   #allNews: News
@@ -20,7 +21,15 @@ export class LockTracker {
   /** Gives the rest of the transaction the option `'always'`. */
   alwaysWait(): void {
     this.#option = 'always'
+    this.#acceptsOldReleases = false
     this.noteWork(undefined, true)
+  }
+
+  /** Works like `alwaysWait`, but does not refuse participants that cannot wait, unless the caller has asked for that. */
+  alwaysWaitWherePossible(): void {
+    if (this.#option === 'always') return
+    this.alwaysWait()
+    this.#acceptsOldReleases = true
   }
 
   /** Records that a statement or a call has ended, at this participant if there is one. */
@@ -42,6 +51,7 @@ export class LockTracker {
    */
   noteReply(participant: ParticipantName, locked: boolean | undefined): Reason | undefined {
     this.noteWork(participant, locked !== false)
+    if (this.#acceptsOldReleases) return undefined
     if (locked !== undefined || this.#option !== 'always') return undefined
     const message = `${participant} runs a release before Verdict 0.9, so it cannot honour waitForCommits: 'always'. Upgrade all of its instances before you set this option.`
     return { code: reasonCodes.callNotAllowed, message, retryable: false, participant }

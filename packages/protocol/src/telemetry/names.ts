@@ -280,6 +280,7 @@ export type MetricKey =
   | 'clientResults'
   | 'clientLockTimeouts'
   | 'clientOverloads'
+  | 'clientUnapplied'
   | 'coordinatorCommit'
   | 'coordinatorDecisions'
   | 'coordinatorVotes'
@@ -334,6 +335,11 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'verdict.client.lock.timeouts',
     '{attempt}',
     'Attempts to acquire a lock that waited and timed out.',
+  ),
+  clientUnapplied: amount(
+    'verdict.client.unapplied',
+    '{transaction}',
+    'Commits and replays that returned with `applied: false`, although the caller had waited for them to be applied.',
   ),
   clientOverloads: amount(
     'verdict.client.overloads',

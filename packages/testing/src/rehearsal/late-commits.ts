@@ -1,0 +1,54 @@
+import { emitWarning } from '@verdict/protocol/internal'
+import { timers } from '@verdict/runtime'
+import { findings } from './findings.ts'
+import { Gate, maxTotalLatenessMs } from './gate.ts'
+import { SceneFailure, type Stage } from './stage.ts'
+
+/** The default time limit of a test in Jest and Vitest. */
+const testTimeoutMs = 5_000
+
+/** The part of that limit which is left for the rest of the test. */
+const reserveMs = 1_000
+
+/**
+ * Lets each branch in turn apply its commits late, and warns if only that makes `check` fail. Tests of earlier releases
+ * were not written for these rounds, so the rounds never fail, and try not to push a test over its time limit.
+ * @param roundMs how long an ordinary round of overlapping runs took
+ */
+export async function applyLate<T>(stage: Stage<T>, roundMs: number): Promise<void> {
+  const hasTime = stage.hasOwnTimeout || timers.nowMs() - stage.beganAtMs > testTimeoutMs
+  const untilMs = hasTime ? Infinity : stage.beganAtMs + testTimeoutMs - reserveMs - roundMs
+  const round = async (lateBranch?: number): Promise<SceneFailure | undefined> => {
+    try {
+      const results = await stage.play(
+        await stage.reset(stage.overlapping),
+        new Gate(() => undefined, false, lateBranch),
+      )
+      await stage.check(results, findings.wrongAfterOverlap, untilMs)
+      return undefined
+    } catch (error) {
+      if (error instanceof SceneFailure && error.finding === findings.wrongAfterOverlap) return error
+      throw error
+    }
+  }
+  const { mostBranches } = stage
+  if (mostBranches < 2) return
+  try {
+    for (
+      let branch = 0;
+      branch < mostBranches && timers.nowMs() + roundMs + maxTotalLatenessMs < untilMs;
+      branch += 1
+    ) {
+      const failure = await round(branch)
+      if (failure === undefined) continue
+      // If `check` also fails without a delay, the test has probably run out of data.
+      if ((await round()) !== undefined) return
+      const warning = `\`check\` failed only when one database applied its commits later than the others. Lock the rows that the code reads, or set waitForCommits: 'always'. Seen: ${failure.seen}`
+      stage.warnings.push(warning)
+      emitWarning(`rehearse: ${warning}`, { code: 'VERDICT_LATE_COMMIT' })
+      return
+    }
+  } catch {
+    // Any other failure means nothing, for example that of a `reset` which has no data for further runs.
+  }
+}
