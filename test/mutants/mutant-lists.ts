@@ -19,6 +19,7 @@ import type { Mutant } from './mutant.ts'
 import { mysqlClientMutants } from './mysql-client-mutants.ts'
 import { mysqlKeyMutants } from './mysql-key-mutants.ts'
 import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
+import { mysqlWaitMutants } from './mysql-wait-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
@@ -88,6 +89,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...lmdbSnapshotMutants,
     ...postgresKeyMutants,
     ...mysqlKeyMutants,
+    ...mysqlWaitMutants,
     ...lmdbKeyMutants,
   ],
 }

@@ -5,6 +5,7 @@ import { type Connection, createConnection, type Pool } from 'mysql2/promise'
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { makeNote } from '../../participant/test/make-note.ts'
 import type { BranchSession } from '../src/branch/session.ts'
+import { Connection as Session } from '../src/connection/connection.ts'
 import { type MysqlSession, mysql } from '../src/index.ts'
 
 // A rollback does not undo a write to `sent`, so that table shows whether a statement has reached the server. MySQL
@@ -163,6 +164,32 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
       await client.rollback()
       expect(await branch.prepare(makeNote())).toEqual({ kind: 'refused', reason: refusal.reason })
       expect(await traces()).toEqual([])
+    })
+
+    test('the list takes one query for branches of this instance, and includes those of others', async () => {
+      const other = mysql({ uri: `${serverUrl()}/waits` })
+      await other.start({ participant: participantName('waits') })
+      onTestFinished(() => other.stop())
+      const prepareAt = async (instance: Resource<MysqlSession>, row: number) => {
+        const [branch, note] = [await instance.open({ lockTimeoutMs: 10_000 }), makeNote()]
+        await branch.session.sql.query('insert into cell values (?, 0)', [row])
+        await branch.prepare(note)
+        onTestFinished(async () => void (await instance.finish(note, 'aborted')))
+        return { id: note.id }
+      }
+      const own = [await prepareAt(resource, 2), await prepareAt(resource, 3)]
+      const fromJournal = await other.inDoubt(0, 10)
+      using query = vi.spyOn(Session.prototype, 'query')
+      expect(await resource.inDoubt(0, 10)).toEqual(fromJournal)
+      expect(query.mock.calls.filter(([text]) => /xa recover|verdict_branch/.test(text))).toHaveLength(1)
+      const foreign = await prepareAt(other, 4)
+      expect(await resource.inDoubt(0, 10)).toMatchObject([...own, foreign])
+    })
+
+    test('the list does not try to end a deferred call that has just committed', async () => {
+      using query = vi.spyOn(Session.prototype, 'query').mockResolvedValueOnce([{ data: 'verdict-call_waits_0' }])
+      expect(await resource.inDoubt(0, 10)).toEqual([])
+      expect(query.mock.calls.filter(([text]) => text.startsWith('xa commit'))).toEqual([])
     })
 
     test('a branch is listed until its rows are visible, also during a slow XA COMMIT', async () => {

@@ -1,4 +1,4 @@
-import { connect, type Verdict } from '@verdict/client'
+import { connect, type Transaction, type Verdict } from '@verdict/client'
 import { type MysqlSession, mysql } from '@verdict/mysql'
 import { defineParticipant, type Resource } from '@verdict/participant'
 import type { LocalParticipant } from '@verdict/protocol'
@@ -10,7 +10,7 @@ import { createPool } from 'mysql2'
 import { createPool as createPromisePool, type Pool, type RowDataPacket } from 'mysql2/promise'
 import { Sequelize } from 'sequelize'
 import { DataSource, EntitySchema } from 'typeorm'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type MysqlServer, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { mysqlServices, type Service } from './mysql-services.ts'
 
@@ -29,6 +29,8 @@ describe.skipIf(programs === undefined)('on a server', () => {
     const admin = createPromisePool(server.url)
     await admin.query('create database shop')
     await admin.query('create table shop.note (id int auto_increment primary key, text varchar(99) not null unique)')
+    await admin.query('create database orders')
+    await admin.query('create table orders.entry (n int)')
     await admin.end()
     url = `${server.url}/shop`
     other = createPromisePool(url)
@@ -99,6 +101,81 @@ describe.skipIf(programs === undefined)('on a server', () => {
         reason: { message: expect.stringMatching(/through another connection, so the statement was not run/) },
       })
       expect(await notes()).toBe('')
+    })
+  })
+
+  describe.each(Object.entries(mysqlServices))('%s waits for earlier commits (R38)', (name, make) => {
+    async function start() {
+      const service = await make(url)
+      const count = async (): Promise<number> => (await service.list()).length
+      const shop = defineParticipant({ name: 'shop', resource: service.resource, operations: { count } })
+      const orders = defineParticipant({ name: 'orders', resource: mysql({ uri: `${server.url}/orders` }) })
+      return { service, count, shop, orders, group: await startInProcess({ participants: { shop, orders } }) }
+    }
+    let started: Awaited<ReturnType<typeof start>>
+    beforeAll(async () => {
+      started = await start()
+      return () => started.group.stop().then(started.service.end)
+    })
+
+    const insert = 'insert into entry values (1)'
+    const lock = 'update entry set n = n + 1'
+    const inOrders = (tx: Pick<Transaction, 'local'>, text: string): Promise<void> =>
+      tx.local(started.orders, async ({ sql }) => void (await sql.query(text)))
+
+    /** Commits a note, which its database shows only after the returned function has been called. */
+    async function commitLate(): Promise<() => void> {
+      const { service, group, shop } = started
+      const finish = service.resource.finish.bind(service.resource)
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const spy = vi.spyOn(service.resource, 'finish')
+      spy.mockImplementation((...given) => promise.then(() => finish(...given)))
+      onTestFinished(() => {
+        resolve()
+        spy.mockRestore()
+      })
+      await group.client.transaction(
+        (tx) => inOrders(tx, insert).then(() => tx.local(shop, async () => void (await service.add('late')))),
+        { wait: 'decided' },
+      )
+      return resolve
+    }
+
+    describe.each(['caller', 'called service'])('as %s', (role) => {
+      async function countAfter(text: string, options: { waitForCommits?: 'always' | 'never' } = {}): Promise<number> {
+        const { value } = await started.group.client.transaction(async (tx) => {
+          await inOrders(tx, text)
+          return role === 'caller' ? started.count() : tx.on('shop').count()
+        }, options)
+        return value
+      }
+
+      test('lists the prepared branches after a lock elsewhere, but not after an insert', async () => {
+        using inDoubt = vi.spyOn(started.service.resource, 'inDoubt')
+        await countAfter(insert)
+        expect(inDoubt).not.toHaveBeenCalledWith(0, expect.anything())
+        await countAfter(lock)
+        expect(inDoubt).toHaveBeenCalledWith(0, expect.anything())
+      })
+
+      // The default would give up after a second, which a busy machine can exceed.
+      test('sees a commit that its database applies late', async () => {
+        const apply = await commitLate()
+        expect(await countAfter(lock, { waitForCommits: 'never' })).toBe(0)
+        using inDoubt = vi.spyOn(started.service.resource, 'inDoubt')
+        const counting = countAfter(lock, { waitForCommits: 'always' })
+        await vi.waitFor(() => expect(inDoubt).toHaveResolvedWith([expect.anything()]), 10_000)
+        apply()
+        expect(await counting).toBe(1)
+      })
+
+      // It takes the whole lock timeout, so it runs only with a library that wraps the driver's errors.
+      test.runIf(name === 'sequelize')('aborts as retryable if that commit is stuck', async () => {
+        await commitLate()
+        await expect(countAfter(lock, { waitForCommits: 'always' })).rejects.toMatchObject({
+          reason: { code: 'lock-timeout', retryable: true, message: expect.stringContaining('waitForCommits') },
+        })
+      })
     })
   })
 

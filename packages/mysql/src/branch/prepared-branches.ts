@@ -1,4 +1,4 @@
-import type { BranchKey } from '@verdict/participant'
+import type { BranchKey, BranchNote } from '@verdict/participant'
 import type { ParticipantName } from '@verdict/protocol'
 import { BoundedMap, processClock, sleep } from '@verdict/runtime/internal'
 import { endTimeoutMs, within } from '@verdict/sql'
@@ -17,6 +17,13 @@ const detachDelayMs = 250
 
 const maxNames = 10_000 // the names of older branches are read from the server
 
+const maxRows = 1_000 // a branch is usually prepared for milliseconds, and older rows are read from the server
+
+/** What the list of prepared branches needs of a journal row. */
+interface KnownRow extends BranchKey, Pick<BranchNote, 'trace'> {
+  readonly history: string
+}
+
 interface Tied {
   readonly connection: Connection
   isEnding: boolean
@@ -29,11 +36,25 @@ export class PreparedBranches {
   readonly #tied = new Map<string, Tied>()
   /** The names of branches that this instance has prepared, which spares a search when they end. */
   readonly #names = new BoundedMap<string, string>(maxNames)
+  /** The latest rows that this instance has written for a vote, by the name of their XA transaction. */
+  readonly #rows = new BoundedMap<string, { readonly order: number; readonly row: KnownRow }>(maxRows)
+  #rowCount = 0
 
   /** @param release takes the session of a branch back */
   constructor(participant: ParticipantName, release: (connection: Connection) => void) {
     this.participant = participant
     this.#release = release
+  }
+
+  noteRow(xa: string, { id, digest, token, trace }: BranchNote, history: string): void {
+    this.#rows.set(xa, { order: ++this.#rowCount, row: { id, digest, token, history, ...(trace && { trace }) } })
+  }
+
+  /** The rows of these transactions, the oldest first. Undefined unless this instance remembers all of them. */
+  rowsOf(names: ReadonlySet<string>): readonly KnownRow[] | undefined {
+    const known = [...names].flatMap((xa) => this.#rows.get(xa) ?? [])
+    if (known.length < names.size) return undefined
+    return known.toSorted((one, other) => one.order - other.order).map(({ row }) => row)
   }
 
   noteName(key: BranchKey, xa: string): void {
