@@ -27,6 +27,7 @@ import { postgresKeyMutants } from './postgres-key-mutants.ts'
 import { postgresSessionMutants } from './postgres-session-mutants.ts'
 import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { postgresTlsMutants } from './postgres-tls-mutants.ts'
+import { postgresVisibilityMutants } from './postgres-visibility-mutants.ts'
 import { prismaMutants } from './prisma-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
@@ -88,6 +89,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...postgresSnapshotMutants,
     ...lmdbSnapshotMutants,
     ...postgresKeyMutants,
+    ...postgresVisibilityMutants,
     ...mysqlKeyMutants,
     ...mysqlWaitMutants,
     ...lmdbKeyMutants,

@@ -192,9 +192,11 @@ describe.each<[string, PostgresOptions]>([
   })
 
   test('refuses the branch if it was not awaited', async () => {
-    const { resolve } = await delayed(() => pool.query(leaveTrace))
+    const { answer, resolve } = await delayed(() => pool.query(leaveTrace))
     expect(await branch.commit(makeNote())).toMatchObject({ kind: 'refused' })
+    branch = await resource.open({ lockTimeoutMs: 5_000 })
     resolve()
+    await answer.catch(() => undefined)
     await expectNoTrace()
   })
 

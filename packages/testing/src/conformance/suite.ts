@@ -17,6 +17,7 @@ import { queueRules } from './queue-rules.ts'
 import type { Rule } from './rule.ts'
 import { scheduleRules } from './schedule-rules.ts'
 import { snapshotRules } from './snapshot-rules.ts'
+import { statementHookRules } from './statement-hook-rules.ts'
 import { StoreFixture } from './store-fixture.ts'
 
 /** All rules of the contract that can be checked from outside. */
@@ -38,6 +39,7 @@ export const resourceRules: readonly Rule[] = [
   ...lockWaitRules,
   ...snapshotRules,
   ...changedStoreRules,
+  ...statementHookRules,
 ]
 
 /** The two functions that the conformance suite needs from a test runner, such as vitest or node:test. */

@@ -403,6 +403,13 @@ const defects: readonly {
       snapshotting(correct, (steps) => ({ reopen: async () => ({ ...(await steps.reopen()), groups: [] }) })),
   },
   {
+    defect: 'accepts statement hooks and never calls them',
+    caughtBy: /^watchStatements: a (change|delayed read)/,
+    change: (correct) => ({
+      open: async (options) => Object.assign(await correct.open(options), { watchStatements() {} }),
+    }),
+  },
+  {
     defect: 'lets a read-only branch write',
     caughtBy: /^a read-only branch reads, refuses to write/,
     change: (correct) => ({ open: ({ lockTimeoutMs }) => correct.open({ lockTimeoutMs }) }),

@@ -1,0 +1,3 @@
+import { testVisibility } from './postgres-visibility-cases.ts'
+
+testVisibility((library) => library === 'pg')
