@@ -180,6 +180,20 @@ describe.each<[string, PostgresOptions]>([
     },
   )
 
+  test.each([
+    ['commit', ['begin', "set local app.tenant = 'a'"]],
+    ['reset all', ["set app.tenant = 'a'"]],
+  ])('may be a «%s» that takes the read view to restore settings', async (command, setup) => {
+    await branch.session.sql.query('set transaction isolation level repeatable read')
+    const client = await pool.connect()
+    for (const text of setup) await client.query(text)
+    const { answer, resolve } = await delayed(() => client.query(command))
+    const committed = await testDb.sql(add)
+    resolve()
+    await answer
+    expect((await client.query(read)).rows).toEqual(committed)
+  })
+
   test('is never sent after a rollback, which does not wait and keeps the connection', async () => {
     const { rows } = await pool.query('select pg_backend_pid()')
     const { answer, resolve } = await delayed(() => pool.query(leaveTrace))
@@ -193,7 +207,7 @@ describe.each<[string, PostgresOptions]>([
 
   test('refuses the branch if it was not awaited', async () => {
     const { answer, resolve } = await delayed(() => pool.query(leaveTrace))
-    expect(await branch.commit(makeNote())).toMatchObject({ kind: 'refused' })
+    expect(await branch.commit({ ...makeNote(), rowAlways: false })).toMatchObject({ kind: 'refused' })
     branch = await resource.open({ lockTimeoutMs: 5_000 })
     resolve()
     await answer.catch(() => undefined)
@@ -209,7 +223,7 @@ describe.each<[string, PostgresOptions]>([
     reject(error)
     await expect(answer).rejects.toBe(error)
     await expect(pool.query(leaveTrace)).rejects.toBe(error)
-    expect(await branch.commit(makeNote())).toEqual({ kind: 'refused', reason })
+    expect(await branch.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'refused', reason })
     expect(await testDb.sql(read)).toEqual(before)
     await expectNoTrace()
   })

@@ -39,7 +39,12 @@ export class StatementWatcher {
 
   /** Must precede Verdict's own queries about the statement too, because they would take the read view. */
   before(text: string): void {
-    const wait = accessOf(text) === 'none' ? undefined : this.#hooks.beforeStatement()
+    if (accessOf(text) !== 'none') this.beforeRead()
+  }
+
+  /** Delays whatever is sent next, if the branch has to wait. */
+  beforeRead(): void {
+    const wait = this.#hooks.beforeStatement()
     if (wait !== undefined) this.#connection.holdUntil(wait)
   }
 
