@@ -1,0 +1,100 @@
+import type { TransactionId } from '@verdict/protocol'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { CommitWaits, type WaitEvent, type Waiter } from '../src/visibility/core/commit-waits.ts'
+
+const idOf = (name: string) => name as TransactionId
+const began = (name: string, isStrict = false, untilMs = 60_000): WaitEvent<Waiter> => ({
+  kind: 'began',
+  waiter: { id: idOf(name), untilMs, isStrict },
+})
+const listed = (...names: string[]): WaitEvent<Waiter> => ({
+  kind: 'listed',
+  branches: names.map((name) => ({ id: idOf(name), isLocal: false })),
+})
+const ids = [idOf('stuck')]
+
+function newWaits() {
+  const waits = new CommitWaits()
+  return (nowMs: number, ...events: WaitEvent<Waiter>[]) =>
+    events
+      .flatMap((event) => waits.advance(event, nowMs))
+      .map((effect) => ('waiter' in effect ? `${effect.waiter.id} ${effect.kind}` : effect.kind))
+}
+
+test('waiters share a list only if it was requested after they began (R38)', () => {
+  const at = newWaits()
+  expect(at(0, began('a'), began('b'), began('c'))).toEqual(['list'])
+  expect(at(1, listed())).toEqual(['a caught-up', 'list'])
+  expect(at(2, listed())).toEqual(['b caught-up', 'c caught-up'])
+})
+
+test('a waiter ignores its own branch, those that ended during the list, and later ones', () => {
+  const at = newWaits()
+  at(0, began('a'), { kind: 'finished', id: idOf('ended') }, listed('a', 'ended', 'early'))
+  expect(at(5, { kind: 'timer' }, listed('a', 'ended', 'later'))).toEqual(['list', 'a caught-up'])
+})
+
+test('a stuck branch delays waiters for one second in total, except strict ones', () => {
+  const at = newWaits()
+  at(0, began('a'), listed('stuck'))
+  expect(at(999, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
+  expect(at(1_000, { kind: 'timer' })).toEqual(['a gave-up'])
+  expect(at(2_000, began('b'), listed('stuck'))).toEqual(['list', 'b gave-up'])
+  expect(at(2_000, began('c', true, 3_000), listed('stuck'))).toEqual(['list'])
+  expect(at(3_000, { kind: 'timer' })).toEqual(['c gave-up'])
+  expect(at(4_000, { kind: 'leader-changed' }, began('d'), listed('stuck'))).toEqual(['list'])
+})
+
+test('a branch that was prepared long ago gets a quarter of a second', () => {
+  const at = newWaits()
+  at(0, began('a'), listed('stuck'))
+  expect(at(249, { kind: 'listed-old', ids })).not.toContain('a gave-up')
+  expect(at(250, { kind: 'listed-old', ids })).toEqual(['a gave-up'])
+})
+
+test('the next waiter asks at once about a branch that was undecided', () => {
+  const at = newWaits()
+  at(0, began('a'), listed('stuck'))
+  at(20, { kind: 'timer' }, listed('stuck'))
+  expect(at(21, { kind: 'not-committed', inquiry: 3, ids })).toEqual(['a caught-up'])
+  expect(at(22, began('b'), listed('stuck'))).toEqual(['list', 'inquire'])
+})
+
+test('only a strict waiter outlasts a list that fails or hangs', () => {
+  const at = newWaits()
+  expect(at(0, began('a'), began('b', true), { kind: 'list-failed' })).toEqual(['list', 'a gave-up'])
+  expect(at(50, { kind: 'timer' })).toEqual(['list'])
+  expect(at(1_050, began('c'), listed())).toEqual(['c gave-up', 'b caught-up'])
+})
+
+test('a waiter catches up only after earlier commits are applied, however late replies arrive (R38)', () => {
+  const action = fc.constantFrom('prepare', 'decide', 'apply', 'begin', 'list', 'list', 'answer', 'answer', 'tick')
+  const property = fc.property(fc.array(fc.tuple(action, fc.nat(50)), { minLength: 80, maxLength: 160 }), (steps) => {
+    const waits = new CommitWaits<Waiter & { needs: TransactionId[] }>()
+    const [prepared, committed] = [new Set<TransactionId>(), new Set<TransactionId>()]
+    type Event = Parameters<typeof waits.advance>[0]
+    const [lists, answers]: [Event[], Event[]] = [[], []]
+    let nowMs = 0
+    const send = (event: Event | undefined): void => {
+      for (const effect of event ? waits.advance(event, nowMs) : []) {
+        if (effect.kind === 'list') lists.push(listed(...prepared) as Event)
+        if (effect.kind === 'inquire')
+          answers.push({ ...effect, kind: 'not-committed', ids: effect.ids.filter((id) => !committed.has(id)) })
+        if (effect.kind === 'caught-up') expect(effect.waiter.needs.filter((id) => prepared.has(id))).toEqual([])
+      }
+    }
+    for (const [index, [what, n]] of steps.entries()) {
+      const [id, chosen] = [idOf(`t${index}`), [...prepared][n % prepared.size]]
+      nowMs += n
+      if (what === 'prepare' && prepared.size < 2) prepared.add(id)
+      if (what === 'decide' && chosen) committed.add(chosen)
+      if (what === 'apply' && chosen && prepared.delete(chosen) && n < 25) send({ kind: 'finished', id: chosen })
+      if (what === 'begin') send({ kind: 'began', waiter: { id, untilMs: 1e6, isStrict: n < 25, needs: [...committed] } })
+      if (what === 'list') send(lists.pop())
+      if (what === 'answer') send(answers[n % answers.length])
+      if (what === 'tick') send({ kind: 'timer' })
+    }
+  })
+  fc.assert(property)
+})
