@@ -221,6 +221,8 @@ export class Bank {
   readonly instances: readonly SimulatedProcess[]
   /** Decides whether an instance dies at a step of its store. */
   diesAtStore: () => boolean = () => false
+  /** Decides whether the outcome of a branch is still kept from the database. */
+  isLate: (id: TransactionId) => boolean = () => false
   readonly outage = new Outage()
   readonly #databaseClock: SimulatedWorld['clock']
   readonly #jobListeners: JobListener[] = []
@@ -364,7 +366,13 @@ export class Bank {
   ): Resource<SimulatedSession> {
     const role = this.#logins === 0 ? {} : { role: `login ${random.integer(1, this.#logins)}` }
     const options = { clock, instance: name, reportsLockWaits: this.#custom?.reportsLockWaits === true, ...role }
-    return crashingResource(simulatedResource(this.database, options), async () => {
+    const resource = simulatedResource(this.database, options)
+    const finish = resource.finish.bind(resource)
+    resource.finish = (branch, ending) =>
+      this.isLate(branch.id)
+        ? new Promise<void>((resolve) => clock.after(50, resolve)).then(() => resource.finish(branch, ending))
+        : finish(branch, ending)
+    return crashingResource(resource, async () => {
       if (instance.incarnation !== incarnation || !this.diesAtStore()) return
       this.crash(instance)
       await new Promise<never>(() => {})

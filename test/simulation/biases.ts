@@ -1,3 +1,4 @@
+import { lossless } from './fault-rates.ts'
 import type { Overrides } from './history-config.ts'
 
 /** A mix of faults and transactions in which a rare event is frequent. */
@@ -114,6 +115,17 @@ export const biases = {
     from: 1,
     seeds,
     rareSeeds: [3],
+  },
+  'jobs whose transactions have a late branch': {
+    given: [
+      ...Object.entries(lossless),
+      ['deferring', 0.8],
+      ['transactions', 10],
+      ['lateBranch', 0.3],
+      ['maxDownMs', 20_000],
+    ],
+    from: 1,
+    seeds,
   },
   'jobs that hang, fail or have no handler beside healthy ones': {
     given: [

@@ -67,6 +67,8 @@ export interface FaultRates {
   readonly dieSending: number
   /** Chance that an instance crashes just before or after a step of its store. */
   readonly dieAtStore: number
+  /** Chance that one branch applies its outcome late, by up to `maxDownMs`, while everything else continues. */
+  readonly lateBranch: number
   readonly loss: number
   readonly duplication: number
   readonly reordering: number
@@ -219,5 +221,6 @@ export function drawFaultRates(random: SeededRandom): FaultRates {
     instanceRenewed: 0,
     instanceMoves: 0,
     replicaMoves: 0,
+    lateBranch: 0,
   }
 }

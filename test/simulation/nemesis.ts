@@ -40,6 +40,7 @@ const timedFaults = [
 /** Faults that are triggered by a message or a step of a store, each with a probability. */
 type TriggeredFault =
   | 'dieAtStore'
+  | 'lateBranch'
   | 'dieSending'
   | 'leaderDiesAtVote'
   | 'databaseDiesAtWord'
@@ -88,6 +89,7 @@ export class Nemesis {
     this.#databaseFaults.start()
     this.#serverFaults?.start()
     for (const bank of this.#system.banks) bank.diesAtStore = () => this.happens('dieAtStore', dieAtStore)
+    for (const bank of this.#system.banks) this.#delayBranches(bank)
     this.#setClocks()
     network.observe((message) => {
       if (this.#rates.powerCutAfterTelling === 0 || outcomesIn(message).length === 0) return
@@ -141,6 +143,18 @@ export class Nemesis {
     this.#serverFaults?.stop()
     this.#system.revive()
     this.#system.isCalm = true
+  }
+
+  /** Draws one delay for each branch, so that no other instance can apply the outcome earlier. */
+  #delayBranches(bank: Bank): void {
+    const late = new Map<TransactionId, boolean>()
+    bank.isLate = (id) => {
+      if (!late.has(id)) {
+        late.set(id, this.happens('lateBranch', this.#rates.lateBranch))
+        if (late.get(id)) this.#later(() => late.set(id, false))
+      }
+      return !this.#stopped && late.get(id) === true
+    }
   }
 
   #intercept(message: DepartingMessage): 'lose' | 'pass' {

@@ -33,8 +33,8 @@ export const jobQueueMutants: readonly ProtocolMutant[] = [
     rule: 'R32',
     fault: 'job queues: a handler always receives attempt 1',
     package: 'participant',
-    code: 'key: claim.key,\n        attempt: this.#number,',
-    replacement: 'key: claim.key,\n        attempt: 1,',
+    code: 'attempt: this.#job.attempts === 1 ? 1 : this.#number,',
+    replacement: 'attempt: 1,',
     caughtBy,
   },
 ]

@@ -7,6 +7,7 @@ import { decisionMutants } from './decision-mutants.ts'
 import { deferredCallMutants } from './deferred-call-mutants.ts'
 import { delegationMutants } from './delegation-mutants.ts'
 import { forgettingMutants } from './forgetting-mutants.ts'
+import { heldJobMutants } from './held-job-mutants.ts'
 import { jobQueueMutants } from './job-queue-mutants.ts'
 import { loneMutants } from './lone-mutants.ts'
 import { oneWriterMutants } from './one-writer-mutants.ts'
@@ -31,6 +32,7 @@ export const protocolMutants: readonly ProtocolMutant[] = [
   ...batchMutants,
   ...oneWriterMutants,
   ...deferredCallMutants,
+  ...heldJobMutants,
   ...jobQueueMutants,
   ...scheduleMutants,
   ...passedCallMutants,

@@ -69,7 +69,15 @@ export class ScriptedPeers {
     bus.subscribe(of.answers(this.#names.owner, inbox), ({ payload }) =>
       this.#clientInbox.push(decodePacket(payload).message),
     )
-    bus.subscribe(of.vote(decidingGroup, '*'), ({ payload }) => this.#groupInbox.push(decodePacket(payload).message))
+    bus.subscribe(of.vote(decidingGroup, '*'), ({ payload }) => this.#receiveAsGroup(decodePacket(payload).message))
+  }
+
+  /** A scripted transaction has no other branch, so its jobs need not wait (rule R39). */
+  #receiveAsGroup(message: Message): void {
+    if (message.type === 'awaitVisible') {
+      const subject = of.controlInstance(decidingGroup, this.#participant, message.instance)
+      this.#publish(subject, { type: 'visible', id: message.id, horizon: 0 as Epoch })
+    } else this.#groupInbox.push(message)
   }
 
   /**

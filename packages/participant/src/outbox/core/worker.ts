@@ -67,6 +67,8 @@ interface Queue {
   readonly concurrency: number
   /** Jobs that were committed here and have not run yet, oldest first, with the time of their commit. */
   readonly fresh: Map<CallKey, number>
+  /** Claimed jobs that have waited for their commit. They come first, because their leases are running. */
+  readonly resumed: CallKey[]
   /** The jobs that the last poll found, less those that were claimed since. */
   due: number
   /** Whether the last poll stopped counting, so that more jobs may be due. */
@@ -118,6 +120,8 @@ export type WorkerEvent =
       readonly jobs: readonly { readonly operation: string; readonly key: CallKey }[]
       readonly nextDueInMs?: number | undefined
     }
+  /** A job that has left its slot to wait for its commit may run now (rule R39). It then counts as `fresh`. */
+  | { readonly kind: 'resumed'; readonly operation: string; readonly key: CallKey }
   | ({ readonly kind: 'polled' } & Poll)
   /** An attempt has ended. `wasClaimed` is false if there was no such job, or if another instance had it. */
   | { readonly kind: 'ended'; readonly job: Job; readonly wasClaimed: boolean; readonly retryInMs?: number | undefined }
@@ -193,6 +197,9 @@ export function advanceWorker(state: WorkerState, event: WorkerEvent, nowMs: num
       state.isUsed = true
       schedulePoll(state, nowMs, event.nextDueInMs)
       break
+    case 'resumed':
+      queueOf(state, event.operation)?.resumed.push(event.key)
+      break
     case 'polled':
       state.isPolling = false
       state.isUsed ||= !event.isEmpty
@@ -223,7 +230,7 @@ function queueOf({ queues, limits }: WorkerState, operation: string): Queue | un
   if (concurrency !== undefined && !queues.has(operation)) {
     const running = { fresh: 0, due: 0, interrupted: 0, suspect: 0 }
     const empty = { due: 0, hasMore: false, interrupted: undefined, lastStart: 0, suspectAtMs: 0 }
-    queues.set(operation, { operation, concurrency, fresh: new Map(), running, ...empty })
+    queues.set(operation, { operation, concurrency, fresh: new Map(), resumed: [], running, ...empty })
   }
   return queues.get(operation)
 }
@@ -304,6 +311,8 @@ function takeNext(state: WorkerState, nowMs: number): Job | undefined {
  */
 function takeFrom(queue: Queue, mayRunSuspect: boolean): Job | undefined {
   const { operation, fresh, due, interrupted, running } = queue
+  const resumed = queue.resumed.shift()
+  if (resumed !== undefined) return { kind: 'fresh', operation, key: resumed }
   if (interrupted === 'interrupted' || (interrupted === 'suspect' && mayRunSuspect)) {
     queue.interrupted = undefined
     return { kind: interrupted, operation }

@@ -1,0 +1,118 @@
+import { groupOf, type TransactionId } from '@verdict/protocol'
+import { BoundedMap, backoffMs, inRootContext, withTimeLimit } from '@verdict/runtime/internal'
+import type { OutboxHost } from './host.ts'
+
+/** How long jobs wait for other services. An email must still leave while one of them is down. */
+export const confirmWithinMs = 5_000
+
+/** How long jobs wait in memory for their own database. It is below the lease of a new job. */
+const maxWaitMs = 12_000
+
+/** The pause before a question is repeated, and the longest wait of a stopping instance. */
+const repeatMs = 500
+
+/** The first pause between two lists of the prepared branches. */
+const firstPauseMs = 10
+
+/** For this long after a wait has timed out, further jobs of the same transaction do not wait again. */
+const timedOutForMs = 30_000
+
+/** Far more branches than a database can hold prepared. */
+const maxListed = 1_000_000
+
+const unconfirmed =
+  'The group has not confirmed that every service has applied this commit. Its deferred call starts anyway, and may read old data in other services. Run `verdict status`.'
+
+/** The wait that the jobs of one transaction share. */
+export interface Wait {
+  readonly beganAtMs: number
+  readonly ended: PromiseWithResolvers<void>
+}
+
+/** Finds out whether the branches of a transaction have applied its commit, so that its jobs may start (rule R39). */
+export class Confirmations {
+  readonly #host: OutboxHost
+  readonly #canAsk: (id: TransactionId) => boolean
+  readonly #waits = new Map<TransactionId, Wait>()
+  /** The result of each recent wait: a confirmation, or the time at which the wait timed out. */
+  readonly #results: BoundedMap<TransactionId, 'confirmed' | number>
+  #lastList: Promise<unknown> = Promise.resolve()
+  #nextList: Promise<ReadonlySet<TransactionId> | undefined> | undefined
+  /** Whether a wait has timed out since the last reply of a leader. */
+  isSilent = false
+  isDraining = false
+
+  /** @param groups those that the instance knows. An operator may have moved a job from a group that is gone. */
+  constructor(host: OutboxHost, groups: ReadonlySet<string>) {
+    this.#host = host
+    this.#canAsk = (id) => groups.has(groupOf(id)) && host.earlierCommits.canAsk(groupOf(id))
+    this.#results = new BoundedMap(host.settings.maxNotes)
+  }
+
+  /** Begins or joins the wait for a transaction. Returns undefined if its jobs need not wait, or if there is no room. */
+  wait(id: TransactionId): Wait | undefined {
+    const nowMs = this.#host.world.clock.nowMs()
+    const result = this.#results.get(id) ?? -Infinity
+    if (result === 'confirmed' || nowMs < result + timedOutForMs) return undefined
+    if (this.#waits.has(id) || this.#waits.size >= this.#host.settings.maxNotes) return this.#waits.get(id)
+    const wait = { beganAtMs: nowMs, ended: Promise.withResolvers<void>() }
+    this.#waits.set(id, wait)
+    void inRootContext(() => this.#watch(id, wait))
+    return wait
+  }
+
+  confirm(id: TransactionId): void {
+    this.#end(id, 'confirmed')
+  }
+
+  /** The last check before an attempt. It counts a job that starts without a confirmation. */
+  async mayStart(id: TransactionId): Promise<boolean> {
+    const isConfirmed = (): boolean => this.#results.get(id) === 'confirmed'
+    if (!isConfirmed() && (await this.#mayBePreparedHere(id))) return isConfirmed()
+    if (!isConfirmed() && this.#canAsk(id)) this.#host.stoppedWaiting(id, 'deferred call', unconfirmed)
+    return true
+  }
+
+  stop(): void {
+    for (const id of this.#waits.keys()) this.#end(id, this.#host.world.clock.nowMs())
+  }
+
+  #end(id: TransactionId, result: 'confirmed' | number): void {
+    this.#results.set(id, result)
+    this.#waits.get(id)?.ended.resolve()
+    this.#waits.delete(id)
+  }
+
+  /** Asks the leader until it replies. Without a reply, waits at least for the branch in this database. */
+  async #watch(id: TransactionId, { beganAtMs, ended }: Wait): Promise<void> {
+    const { clock } = this.#host.world
+    const pause = (ms: number) => withTimeLimit(clock, ms, () => ended.promise)
+    const lasts = (limitMs: number): boolean =>
+      this.#waits.has(id) && clock.nowMs() < beganAtMs + (this.isDraining ? repeatMs / 2 : limitMs)
+    while (lasts(confirmWithinMs) && this.#canAsk(id)) {
+      this.#host.askVisible(id)
+      await pause(repeatMs)
+    }
+    for (let looks = 0; lasts(maxWaitMs); looks += 1) {
+      if (await this.#mayBePreparedHere(id)) await pause(backoffMs(firstPauseMs, looks, repeatMs))
+      else if (this.#canAsk(id)) break
+      else this.confirm(id)
+    }
+    if (!this.#waits.has(id)) return
+    this.isSilent = true
+    this.#end(id, clock.nowMs())
+  }
+
+  /** Callers share the next list, because one that is already being read may be older than their branch. */
+  async #mayBePreparedHere(id: TransactionId): Promise<boolean> {
+    const { world, resource } = this.#host
+    const list = async () => new Set((await resource.inDoubt(0, maxListed)).map((row) => row.id))
+    this.#nextList ??= this.#lastList.then(() => {
+      this.#nextList = undefined
+      // The sweep for branches in doubt runs the same query, and reports its errors.
+      return withTimeLimit(world.clock, confirmWithinMs, list).catch(() => undefined)
+    })
+    this.#lastList = this.#nextList
+    return (await this.#nextList)?.has(id) !== false
+  }
+}
