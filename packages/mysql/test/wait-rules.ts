@@ -48,13 +48,13 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
         sql: branch.session.sql,
         db: branch.session.db,
         /** Makes the next statement wait. */
-        pause(): PromiseWithResolvers<void> {
+        pause: (): PromiseWithResolvers<void> => {
           const wait = Promise.withResolvers<void>()
           hooks.beforeStatement.mockReturnValueOnce(wait.promise)
           return wait
         },
         /** Resolves once the server has run all that the driver has received. */
-        async drain(): Promise<void> {
+        drain: async (): Promise<void> => {
           await setImmediate()
           await connection.client.promise().ping()
         },
