@@ -102,10 +102,11 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
     test.each(['begin', 'start transaction with consistent snapshot'])(
       '%s takes no read view before the wait has ended',
       async (begin) => {
-        const { db, pause, drain } = await open()
+        const { db, hooks, pause, drain } = await open()
         const client = await db.getConnection()
         const wait = pause()
         const reading = client.query(begin).then(() => client.execute(read))
+        await vi.waitFor(() => expect(hooks.beforeStatement).toHaveBeenCalled(), 10_000)
         await drain()
         await admin.query('update cell set v = 1')
         wait.resolve()
