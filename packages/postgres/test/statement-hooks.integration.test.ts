@@ -198,10 +198,10 @@ describe.each<[string, PostgresOptions]>([
     const { rows } = await pool.query('select pg_backend_pid()')
     const { answer, resolve } = await delayed(() => pool.query(leaveTrace))
     await branch.rollback()
-    await expect(answer).rejects.toThrow('The branch has ended')
     branch = await resource.open({ lockTimeoutMs: 5_000 })
     resolve()
     expect((await branch.session.sql.query('select pg_backend_pid()')).rows).toEqual(rows)
+    await expect(answer).rejects.toThrow('The branch has ended')
     await expectNoTrace()
   })
 
