@@ -6,11 +6,11 @@ import { type RunningService, type ServiceOptions, startService } from 'verdict'
 const connectLimitMs = 60_000
 
 /**
- * Starts a service without a database, named `bench` by default. Unlike `startService`, it waits until the client has
- * reached the coordinators.
+ * Starts a service, named `bench` by default. Unlike `startService`, it waits until the client has reached the
+ * coordinators.
  */
 export async function startClient(
-  options: Partial<Pick<ServiceOptions, 'name' | 'servers' | 'calls' | 'leaseTtlMs'>> = {},
+  options: Partial<Pick<ServiceOptions, 'name' | 'servers' | 'database' | 'calls' | 'leaseTtlMs'>> = {},
 ): Promise<RunningService> {
   const client = await startService({ name: 'bench', signals: [], ...options })
   const deadlineMs = performance.now() + connectLimitMs

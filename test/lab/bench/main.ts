@@ -19,6 +19,7 @@ const benchmarks = new Map<string, () => Promise<unknown>>([
   ['start', () => import('./start.ts')],
   ['statements', () => import('./statements.ts')],
   ['telemetry', () => import('./telemetry.ts')],
+  ['waits', () => import('./waits/waits.ts')],
 ])
 
 const name = argv[2] === 'rest' ? 'idle' : argv[2] // its name up to 0.6.0
