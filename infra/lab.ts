@@ -24,6 +24,7 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
       run: 'differential -- --seeds 870',
       what: '20,000 generated programs for all libraries and servers, each compared with a plain pool',
     },
+    { run: 'races -- --seeds 300', what: 'races generated programs across services, and compares with serial orders' },
     {
       run: 'test -- packages/http/test/differential',
       what: 'with HTTP_CASES=5000, sends that many generated requests over the network and in a transaction',
@@ -72,6 +73,7 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
     { run: 'bench -- statements', what: 'measures what a PostgreSQL branch adds to one statement' },
     { run: 'bench -- prisma', what: 'measures the CPU time and memory of a branch that uses Prisma' },
     { run: 'bench -- chain', what: 'compares a call chain with direct calls, and measures HTTP bodies by size' },
+    { run: 'bench -- waits', what: 'measures what the wait for earlier commits costs after a lock' },
     { run: 'bench -- failover', what: 'measures how soon a new leader is elected after kill -9' },
     {
       run: 'bench -- coordination',

@@ -59,9 +59,9 @@ export function countTests(output: string): Counts {
   return { passed, failed, skipped }
 }
 
-/** Reads the summary of a simulator or of the mutants. */
+/** Reads the summary of a simulator, of the races or of the mutants. */
 export function countRuns(output: string): Counts {
-  const [all = 0, failed = 0] = lastNumbers(output, /^(\d+) (?:histories|mutants), (\d+) (?:failed|problems),/gm)
+  const [all = 0, failed = 0] = lastNumbers(output, /^(\d+) (?:histories|races|mutants), (\d+) (?:failed|problems),/gm)
   return { passed: Math.max(0, all - failed), failed, skipped: 0 }
 }
 

@@ -128,6 +128,11 @@ export const searches: readonly Part[] = [
     differential(`releases-${server}`, 20, ['--against', 'all', '--server', server], diagnoses),
   ),
   seededTest('differential-http', 'packages/http/test/differential.integration.test.ts', 'HTTP_CASES'),
+  batches(
+    { name: 'races', unit: 'races', entries: ['test/processes/races/races.ts'], needs: ['servers'] },
+    45,
+    (from, seeds) => ({ script: 'races', args: ['--from', from, '--seeds', seeds], count: countRuns }),
+  ),
   chaos('calls', '--calls'),
   chaos('mysql', '--mysql'),
   // Only here can a replica outlive its NATS server, or the reverse.
