@@ -52,8 +52,8 @@ export const callerWaitMutants: readonly Mutant[] = [
   {
     fault: 'caller waits: rehearse delays only the first branch',
     package: 'testing',
-    code: 'await round(branch)',
-    replacement: 'await round(0)',
+    code: 'branch < mostBranches',
+    replacement: 'branch < 1',
     caughtBy: [test('testing/rehearsal', 'a late commit at right is only a warning')],
   },
 ]

@@ -11,7 +11,7 @@ interface LeaseCommit extends Pick<Plan, 'id' | 'wait'> {
   readonly endsAtMs: number
 }
 
-/** The commits under leases that have returned unapplied or in doubt. Their holder must not overwrite them (rule R21). */
+/** The commits under leases that returned unapplied or in doubt. Their holder must not overwrite them (rule R21). */
 export class LeaseCommits {
   readonly #commits = new BoundedMap<TransactionId, Required<LeaseCommit>>(maxCommits)
 

@@ -25,7 +25,7 @@ export class LockTracker {
     this.noteWork(undefined, true)
   }
 
-  /** Works like `alwaysWait`, but does not refuse participants that cannot wait, unless the caller has asked for that. */
+  /** Works like `alwaysWait`, but accepts participants that cannot wait, unless the caller has set `'always'`. */
   alwaysWaitWherePossible(): void {
     if (this.#option === 'always') return
     this.alwaysWait()
