@@ -142,7 +142,7 @@ export const mysqlClientMutants: readonly Mutant[] = [
   ),
   mutant(
     'a read-only MySQL transaction writes',
-    'if ((await before) !== (await after))',
+    'if ((await before) !== (await after) && !this.#waitFailure)',
     'if (false)',
     'strict mode refuses a write in a read-only transaction',
   ),

@@ -189,8 +189,8 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'MariaDB commits a deferred call for an instance that is still making it',
     package: 'mysql',
-    code: '(await ownerOf(connection, xa)) === null',
-    replacement: 'true',
+    code: '(await ownerOf(connection, xa)) !== null',
+    replacement: 'false',
     caughtBy: [
       test(
         'mysql/branches',
