@@ -122,7 +122,7 @@ export const visibilityMutants: readonly Mutant[] = [
     'a local statement reports no lock',
     'this.#others.noteWork(mayHaveLocked)',
     'this.#others.noteWork(false)',
-    inHistories,
+    scripted('a local resource with watchStatements counts as a lock'),
   ),
   mutant(
     'participant',

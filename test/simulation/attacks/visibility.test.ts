@@ -373,9 +373,12 @@ test('R38: a reply reports a lock that a plain read has followed', async () => {
   expect(await resultOf(stage, new Run(reader))).toBe(110)
 })
 
-test('R38: the use of a local resource without watchStatements counts as a lock', async () => {
+test.for([
+  ['with', watchedResource],
+  ['without', simulatedResource],
+] as const)('R38: getForUpdate in a local resource %s watchStatements counts as a lock', async ([, createResource]) => {
   const stage = await setStage()
-  const { shop, verdict } = await startShop(stage, simulatedResource)
+  const { shop, verdict } = await startShop(stage, createResource)
   await commitAtAlpha(stage)
   const reader = verdict.transaction((tx) =>
     tx.local(shop, async ({ table }) => {

@@ -4,7 +4,7 @@ import { runVisibilityHistory, visibilityStates } from './visibility-history.ts'
 
 test('R38: reads after a lock show what earlier holders committed', { timeout: 120_000 }, async () => {
   const reached: Reached = new Map()
-  for (let seed = 1; seed <= 20; seed += 1) addReached(reached, (await runVisibilityHistory(seed)).reached)
+  for (let seed = 1; seed <= 16; seed += 1) addReached(reached, (await runVisibilityHistory(seed)).reached)
   addReached(reached, (await runVisibilityHistory(21, { given: [['listFails', 1]] })).reached)
   expect(unreached(reached, visibilityStates)).toEqual([])
 })

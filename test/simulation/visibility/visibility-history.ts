@@ -10,7 +10,7 @@ import { readMessage } from '../read-message.ts'
 import { connectOwner, setShortPathShare } from '../short-path.ts'
 import { VisibilityChecker } from './visibility-checker.ts'
 import { VisibilityFaults } from './visibility-faults.ts'
-import { drawVisibilityPlan, guards, type PlannedTransaction, services, styles } from './visibility-plan.ts'
+import { drawVisibilityPlan, guards, type Series, seriesOf, services, styles } from './visibility-plan.ts'
 import { VisibilityService } from './visibility-service.ts'
 
 export const visibilityStates: readonly string[] = [
@@ -27,7 +27,7 @@ const faultPeriodMs = 4_000
 
 /** One run of a service's process. */
 interface Instance {
-  readonly transact: (transaction: PlannedTransaction) => Promise<void>
+  readonly transact: (series: Series) => Promise<void>
   readonly runs: Run<void>[]
 }
 
@@ -51,7 +51,7 @@ export async function runVisibilityHistory(seed: number, { given, print }: Histo
     const waitForCommits = name === plan.strictService ? 'always' : 'after-locks'
     await participant.serve({ world, waitForCommits, onEvent: (event) => checker.onEvent(name, event) })
     const verdict = await connectOwner(simulation, { world, owner: name, group: 'main', leaseTtlMs: 3_000 })
-    instances.set(world.name, { runs: [], transact: (planned) => service.transact(verdict, participant, planned) })
+    instances.set(world.name, { runs: [], transact: (series) => service.transact(verdict, participant, series) })
     faults.disturb(resource, world, (downMs) => {
       if (!instances.delete(world.name)) return
       const process = simulation.processes.get(world.name)
@@ -73,15 +73,15 @@ export async function runVisibilityHistory(seed: number, { given, print }: Histo
     faults.isActive = false
   })
   let begun = 0
-  for (const transaction of plan.transactions)
-    simulation.plan(transaction.delayMs, () => {
-      const instance = instances.get(transaction.process)
-      instance?.runs.push(new Run(instance.transact(transaction)))
-      begun += 1
+  for (const series of seriesOf(plan))
+    simulation.plan(series[0].delayMs, () => {
+      const instance = instances.get(series[0].process)
+      instance?.runs.push(new Run(instance.transact(series)))
+      begun += series.length
     })
   const runs = (): Run<void>[] => [...instances.values()].flatMap((instance) => instance.runs)
   await until(() => begun === plan.transactions.length && runs().every(({ done }) => done))
-  await until(() => databases.values().every((database) => database.prepared().length === 0))
+  await until(() => [...databases.values()].every((database) => database.prepared().length === 0))
 
   const errors = runs().flatMap(({ error }) => (error instanceof Error ? [error.message] : []))
   for (const error of errors) if (error.includes('(waitForCommits)')) checker.reach('aborted instead of continuing')

@@ -49,8 +49,7 @@ export interface PlannedTransaction {
   readonly guard: (typeof guards)[number]
   /** The service with the row that it locks, or the name of its lease. */
   readonly guardAt: string
-  /** The service and the process that begin it. */
-  readonly home: string
+  /** The process that begins it. */
   readonly process: string
   readonly steps: readonly Step[]
   /** Whether it has the option `'always'`. */
@@ -76,14 +75,25 @@ export function drawVisibilityPlan(random: SeededRandom, given: Overrides = []):
   const [spanMs, leaseShare] = [random.pick([20, 200, 1_000]), random.pick([0, 0, 0.6])]
   const guardsAt = [random.pick(services), random.pick(services)]
   const transactions = Array.from({ length: transactionsPerHistory }, (_, index): PlannedTransaction => {
-    const [style, home, guardAt] = [random.pick(styles), random.pick(services), random.pick(guardsAt)]
+    const [style, guardAt] = [random.pick(styles), random.pick(guardsAt)]
+    const home = random.pick([guardAt, guardAt, ...services])
     const guard = random.chance(leaseShare) ? 'lease' : random.pick(['lock', 'update', 'update', 'none'] as const)
     const isStrict = style !== 'submit' && (guard === 'none' || random.chance(0.2))
-    const shape = { name: `t${index}`, style, guard, guardAt, home, isStrict } as const
+    const shape = { name: `t${index}`, style, guard, guardAt, isStrict } as const
     const process = `${home}-${random.integer(1, instances)}`
     return { ...shape, process, steps: drawSteps(random, shape), delayMs: random.between(0, spanMs) }
   })
-  return { instances, strictService: random.chance(0.2) ? random.pick(services) : undefined, transactions, rates }
+  return { instances, strictService: random.chance(0.3) ? random.pick(services) : undefined, transactions, rates }
+}
+
+/** Transactions that one process runs in turn. If there are several, they share one lease. */
+export type Series = readonly [PlannedTransaction, ...PlannedTransaction[]]
+
+export function seriesOf({ transactions }: VisibilityPlan): Series[] {
+  const keyOf = ({ guard, guardAt, process, name }: PlannedTransaction): string =>
+    guard === 'lease' ? `${process} ${guardAt}` : name
+  const groups = [...Map.groupBy(transactions, keyOf).values()]
+  return groups.flatMap(([first, ...others]): Series[] => (first === undefined ? [] : [[first, ...others]]))
 }
 
 function drawSteps(random: SeededRandom, shape: Pick<PlannedTransaction, 'style' | 'guard' | 'guardAt'>): Step[] {

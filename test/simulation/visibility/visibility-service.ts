@@ -1,11 +1,11 @@
-import type { Transaction, Verdict } from '@verdict/client'
+import type { Lease, Transaction, Verdict } from '@verdict/client'
 import { type CallContext, defineParticipant, type Resource } from '@verdict/participant'
 import type { LocalParticipant, OperationContract } from '@verdict/protocol'
 import { currentContext } from '@verdict/protocol/internal'
 import type { SimulatedSession } from '@verdict/testing'
 import { post, routeTo } from '../chains/http-route.ts'
 import type { VisibilityChecker } from './visibility-checker.ts'
-import { type PlannedTransaction, type Step, services, type VisibilityPlan } from './visibility-plan.ts'
+import { type PlannedTransaction, type Series, type Step, services, type VisibilityPlan } from './visibility-plan.ts'
 
 /** Some steps of a transaction. The first of them belongs to the called service. */
 interface Input {
@@ -41,11 +41,16 @@ export class VisibilityService {
     return defineParticipant({ name: this.#name, resource, callers: services, operations: { run }, ...routeTo(run) })
   }
 
-  async transact(verdict: Verdict, own: LocalParticipant<SimulatedSession>, planned: PlannedTransaction) {
-    const { name, style, guard, guardAt, steps, isStrict } = planned
+  async transact(verdict: Verdict, own: LocalParticipant<SimulatedSession>, series: Series): Promise<void> {
+    const [{ guard, guardAt }] = series
     await using lease = guard === 'lease' ? await verdict.lock(guardAt, { waitMs: 20_000 }) : undefined
+    for (const planned of series) await this.#commit(verdict, own, planned, lease)
+  }
+
+  async #commit(verdict: Verdict, own: LocalParticipant<SimulatedSession>, planned: PlannedTransaction, lease?: Lease) {
+    const { name, style, steps, isStrict } = planned
     if (lease !== undefined) this.#checker.onGuard(planned)
-    // With `decided`, the next holder gets the lease before the branches have committed.
+    // With `decided`, the next transaction begins before the branches have committed.
     const options = { wait: 'decided', ...(lease && { under: lease }) } as const
     if (style === 'submit') {
       const calls = steps.map((step) => verdict.call<Contract>(step.at).run({ name, steps: [step] }))
