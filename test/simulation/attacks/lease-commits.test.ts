@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { ServiceContract } from './service.ts'
 import { Stage } from './stage.ts'
 
-/** Commits 110 at alpha under a lease. Its database cannot apply that until `repair` is called. */
+/** Commits 110 at alpha and gamma under a lease. Alpha cannot apply that until `repair` is called. */
 async function afterUnappliedCommit(first: TransactionOptions = {}, isInDoubt = false) {
   let isBroken = true
   const stage = await Stage.set({
@@ -15,6 +15,7 @@ async function afterUnappliedCommit(first: TransactionOptions = {}, isInDoubt = 
         },
       },
       beta: {},
+      gamma: {},
     },
   })
   async function run<T>(work: (verdict: Verdict) => Promise<T>): Promise<T> {
@@ -26,7 +27,7 @@ async function afterUnappliedCommit(first: TransactionOptions = {}, isInDoubt = 
   const lease = await run((verdict) => verdict.lock('stock'))
   const replies = stage.wire.hold('decided', () => isInDoubt)
   const result = await run(() =>
-    lease.transaction((tx) => tx.on<ServiceContract>('alpha').add({ key: 'a', amount: 10 }), {
+    lease.transaction((tx) => Promise.all(['alpha', 'gamma'].map((name) => tx.on<ServiceContract>(name).add({ key: 'a', amount: 10 }))), {
       budgetMs: 1_000,
       ...first,
     }),
@@ -65,6 +66,7 @@ describe.for(['transaction', 'submit'])('R21: the next %s of a holder', (method)
   test('continues in another service, under another lease, or without waits', async () => {
     const { run, read } = await afterUnappliedCommit()
     expect(await read(method, 'beta')).toBe(100)
+    expect(await read(method, 'gamma')).toBe(110)
     expect(await read(method, 'alpha', { under: await run((verdict) => verdict.lock('other')) })).toBe(100)
     expect(await read(method, 'alpha', { waitForCommits: 'never' })).toBe(100)
   })

@@ -1,3 +1,4 @@
+import { type RecordReply } from '../requests/transaction-record.ts'
 import { type BranchList, type Found, reasonCodes } from '@verdict/protocol'
 import { InDoubt, TransactionAborted } from '../core/errors.ts'
 import { withoutLog } from '../core/log-operations.ts'
@@ -17,17 +18,18 @@ export async function hasUnsettledCommit(context: ClientContext, plan: Plan): Pr
 }
 
 /**
- * Delays a one-shot transaction, whose branches cannot be asked to wait, until the earlier commits that share a
- * participant with it are settled. It returns early if the caller's signal is aborted.
+ * Delays a one-shot transaction, whose branches cannot be asked to wait, until its participants have applied the
+ * earlier commits. It returns early if the caller's signal is aborted.
  * @throws TransactionAborted, or InDoubt if another attempt with the caller's id may commit (rule R17)
  */
 export async function waitBeforeSubmit(context: ClientContext, plan: Plan, list: BranchList): Promise<void> {
   const called = new Set(withoutLog(list).map(({ participant }) => participant))
-  const limits = { deadlineMs: halfOfBudget(context, plan), signal: plan.signal }
+  const limits = { deadlineMs: halfOfBudget(context, plan), signal: plan.signal, notes: true } as const
   for (const commit of context.leaseCommits.before(plan, context.waitForCommits)) {
     if (!commit.list.some(({ participant }) => called.has(participant))) continue
-    const isOver = (found: Found): boolean =>
-      context.leaseCommits.forgetIfOver(commit, found, context.world.clock.nowMs())
+    const isOver = (found: Found, { waitingFor }: RecordReply): boolean =>
+      context.leaseCommits.forgetIfOver(commit, found, context.world.clock.nowMs()) ||
+      waitingFor?.some((participant) => called.has(participant)) === false
     if ((await pollRecord(context, { id: commit.id, ...limits }, isOver)) || plan.signal?.aborted) continue
     const message = `Transaction ${commit.id} under the same lease is not applied everywhere yet, so this one could overwrite it. Retry it, and run \`verdict status\` if this repeats.`
     const cause = new TransactionAborted(plan.id, { code: reasonCodes.lockTimeout, message, retryable: true }, false)

@@ -3,7 +3,7 @@ import { backoffMs } from '@verdict/runtime/internal'
 import { pause } from '../abort-signal.ts'
 import { localCommitWithinMs, visibleWithinMs, type Wait } from '../core/options.ts'
 import type { ClientContext } from './group.ts'
-import { readRecord } from './transaction-record.ts'
+import { type RecordReply, type RecordRequest, readRecord } from './transaction-record.ts'
 
 /** How often a commit in this process is checked. That needs no I/O, and the commit is slow already. */
 const localPauseMs = 10
@@ -57,14 +57,14 @@ export async function waitForReplayed(context: ClientContext, commit: AwaitedCom
 /** Reads the group's record until `accepts` is true. Returns undefined if the time is over or the group is silent. */
 export async function pollRecord(
   context: ClientContext,
-  { id, deadlineMs, signal }: AwaitedCommit,
-  accepts: (found: Found) => boolean,
+  { id, deadlineMs, signal, notes }: AwaitedCommit & Pick<RecordRequest, 'notes'>,
+  accepts: (found: Found, reply: RecordReply) => boolean,
 ): Promise<Found | undefined> {
   const { clock } = context.world
   for (let looks = 0; clock.nowMs() < deadlineMs && !signal?.aborted; looks += 1) {
-    const request = { id, searches: false, deadlineMs: Math.min(deadlineMs, clock.nowMs() + maxSilenceMs), signal }
+    const request = { id, searches: false, notes, deadlineMs: Math.min(deadlineMs, clock.nowMs() + maxSilenceMs), signal }
     const reply = await readRecord(context, request).catch(() => undefined)
-    if (reply === undefined || accepts(reply.found)) return reply?.found
+    if (reply === undefined || accepts(reply.found, reply)) return reply?.found
     const pauseMs = backoffMs(firstPauseMs, looks, maxPauseMs)
     if (clock.nowMs() + pauseMs >= deadlineMs) break
     await pause(clock, pauseMs, signal)
