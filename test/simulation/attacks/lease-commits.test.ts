@@ -27,10 +27,13 @@ async function afterUnappliedCommit(first: TransactionOptions = {}, isInDoubt = 
   const lease = await run((verdict) => verdict.lock('stock'))
   const replies = stage.wire.hold('decided', () => isInDoubt)
   const result = await run(() =>
-    lease.transaction((tx) => Promise.all(['alpha', 'gamma'].map((name) => tx.on<ServiceContract>(name).add({ key: 'a', amount: 10 }))), {
-      budgetMs: 1_000,
-      ...first,
-    }),
+    lease.transaction(
+      (tx) => Promise.all(['alpha', 'gamma'].map((name) => tx.on<ServiceContract>(name).add({ key: 'a', amount: 10 }))),
+      {
+        budgetMs: 1_000,
+        ...first,
+      },
+    ),
   ).catch((error: unknown) => error)
   replies.drop()
   expect(result).toMatchObject(isInDoubt ? { code: 'in-doubt' } : { receipt: { applied: false } })

@@ -1,9 +1,9 @@
-import { type RecordReply } from '../requests/transaction-record.ts'
 import { type BranchList, type Found, reasonCodes } from '@verdict/protocol'
 import { InDoubt, TransactionAborted } from '../core/errors.ts'
 import { withoutLog } from '../core/log-operations.ts'
 import { type Plan, visibleWithinMs } from '../core/options.ts'
 import type { ClientContext } from '../requests/group.ts'
+import type { RecordReply } from '../requests/transaction-record.ts'
 import { pollRecord } from '../requests/visibility.ts'
 
 /** Whether an earlier commit under a lease of this transaction may still be unapplied. */

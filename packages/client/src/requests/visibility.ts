@@ -62,7 +62,13 @@ export async function pollRecord(
 ): Promise<Found | undefined> {
   const { clock } = context.world
   for (let looks = 0; clock.nowMs() < deadlineMs && !signal?.aborted; looks += 1) {
-    const request = { id, searches: false, notes, deadlineMs: Math.min(deadlineMs, clock.nowMs() + maxSilenceMs), signal }
+    const request = {
+      id,
+      searches: false,
+      notes,
+      deadlineMs: Math.min(deadlineMs, clock.nowMs() + maxSilenceMs),
+      signal,
+    }
     const reply = await readRecord(context, request).catch(() => undefined)
     if (reply === undefined || accepts(reply.found, reply)) return reply?.found
     const pauseMs = backoffMs(firstPauseMs, looks, maxPauseMs)
