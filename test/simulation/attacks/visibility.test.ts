@@ -336,7 +336,9 @@ test('R38: the reply of an earlier release counts as a lock, and always refuses 
   expect(await resultOf(stage, lockAndRead(stage, 'a', always))).toBe('call-not-allowed')
 })
 
-/** Starts a service that also begins transactions. Its database cannot list its branches, so its waits never succeed. */
+/**
+ * Starts a service that also begins transactions. Its database cannot list its branches, so its waits never succeed.
+ */
 async function startShop(stage: Stage, createResource = watchedResource) {
   const start = async (world: SimulatedWorld) => {
     const { clock, random } = world

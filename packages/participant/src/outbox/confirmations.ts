@@ -49,7 +49,9 @@ export class Confirmations {
     this.#results = new BoundedMap(host.settings.maxNotes)
   }
 
-  /** Begins or joins the wait for a transaction. Returns undefined if its jobs need not wait, or if there is no room. */
+  /**
+   * Begins or joins the wait for a transaction. Returns undefined if its jobs need not wait, or if there is no room.
+   */
   wait(id: TransactionId): Wait | undefined {
     const nowMs = this.#host.world.clock.nowMs()
     const result = this.#results.get(id) ?? -Infinity

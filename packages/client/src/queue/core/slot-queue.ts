@@ -236,7 +236,9 @@ export class SlotQueue<E extends Entry> {
     }
   }
 
-  /** Without a late waiter, this is the lane of the oldest. Under overload, small lanes go first and losing ones last. */
+  /**
+   * Without a late waiter, this is the lane of the oldest. Under overload, small lanes go first and losing ones last.
+   */
   #nextLane(): Lane<E> | undefined {
     const { first } = this.#waiting
     if (first === undefined) return undefined
