@@ -35,7 +35,7 @@ export const heldJobMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: '?.has(id) !== false',
     replacement: '=== undefined',
-    caughtBy: [attack('held-jobs', 'for its own database, while others pass it'), lateBranches],
+    caughtBy: [attack('held-jobs', 'for its own database, while others pass it')],
   },
   {
     rule: 'R39',
@@ -43,7 +43,7 @@ export const heldJobMutants: readonly ProtocolMutant[] = [
     package: 'participant',
     code: 'if (!isConfirmed() && this.#canAsk(id))',
     replacement: 'if (false)',
-    caughtBy: [attack('held-jobs', 'is counted when it starts unconfirmed after 5 s'), lateBranches],
+    caughtBy: [attack('held-jobs', 'is counted when it starts unconfirmed after 5 s')],
   },
   {
     rule: 'R39',
