@@ -114,3 +114,11 @@ test('a value that cannot take effect is refused', async () => {
   const calls = [client.call<typeof stock>('stock').take()]
   await expect(client.submit(calls, { waitForCommits: 'always' })).rejects.toThrow(/submit cannot honour/)
 })
+
+test('a misspelled option is not taken for `wait`', async () => {
+  await using verdict = await startInProcess()
+  await using client = await connect({ world: verdict.world, owner: 'shop' })
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  await client.transaction(() => 1, { waitForCommit: 'always' } as TransactionOptions)
+  expect(warn.mock.calls.join()).toContain('Did you mean waitForCommits?')
+})

@@ -111,12 +111,13 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
       result.missed === undefined
         ? `The database of ${participant} has not listed its prepared transactions in time.`
         : `${participant} has not finished transaction ${result.missed}, which other services may already show.`
+    const command = result.missed === undefined ? 'verdict status' : 'verdict txn show ID'
     if (!isStrict) {
-      const message = `${cause} This transaction continues, and may read old data there. Run \`verdict status\`, and set waitForCommits: 'always' to abort instead.`
+      const message = `${cause} This transaction continues, and may read old data in ${participant}. Run \`${command}\` for the cause, and set waitForCommits: 'always' to abort instead.`
       stoppedWaiting(id, 'transaction', message)
       return
     }
-    const message = `${cause} This transaction could therefore read old data (waitForCommits). Retry it, and run \`verdict status\` if this repeats.`
+    const message = `${cause} This transaction could therefore read old data (waitForCommits). Retry it, and run \`${command}\` if this repeats.`
     const reason = { code: reasonCodes.lockTimeout, message, retryable: true }
     refuse(reason)
     throw new ResourceRefusal(reason)
