@@ -93,7 +93,7 @@ export class EarlierCommits {
   stop(): void {
     this.#isStopped = true
     this.#timer.stop()
-    for (const effect of this.#waits.advance({ kind: 'timer' }, Infinity)) this.#perform(effect)
+    for (const { resolve } of this.#waits.waiters) resolve({ missed: undefined })
   }
 
   #apply(event: WaitEvent<PendingWait>): void {

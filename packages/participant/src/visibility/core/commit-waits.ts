@@ -81,6 +81,10 @@ export class CommitWaits<W extends Waiter> {
   #nextRequest = 1
   #nowMs = 0
 
+  get waiters(): Iterable<W> {
+    return this.#waits.keys()
+  }
+
   /** When the next `timer` is due, or undefined if nothing waits. */
   get wakeAtMs(): number | undefined {
     if (this.#waits.size === 0) return undefined
