@@ -368,7 +368,11 @@ export class TestEnvironment {
   get results(): CallResult['result'][] {
     return this.answers.flatMap(({ message }) => {
       if (message.type !== 'result') return []
-      const { takesLastCall: _, locked: __, ...result } = { takesLastCall: undefined, locked: undefined, ...message.result }
+      const {
+        takesLastCall: _,
+        locked: __,
+        ...result
+      } = { takesLastCall: undefined, locked: undefined, ...message.result }
       return [result as CallResult['result']]
     })
   }
