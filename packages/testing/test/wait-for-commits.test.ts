@@ -120,5 +120,5 @@ test('a misspelled option is not taken for `wait`', async () => {
   await using client = await connect({ world: verdict.world, owner: 'shop' })
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   await client.transaction(() => 1, { waitForCommit: 'always' } as TransactionOptions)
-  expect(warn.mock.calls.join()).toContain('Did you mean waitForCommits?')
+  expect(JSON.stringify(warn.mock.calls)).toContain('Did you mean waitForCommits?')
 })

@@ -175,14 +175,15 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     pictured: false,
   },
   'stopped wait': {
+    settings: { coordinator: { resendMs: pauseMs } },
     happen: async (shop) => {
-      shop.bus.hold({ type: 'outcome', of: 'payments' }, { type: 'finish', of: 'payments' })
-      shop.bus.lose({ type: 'inquiry' })
+      shop.bus.lose({ type: 'outcome', of: 'payments' }, { type: 'inquiry' })
       const { receipt } = await order(shop, 70, { wait: 'decided' })
       await shop.client.transaction(async (tx) => {
         await tx.on<Inventory>('inventory').reserve({ sku: 'tea' })
         await tx.on<Payments>('payments').balance({})
       })
+      shop.bus.lose()
       await shop.settled(receipt.id)
     },
     pictured: false,

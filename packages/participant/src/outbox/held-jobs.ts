@@ -28,7 +28,7 @@ export class HeldJobs {
   readonly #host: OutboxHost
   readonly #confirmations: Confirmations
   /** The claims of the jobs that have left their slots. */
-  readonly claims = new Map<CallKey, CallTry>()
+  readonly claims: Map<CallKey, CallTry> = new Map()
   #waiting = 0
 
   constructor(host: OutboxHost, confirmations: Confirmations) {
