@@ -3,6 +3,7 @@ import { Pool } from 'pg'
 import { startService } from 'verdict'
 
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
+pool.on('error', (error) => console.error(error.message)) // otherwise a database restart ends the process
 const stockUrl = process.env['STOCK_URL']
 const verdict = await startService({ name: 'orders', database: pool, calls: { stock: stockUrl } })
 const app = express().use(express.json())

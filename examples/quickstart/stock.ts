@@ -3,6 +3,7 @@ import { Pool } from 'pg'
 import { startService } from 'verdict'
 
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
+pool.on('error', (error) => console.error(error.message)) // otherwise a database restart ends the process
 const app = express().use(express.json())
 
 app.post('/reservations', async (request, response) => {

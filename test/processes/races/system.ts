@@ -2,6 +2,7 @@
 import { cpSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { Cluster, canRunServers } from '../../../infra/servers/cluster.ts'
+import { DatabaseProxy } from '../../../infra/servers/database-proxy.ts'
 import { mariaDbPrograms, mysqlPrograms } from '../../../infra/servers/mysql.ts'
 import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
 import { freePorts } from '../../../infra/servers/port.ts'
@@ -11,7 +12,6 @@ import { query } from '../../../infra/servers/query.ts'
 import { comesTrue, until } from '../../../infra/servers/until.ts'
 import { commits } from '../../compatibility/data/released-sources.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
-import { CommitDelay } from './commit-delay.ts'
 import { type Database, openDatabase } from './database.ts'
 import { isPostgres, type Program, plainProgram, type Race, type ServiceName, serviceNames } from './programs.ts'
 import type { Row } from './serial-orders.ts'
@@ -34,7 +34,7 @@ interface Service {
   readonly name: ServiceName
   /** A direct connection, without the delay. */
   readonly database: Database
-  readonly delay: CommitDelay
+  readonly delay: DatabaseProxy
   readonly databaseUrl: string
   readonly ports: readonly number[]
 }
@@ -99,7 +99,7 @@ export class System {
     this.#lastRace += 1
     const race = this.#lastRace
     for (const { name, database, delay } of this.#services) {
-      delay.delayMs = delaysMs[name] ?? 0
+      delay.commitDelayMs = delaysMs[name] ?? 0
       await database.query(`insert into guard values (${race}, 0)`)
       await database.query(`insert into cell values (${race}, 0, 0)`)
     }
@@ -187,7 +187,7 @@ async function prepareService(
   const url = await createDatabase(name, postgres, end)
   const database = end.use(openDatabase(url))
   for (const text of [...tables, ...(isPostgres(name) ? postgresSetup : mysqlSetup)]) await database.query(text)
-  const delay = end.use(new CommitDelay())
+  const delay = end.use(new DatabaseProxy())
   return { name, database, delay, databaseUrl: await delay.listen(url), ports: [await freePorts(), await freePorts()] }
 }
 
