@@ -1,10 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { Socket } from 'node:net'
 import type { Resource } from '@verdict/participant'
-import { encodePayload, groupOf } from '@verdict/protocol'
+import { decodePayload, encodePayload, groupOf } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { internalTypes } from '../src/connection/type-parsers.ts'
 import { type PostgresSession, postgres } from '../src/resource.ts'
 import { copyOf } from './copies.ts'
 import { debit, makeNote, payments, TestDatabase } from './test-database.ts'
@@ -372,13 +373,11 @@ describe('two tenants at once, each restricted to its own rows,', () => {
 test("the service's type parsers do not affect Verdict's own statements", async () => {
   const copy = copyOf('pg')
   const shout: pg.CustomTypesConfig = { getTypeParser: () => (text: string) => `${text}!` }
-  for (const type of [16, 23, 701, 1184, 3802]) pg.types.setTypeParser(type, () => 'nothing') // for the whole process
+  const firstCustomType = 16_384
+  const usual = Array.from({ length: firstCustomType }, (_, type) => pg.types.getTypeParser(type) as () => unknown)
+  for (const type of usual.keys()) pg.types.setTypeParser(type, () => 'nothing') // for the whole process
   closing.push(async () => {
-    pg.types.setTypeParser(16, (text) => text === 't')
-    pg.types.setTypeParser(23, Number)
-    pg.types.setTypeParser(701, Number)
-    pg.types.setTypeParser(1184, (text) => new Date(text))
-    pg.types.setTypeParser(3802, (text): unknown => JSON.parse(text))
+    for (const [type, parser] of usual.entries()) pg.types.setTypeParser(type, parser)
   })
   const resource = postgres({ pool: poolOf({ types: shout }, copy) })
   closing.push(() => resource.stop())
@@ -389,10 +388,12 @@ test("the service's type parsers do not affect Verdict's own statements", async 
   expect(await branch.prepare(makeNote())).toEqual({ kind: 'read-only' })
   const writing = await resource.open({ lockTimeoutMs: 300 })
   await debit(writing, 'a1')
-  const note = makeNote()
+  const note = makeNote({ results: [encodePayload('a result', 'a result')] })
   expect(await writing.prepare(note)).toEqual({ kind: 'prepared' })
   expect(await resource.finish(note, 'committed')).toBe('done')
-  expect(await resource.look(note.id)).toMatchObject({ state: 'committed', digest: note.digest })
+  const row = await resource.look(note.id)
+  expect(row).toMatchObject({ state: 'committed', digest: note.digest })
+  expect(row.state === 'committed' && row.results?.map((one) => decodePayload(one, 'a result'))).toEqual(['a result'])
 
   const group = groupOf(note.id)
   const schedule = { group, name: 'closeBooks' }
@@ -410,6 +411,19 @@ test("the service's type parsers do not affect Verdict's own statements", async 
     count: 1,
     dueForMs: expect.any(Number) as number,
   })
+  const claim = { key: call.key, tries: 1, forgiven: 0, isCounted: false }
+  const job = await calls?.open(claim, { lockTimeoutMs: 300, budgetMs: 10_000 })
+  await job?.rollback()
+  expect(job && decodePayload(job.input, 'an input')).toBe(1)
+})
+
+test.each(['hex', 'escape'])("Verdict's type parsers read bytes and arrays with bytea_output = %s", async (format) => {
+  const bytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte))
+  const texts = ['', 'plain', 'NULL', '\\x41', '\\101', '{"a", b}\n\\']
+  const row = { bytes, texts, list: [bytes, ...texts.map((text) => Buffer.from(text))], empty: [] }
+  const text = 'select $1::bytea as bytes, $2::text[] as texts, $3::bytea[] as list, $4::bytea[] as empty'
+  const pool = poolOf({ options: `-c bytea_output=${format}` })
+  expect((await pool.query({ text, values: Object.values(row), types: internalTypes })).rows).toEqual([row])
 })
 
 test('a checkout that still waits for a listener refuses the branch, because its statements would be lost', async () => {

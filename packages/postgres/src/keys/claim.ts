@@ -24,7 +24,6 @@ const takeLock = `
       ${['tcp_user_timeout', 'tcp_keepalives_idle', 'tcp_keepalives_interval'].map(keepForSession).join(' || ')} end,
     (select id from verdict.idempotency_key limit 0), set_config('enable_seqscan', 'off', true)`
 
-// The columns are text, because the service may have its own parser for `bytea`.
 const selectKey = `select id, encode(fingerprint, 'hex') as fingerprint, encode(value, 'base64') as value
   from verdict.idempotency_key where hash = decode($1::text, 'hex')`
 
