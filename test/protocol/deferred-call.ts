@@ -141,7 +141,7 @@ export function advanceTry(
         if (trying.result.kind === 'refused' && trying.result.hasCompensation) {
           call.row = undefined
           call.undone += 1
-        } else call.row = { ...call.row, ...endTry(of, stateAfter(trying.result, of.tries), 0) }
+        } else call.row = { ...call.row, ...endTry(of, stateAfter(trying.result, of.key, of.tries), 0) }
       }
       instance.trying = undefined
       return

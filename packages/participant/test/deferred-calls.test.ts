@@ -79,23 +79,36 @@ class Instance {
 }
 
 describe('a job whose attempt has failed', () => {
-  test('waits twice as long after each failure, up to an hour, and fails after the last attempt', () => {
-    const states = Array.from({ length: defaultAttempts }, (_, n) => stateAfter({ kind: 'failed', reason }, n + 1))
+  test('is retried for about 13 hours, and fails after the last attempt', () => {
+    const states = Array.from({ length: defaultAttempts }, (_, n) =>
+      stateAfter({ kind: 'failed', reason }, key(1), n + 1),
+    )
     const pauses = states.flatMap((one) => (one.state === 'waiting' ? one.pauseMs : []))
-    expect(pauses.slice(0, 4)).toEqual([1_000, 2_000, 4_000, 8_000])
-    expect(pauses.slice(-2)).toEqual([3_600_000, 3_600_000])
     expect(pauses.length).toBe(defaultAttempts - 1)
     expect(pauses.reduce((sum, ms) => sum + ms) / 3_600_000).toBeCloseTo(13, 0)
     expect(states.at(-1)).toEqual({ state: 'failed', reason })
   })
 
   test('fails at once if its service refused it', () => {
-    expect(stateAfter({ kind: 'refused', reason }, 1)).toEqual({ state: 'failed', reason })
+    expect(stateAfter({ kind: 'refused', reason }, key(1), 1)).toEqual({ state: 'failed', reason })
   })
 
-  test('waits an hour, however many attempts it has had', () => {
-    expect(stateAfter({ kind: 'failed', reason }, 999_999, 1_000_000)).toMatchObject({ pauseMs: 3_600_000 })
-  })
+  test.each([
+    [1, 250, 1_000],
+    [2, 500, 2_000],
+    [4, 2_000, 8_000],
+    [13, 3_480_000, 3_600_000],
+    [999_999, 3_480_000, 3_600_000],
+  ])(
+    'does not return together with others: the pauses after attempt %i range from %i to %i ms',
+    (attempt, min, max) => {
+      const tenths = Array.from({ length: 200 }, (_, n) => {
+        const next = stateAfter({ kind: 'failed', reason }, key(n + 1), attempt, 1_000_000)
+        return next.state === 'waiting' && Math.floor((10 * (next.pauseMs - min)) / (max - min + 1))
+      })
+      expect(new Set(tenths)).toEqual(new Set([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]))
+    },
+  )
 })
 
 describe('an instance', () => {

@@ -399,8 +399,9 @@ describe('an instance', () => {
     })
     const { id } = receipt
     const message = expect.stringContaining('callBudgetMs')
-    expect(await thrown.promise).toMatchObject({ id, call: `${id}.1`, retryInMs: 1_000 })
-    expect(await late.promise).toMatchObject({ id, call: `${id}.2`, retryInMs: 1_000, error: { message } })
+    const retryInMs: unknown = expect.toSatisfy((ms: number) => ms >= 250 && ms <= 1_000)
+    expect(await thrown.promise).toMatchObject({ id, call: `${id}.1`, retryInMs })
+    expect(await late.promise).toMatchObject({ id, call: `${id}.2`, retryInMs, error: { message } })
   })
 
   test('runs the calls that it has just stored before it stops', async () => {

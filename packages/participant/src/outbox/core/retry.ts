@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { backoffMs } from '@verdict/runtime/internal'
 import type { AttemptResult, CallState } from '../../core/job-types.ts'
 
@@ -14,17 +15,31 @@ const firstPauseMs = 1_000
 
 const longestPauseMs = 3_600_000
 
+/** The largest part of a pause that is cut off, so that jobs which have failed together do not return together. */
+const maxJitterShare = 0.75
+
+/** With this limit, the default attempts still take about 13 hours. */
+const maxJitterMs = 120_000
+
 /**
  * Decides what becomes of a job after an unsuccessful attempt (rule R30).
  * @param attempt the number of that attempt, from 1
  */
 export function stateAfter(
   result: Exclude<AttemptResult, { kind: 'done' }>,
+  key: string,
   attempt: number,
   attempts: number = defaultAttempts,
 ): CallState {
   const { kind, reason } = result
   if (kind === 'failed' && result.isMisuse) return { state: 'failed', reason }
   if (kind === 'refused' || attempt >= attempts) return { state: 'failed', reason }
-  return { state: 'waiting', pauseMs: backoffMs(firstPauseMs, attempt - 1, longestPauseMs), reason }
+  return { state: 'waiting', pauseMs: pauseAfter(key, attempt), reason }
+}
+
+/** Exponential backoff with jitter. A hash takes the place of a random number, which keeps the function pure. */
+function pauseAfter(key: string, attempt: number): number {
+  const fullMs = backoffMs(firstPauseMs, attempt - 1, longestPauseMs)
+  const fraction = hash('sha256', `${key} ${attempt}`, 'buffer').readUInt32BE() / 2 ** 32
+  return fullMs - Math.round(fraction * Math.min(fullMs * maxJitterShare, maxJitterMs))
 }
