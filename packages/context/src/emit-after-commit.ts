@@ -1,7 +1,8 @@
 import { errorMonitor } from 'node:events'
 import { kindOf } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 import { afterCommit, currentCallbacks } from './after-commit.ts'
-import { runsInSnapshot } from './current.ts'
+import { currentContext, currentUnit, runsInSnapshot } from './current.ts'
 import { outside } from './transaction-scope.ts'
 
 /** The emitter's own events, which must not be lost in an abort. */
@@ -13,6 +14,7 @@ const immediateEvents: ReadonlySet<unknown> = new Set(['error', errorMonitor, 'n
  *
  * The listeners then run outside the transaction, like a callback of `afterCommit`, and a delayed `emit` returns true.
  * The event `error`, `emitAsync`, and the events of snapshots and of `readOnly` operations in `submit` are not delayed.
+ * An event that is emitted after the abort is dropped with the warning `VERDICT_EVENT_DROPPED`.
  * @since 0.8
  */
 export function emitAfterCommit<Emitter extends { emit(...args: never): unknown }>(emitter: Emitter): Emitter {
@@ -22,10 +24,23 @@ export function emitAfterCommit<Emitter extends { emit(...args: never): unknown 
   emitter.emit = function (this: unknown, ...args: unknown[]): unknown {
     const emit = (): unknown => Reflect.apply(original, this, args)
     const callbacks = currentCallbacks()
+    if (callbacks === undefined && currentUnit()?.outcome === 'committed') return outside(emit)
     if (callbacks === undefined || immediateEvents.has(args[0])) return emit()
     if (!callbacks.learnsOutcome || runsInSnapshot()) return outside(emit)
-    afterCommit(emit)
+    const { kind, phase, operation, transaction } = currentContext()
+    const unit = (kind === 'operation' ? operation : transaction)?.unit
+    if (unit?.isLost || phase === 'detached') warnOfDroppedEvent(args[0])
+    // In rare cases, a branch that is in doubt still learns of its commit.
+    if (unit?.outcome !== 'aborted') afterCommit(emit)
     return true
   }
   return emitter
+}
+
+/** The event may be that of another request, because Node keeps the context in which a queue or a socket started. */
+function warnOfDroppedEvent(name: unknown): void {
+  warnOnce(
+    `emitAfterCommit dropped the event "${String(name)}", because it was emitted by code whose transaction had already aborted, or ended with an unknown outcome. If several requests share that code, as with a queue or a connection, their events are lost too. Use the queue, or open the connection, in afterCommit or in outside(() => …).`,
+    { code: 'VERDICT_EVENT_DROPPED' },
+  )
 }

@@ -20,7 +20,7 @@ import { freePort } from '../../../infra/servers/port.ts'
 import { VerdictModule } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
-type Services = { stock: Contract<{ notify(topic: string): Promise<void> }> }
+type Services = { stock: Contract<{ notify(topic: string): Promise<void>; emit(topic: string): unknown }> }
 
 // A pattern is reported once in a process, so each test has its own topic.
 const topics = ['callback', 'route', 'operation', 'factory', 'none', 'outside', 'afterCommit', 'leftover', 'deferred']
@@ -67,7 +67,7 @@ beforeAll(async () => {
     database: memoryResource(),
     routes: ['POST /notices'],
     callers: ['orders'],
-    operations: { notify: (topic: string) => notify(topic) },
+    operations: { notify: (topic: string) => notify(topic), emit: (topic: string) => client.emit(topic, payload) },
   })
   class App {}
   Module({ imports: [stock, ClientsModule.register([{ name: 'mailer', ...address }])], controllers: [Handlers] })(App)
@@ -87,7 +87,8 @@ beforeEach(() => {
   warnings = []
   events = 0
   const spy = vi.spyOn(process, 'emitWarning').mockImplementation((message, options) => {
-    if (options?.code === 'VERDICT_MESSAGE') warnings.push(String(message))
+    if (options?.code === 'VERDICT_MESSAGE' || options?.code === 'VERDICT_OBSERVABLE_RETURNED')
+      warnings.push(String(message))
   })
   return () => spy.mockRestore()
 })
@@ -138,6 +139,12 @@ test.each([
   await run()
   await expect.poll(() => events).toBe(1)
   expect(warnings).toEqual([])
+})
+
+test('a deferred call that returns an Observable causes a warning that names lastValueFrom', async () => {
+  await verdict.transaction(async (tx) => tx.after('stock').emit('deferred'))
+  await expect.poll(() => events).toBe(1)
+  expect(warnings).toEqual([expect.stringMatching(/stock\.emit returned an Observable.*lastValueFrom/)])
 })
 
 test('a further application does not wrap the methods again', async () => {
