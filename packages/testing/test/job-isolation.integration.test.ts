@@ -170,7 +170,8 @@ test('callsAtOnce alone still limits all operations together, as in 0.3.0', asyn
 
 describe('the log', () => {
   test('has a line for the first failure of every job', async () => {
-    const { defer, failures, lines } = await serve({ send: () => Promise.reject(new Error('down')) })
+    const send: Handlers[string] = (_, { attempt }) => attempt === 1 && Promise.reject(new Error('down'))
+    const { defer, failures, lines } = await serve({ send })
     await defer('send', 7)
     await eventually(() => expect(failures.length).toBeGreaterThanOrEqual(7))
     expect(lines.filter((line) => line.endsWith('send; retrying in 1 s'))).toHaveLength(7)
