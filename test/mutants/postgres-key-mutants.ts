@@ -1,10 +1,12 @@
-import type { Catcher, Mutant } from './mutant.ts'
+import { type Catcher, type Mutant, test } from './mutant.ts'
 
 function keys(name: string): readonly Catcher[] {
   return [{ kind: 'test', file: 'packages/postgres/test/keys.integration.test.ts', name }]
 }
 
-/** The rules K1, K2 and K7 of idempotency keys on PostgreSQL. */
+const standby = keys('R13: a key is replayed only once the synchronous standby has it')
+
+/** The rules K1, K2 and K7 of idempotency keys on PostgreSQL, and R13 for rows that are read. */
 export const postgresKeyMutants: readonly Mutant[] = [
   {
     fault: 'idempotency keys: PostgreSQL has no unique index',
@@ -61,5 +63,26 @@ export const postgresKeyMutants: readonly Mutant[] = [
     code: 'order by expires_at limit $1 for update skip locked',
     replacement: 'order by expires_at limit $1',
     caughtBy: keys('K7: the clean-up deletes only expired keys, in batches, and skips locked ones'),
+  },
+  {
+    fault: 'idempotency keys: PostgreSQL replays a key that is not replicated',
+    package: 'postgres',
+    code: 'row.hasStandby ? undefined : storedKey(row)',
+    replacement: 'storedKey(row)',
+    caughtBy: standby,
+  },
+  {
+    fault: 'idempotency keys: PostgreSQL takes a key for replicated after a cancelled wait',
+    package: 'postgres',
+    code: 'return !connection.unconfirmed',
+    replacement: 'return true',
+    caughtBy: standby,
+  },
+  {
+    fault: 'R13: PostgreSQL sweeps a row that is not replicated',
+    package: 'postgres',
+    code: 'rows.some(({ isLogged }) => isLogged)',
+    replacement: 'false',
+    caughtBy: [test('postgres/row-lookup', 'a sweep lists a committed row only once the synchronous standby has it')],
   },
 ]

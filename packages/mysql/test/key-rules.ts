@@ -15,21 +15,21 @@ const lockTimeoutMs = 1_000
 const result = { fingerprint: 'f'.repeat(64), value: encodePayload("it's \\ 😀", 'The value') }
 const hashOf = (key: number): string => key.toString(16).padStart(64, '0')
 
-function noteOf(key: number, given: Partial<NewKey> = {}): BranchNote & { readonly rowAlways: boolean } {
+export function noteOf(key: number, given: Partial<NewKey> = {}): BranchNote & { readonly rowAlways: boolean } {
   return {
     ...makeNote({ idempotencyKey: { hash: hashOf(key), keepMs: 60_000, ...result, ...given } }),
     rowAlways: false,
   }
 }
 
-async function claim(store: Store, key: number): Promise<OpenBranch<MysqlSession>> {
+export async function claim(store: Store, key: number): Promise<OpenBranch<MysqlSession>> {
   const branch = await store.open({ lockTimeoutMs })
   expect(await branch.claimKey?.(hashOf(key))).toEqual({ kind: 'claimed' })
   return branch
 }
 
 /** Claims a key in a branch that ends at once. */
-async function stateOf(store: Store, key: number): Promise<string | undefined> {
+export async function stateOf(store: Store, key: number): Promise<string | undefined> {
   const branch = await store.open({ lockTimeoutMs })
   try {
     return (await branch.claimKey?.(hashOf(key)))?.kind
@@ -92,6 +92,17 @@ export function describeKeys(
       await branch.session.sql.query(`insert into entry values ('a', 'twice')`)
       expect(await branch.prepare(noteOf(1))).toMatchObject({ reason: { code: 'idempotency-key-taken' } })
       expect(await own.value('a')).toBeUndefined()
+    })
+
+    // After `idempotency-key-taken`, the client would run the callback again, whatever its option `retry` says.
+    test('a lock on a gap of the table is a lock timeout, and not a taken key', async () => {
+      await using own = await start()
+      const branch = await claim(own.resource, 1)
+      const holder = await own.resource.open({ lockTimeoutMs })
+      await holder.session.sql.query('set transaction isolation level repeatable read')
+      await holder.session.sql.query(`delete from ${table}`)
+      expect(await branch.commit(noteOf(1))).toMatchObject({ reason: { code: 'lock-timeout' } })
+      await holder.rollback()
     })
 
     test('a claim outlasts a change of the isolation level, and blocks only its key (K2)', async () => {

@@ -3,11 +3,12 @@ import type { NewKey, OpenBranch, Resource } from '@verdict/participant'
 import { encodePayload } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
 import { poolOf } from '../src/branch/branch-pool.ts'
 import type { BranchSession } from '../src/branch/session.ts'
 import { type PostgresSession, schemaSql } from '../src/index.ts'
+import { KeyTable } from '../src/keys/key-table.ts'
 import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
 import { Wire } from './wire.ts'
 
@@ -97,6 +98,50 @@ test.each(['without', 'with'])('K1: a branch %s deferred calls commits only toge
   expect(await (await claimed(note.idempotencyKey, own)).commit(note)).toEqual({ kind: 'committed' })
   expect(await stateOf(note.idempotencyKey, own)).toBe('stored')
   expect(await testDb.sql('select from verdict.call', url)).toHaveLength(calls.length)
+})
+
+test.each(['lock table verdict.idempotency_key in share mode', 'reindex index verdict.idempotency_key_pkey'])(
+  'a key does not count as taken because of %s',
+  async (statement) => {
+    const key = newKey()
+    const branch = await claimed(key)
+    await using stack = new AsyncDisposableStack()
+    const other = stack.adopt(new pg.Client(testDb.server.url), (client) => client.end())
+    await other.connect()
+    await other.query(`begin; ${statement}`)
+    expect(await branch.commit(noteOf(key))).toEqual({ kind: 'busy' })
+  },
+)
+
+test('R13: a key is replayed only once the synchronous standby has it', async () => {
+  const [key, lost] = [newKey(), newKey()]
+  for (const one of [key, lost]) await store(one)
+  const hasRows = (count: number, from: string): Promise<void> =>
+    until(async () => (await testDb.sql(`select ${from}`)).length === count, `${count} rows ${from}`)
+  const setStandby = async (name: string): Promise<void> => {
+    await testDb.sql(`alter system set synchronous_standby_names = '${name}'`)
+    await testDb.sql('select pg_reload_conf()')
+    await hasRows(1, `where current_setting('synchronous_standby_names') = '${name}'`)
+  }
+  onTestFinished(() => setStandby(''))
+  await setStandby('absent')
+  await testDb.sql('checkpoint') // commits wait only after the checkpointer has read the setting
+  const waiters = "from pg_stat_activity where wait_event = 'SyncRep'"
+  const cancelled = [stateOf(key), stateOf(key)]
+  await hasRows(2, waiters)
+
+  // This key vanishes while its repeat waits for a session, as it would in a failover.
+  const confirm = vi.spyOn(KeyTable.prototype, 'confirm')
+  const queued = stateOf(lost)
+  await until(async () => confirm.mock.calls.length > 0, 'the repeat has read its key')
+  await testDb.sql(`set synchronous_commit = local; delete from verdict.idempotency_key where hash = '\\x${lost.hash}'`)
+  await testDb.sql(`select pg_cancel_backend(pid) ${waiters}`)
+  expect(await Promise.all([...cancelled, queued])).toEqual(['busy', 'busy', 'busy'])
+
+  const confirmed = stateOf(key)
+  await hasRows(1, waiters)
+  await setStandby('')
+  expect(await confirmed).toBe('stored')
 })
 
 test('K2: a key is busy until its branch is rolled back', async () => {

@@ -1,4 +1,4 @@
-import { encodePayload, participantName } from '@verdict/protocol'
+import { encodePayload, groupOf, parseId, participantName } from '@verdict/protocol'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { makeNote, opened, TestDatabase, until } from './test-database.ts'
 
@@ -92,4 +92,25 @@ test('a row is reported only once the synchronous standby has it', async () => {
   await testDb.sql('alter system reset synchronous_standby_names')
   await testDb.sql('select pg_reload_conf()')
   await until(async () => (await resource.look(lastNote.id)).state === 'prepared', 'the branch is seen')
+})
+
+test('a sweep lists a committed row only once the synchronous standby has it', async () => {
+  const resource = await testDb.start()
+  const note = await testDb.prepared(resource, 'a13')
+  const group = groupOf(note.id)
+  await resource.finish(note, 'committed')
+  await resource.raiseFloor(group, parseId(note.id).epoch)
+  expect((await resource.collect(group, 100)).logged).toContainEqual(note) // leaves nothing to delete
+  await testDb.sql("alter system set synchronous_standby_names = 'absent'")
+  await testDb.sql('select pg_reload_conf()')
+  const isSet = "select where current_setting('synchronous_standby_names') = 'absent'"
+  await until(async () => (await testDb.sql(isSet)).length === 1, 'the server has read its settings again')
+  await testDb.sql('checkpoint') // commits wait only after the checkpointer has read the setting
+  const cancel = "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'"
+  await Promise.all([
+    expect(resource.collect(group, 100)).rejects.toThrow('synchronous standby'),
+    until(async () => (await testDb.sql(cancel)).length > 0, 'the sweep waits for the standby'),
+  ])
+  await testDb.sql('alter system reset synchronous_standby_names')
+  await testDb.sql('select pg_reload_conf()')
 })

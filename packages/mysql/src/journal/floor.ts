@@ -10,6 +10,7 @@ import {
   warnOfLoss,
 } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
+import { flush } from './row-lookup.ts'
 import { rowsByKey } from './rows-by-key.ts'
 
 // Floors, and the deletion of rows below them (rule R12). Phase two works at READ COMMITTED: so each statement sees the
@@ -73,6 +74,8 @@ export const deletePage: DeletePage<Connection> = async (connection, participant
   ])
   const gone = rows.filter(({ isLogged }) => isLogged === 0).map(({ id }) => id)
   if (gone.length > 0) await deleteRows(connection, participant, gone)
+  // The group counts a swept row as an acknowledgement of its commit (rule R13).
+  if (gone.length < rows.length) await flush(connection)
   return rows.map((row) => ({ ...row, isLogged: row.isLogged === 1 }))
 }
 

@@ -7,7 +7,7 @@ import { attempt, reason } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { isTransient, reasonOf } from '../connection/error-reason.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
-import { flush } from '../journal/row-lookup.ts'
+import { flush, seeUncommitted } from '../journal/row-lookup.ts'
 import { createKeyTable, keyExpiryIndex, keyTable } from '../journal/schema.ts'
 import { now } from '../outbox/time.ts'
 import { findReadOnly } from '../server/read-only.ts'
@@ -22,7 +22,7 @@ interface KeyRow {
   readonly value: Buffer
 }
 
-/** The errors of a statement that has met the row of another transaction. */
+/** The errors of a statement that has met a row or a lock of another transaction. */
 const conflicts: ReadonlySet<number | undefined> = new Set([
   errorNumbers.duplicateKey,
   errorNumbers.lockTimeout,
@@ -70,7 +70,7 @@ async function readKey(connection: Connection, hash: string): Promise<FoundKey> 
   }
   const [row] = rows
   if (row === undefined) return undefined
-  await flush(connection) // a replay reports a commit, which a crash must not undo
+  await flush(connection) // a replay reports a commit, which a crash or a failover must not undo (rule R13)
   return { kind: 'stored', id: row.id, fingerprint: row.fingerprint, value: new Uint8Array(row.value) as Payload }
 }
 
@@ -89,15 +89,37 @@ function needsSchema({ user }: Connection, cause: Error): Reason {
   return reason(reasonCodes.resourceRefused, text, false)
 }
 
-/** Writes a key in the transaction of its branch (rule K1). Returns why the branch must be refused, if that fails. */
-export async function insertKey(connection: Connection, id: TransactionId, key: NewKey): Promise<Reason | undefined> {
+/** Whether any transaction has written the key, even one that has not committed. */
+export async function isKeyWritten(connection: Connection, hash: string): Promise<boolean> {
+  const select =
+    connection.kind === 'MySQL'
+      ? 'select /*+ set_var(lock_wait_timeout = 1) */'
+      : 'set statement lock_wait_timeout = 1 for select'
+  await connection.query(seeUncommitted)
+  const rows = await attempt(connection.query(`${select} 1 from ${keyTable} where hash = unhex(?)`, [hash]))
+  if (!(rows instanceof Error)) return rows.length > 0
+  connection.destroy() // or its next statement might see uncommitted rows
+  return false
+}
+
+/**
+ * Writes a key in the transaction of its branch (rule K1). Returns why the branch must be refused, if that fails.
+ * A lock on a gap or on the table does not mean that the key is taken, after which the client would begin again.
+ */
+export async function insertKey(
+  connection: Connection,
+  id: TransactionId,
+  key: NewKey,
+  isWritten: (hash: string) => Promise<boolean>,
+): Promise<Reason | undefined> {
   const text = `insert into ${connection.database}.${keyTable} (hash, id, fingerprint, value, expires_at)
     values (unhex(?), ?, ?, ?, ${now} + interval ? microsecond)`
   const values = [key.hash, id, key.fingerprint, Buffer.from(key.value), key.keepMs * 1_000]
   const inserted = await attempt(connection.query(text, values, operations.insertKey))
   if (!(inserted instanceof Error)) return undefined
-  if (conflicts.has(errorNumber(inserted))) return keyTaken
-  return unusableTable.has(errorNumber(inserted)) ? needsSchema(connection, inserted) : reasonOf(inserted)
+  const code = errorNumber(inserted)
+  if (code === errorNumbers.duplicateKey || (conflicts.has(code) && (await isWritten(key.hash)))) return keyTaken
+  return unusableTable.has(code) ? needsSchema(connection, inserted) : reasonOf(inserted)
 }
 
 /**

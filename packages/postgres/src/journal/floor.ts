@@ -2,6 +2,7 @@ import type { Epoch, GroupId, ParticipantName, TransactionId } from '@verdict/pr
 import type { DeletePage, PassedRow, StoreRequest } from '@verdict/sql'
 import type { Connection, Statement } from '../connection/connection.ts'
 import { gateLock, passGate } from '../snapshots/gate.ts'
+import { confirmSeen } from './row-lookup.ts'
 
 // Floors, and the deletion of rows below them (rule R12).
 // A trigger checks the floor after a row is in its index, so that no version of Verdict can write a row without the
@@ -120,6 +121,9 @@ export const deletePage: DeletePage<Connection> = async (connection, participant
       select id, digest, token, logged as "isLogged" from page order by id`,
     values: [participant, after, before, limit],
   })
+  // The group counts a swept row as an acknowledgement of its commit (rule R13).
+  if (rows.some(({ isLogged }) => isLogged) && !(await confirmSeen(connection)))
+    throw new Error('The wait for the synchronous standby was cancelled. The clean-up will be repeated.')
   return rows
 }
 

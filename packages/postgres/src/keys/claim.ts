@@ -5,6 +5,7 @@ import type { KeyClaim } from '@verdict/participant'
 import type { Payload, TransactionId } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import { type BranchStart, beginBranch } from '../journal/journal.ts'
+import { confirmSeen, hasStandby } from '../journal/row-lookup.ts'
 import { claimSession } from '../server/session-proxy.ts'
 import { lockOf } from './key-rows.ts'
 
@@ -24,25 +25,26 @@ const takeLock = `
       ${['tcp_user_timeout', 'tcp_keepalives_idle', 'tcp_keepalives_interval'].map(keepForSession).join(' || ')} end,
     (select id from verdict.idempotency_key limit 0), set_config('enable_seqscan', 'off', true)`
 
-const selectKey = `select id, encode(fingerprint, 'hex') as fingerprint, encode(value, 'base64') as value
-  from verdict.idempotency_key where hash = decode($1::text, 'hex')`
+const selectKey = `select id, encode(fingerprint, 'hex') as fingerprint, encode(value, 'base64') as value,
+  ${hasStandby} as "hasStandby" from verdict.idempotency_key where hash = decode($1::text, 'hex')`
 
 interface KeyRow {
   readonly id: TransactionId
   readonly fingerprint: string
   readonly value: string
+  readonly hasStandby: boolean
 }
 
 /**
  * Claims a key in a branch that has only begun. The look-up is a separate statement at READ COMMITTED, so that it sees
- * the commit of the lock's previous holder (rule K2).
+ * the commit of the lock's previous holder (rule K2). The claim is undefined if the key needs `confirmKey`.
  * @throws what the database throws. The branch has begun again in that case, too.
  */
 export async function claimKey(
   connection: Connection,
   start: BranchStart,
   hash: string,
-): Promise<{ readonly claim: KeyClaim; readonly isLocked: boolean }> {
+): Promise<{ readonly claim: KeyClaim | undefined; readonly isLocked: boolean }> {
   const { keepsReadView, hasTcpTimeout, proxied } = connection
   const [, lock, found] = await Promise.all([
     keepsReadView ? connection.script(['set transaction isolation level read committed']) : undefined,
@@ -58,6 +60,18 @@ export async function claimKey(
   const isLocked = lock.rows[0]?.isLocked === true
   const [row] = found.rows
   if (row === undefined) return { isLocked, claim: { kind: isLocked ? 'claimed' : 'busy' } }
-  const value = new Uint8Array(Buffer.from(row.value, 'base64')) as Payload
-  return { isLocked, claim: { kind: 'stored', ...row, value } }
+  return { isLocked, claim: row.hasStandby ? undefined : storedKey(row) }
+}
+
+/**
+ * Returns a stored key once the synchronous standby has it, because a replay reports a commit (rule R13). It reads the
+ * row again, since this session may have reached a new primary that never received the key.
+ */
+export async function confirmKey(connection: Connection, hash: string): Promise<KeyClaim> {
+  const [row] = (await connection.query<KeyRow>({ text: selectKey, values: [hash] })).rows
+  return row !== undefined && (await confirmSeen(connection)) ? storedKey(row) : { kind: 'busy' }
+}
+
+function storedKey({ id, fingerprint, value }: KeyRow): KeyClaim {
+  return { kind: 'stored', id, fingerprint, value: new Uint8Array(Buffer.from(value, 'base64')) as Payload }
 }

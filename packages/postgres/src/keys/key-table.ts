@@ -1,4 +1,4 @@
-import { ResourceRefusal } from '@verdict/participant'
+import { type KeyClaim, ResourceRefusal } from '@verdict/participant'
 import { reasonCodes } from '@verdict/protocol'
 import { attempt, droppedTables, reason, type SessionPools, warnOfLoss } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
@@ -8,6 +8,7 @@ import { schemaCommand } from '../journal/migrate.ts'
 import { version } from '../journal/schema.ts'
 import { warnIfPublished } from '../server/publications.ts'
 import { queryOf } from '../server/server-settings.ts'
+import { confirmKey } from './claim.ts'
 import { createKeyTable } from './key-rows.ts'
 
 const table = 'verdict.idempotency_key'
@@ -43,6 +44,11 @@ export class KeyTable {
       await this.#ensure()
       return await work()
     }
+  }
+
+  /** Runs `confirmKey` on a session of phase two, whose commits wait for the standby. */
+  confirm(hash: string): Promise<KeyClaim> {
+    return this.#sessions.runLookup((connection) => confirmKey(connection, hash))
   }
 
   #ensure(): Promise<void> {
