@@ -1,4 +1,4 @@
-import type { Mutant } from './mutant.ts'
+import { inFile, type Mutant } from './mutant.ts'
 
 const mutant = (fault: string, code: string, replacement: string, name: string): Mutant => ({
   fault: `idempotency keys: the client ${fault}`,
@@ -8,6 +8,7 @@ const mutant = (fault: string, code: string, replacement: string, name: string):
   caughtBy: [{ kind: 'test', file: 'test/simulation/idempotency-keys.test.ts', name }],
 })
 
+const inHistories = inFile('test/simulation/keys/key-histories', 'each key takes effect once, and its replays are true')
 const once = 'concurrent repeats from two clients run the callback once, and get its value and id (K2)'
 
 /** The client's rules for idempotency keys. The resources have their own lists. */
@@ -46,4 +47,26 @@ export const clientKeyMutants: readonly Mutant[] = [
   ),
   mutant('ignores the fingerprint', 'stored.fingerprint !== key.fingerprint', 'false', 'of its fields does not (K6)'),
   mutant('ignores case', 'hashOf([owner, key])', 'hashOf([owner, key.toLowerCase()])', 'a missing key is no key (K8)'),
+  {
+    fault: 'key histories: a replay is answered before its key is durable',
+    package: 'testing',
+    code: 'await this.#log.flush()\n    this.tables.apply(record)',
+    replacement: 'this.tables.apply(record)\n    await this.#log.flush()',
+    caughtBy: [inHistories],
+  },
+  {
+    fault: 'key histories: a request in doubt is reported as committed',
+    package: 'client',
+    code: 'if (isInDoubt(error)) adviseRepeat(error)',
+    replacement:
+      "if (isInDoubt(error)) return { outcome: 'committed', replayed: false, value: last.id, receipt: { id: last.id } }",
+    caughtBy: [inHistories],
+  },
+  {
+    fault: 'key histories: a commit in two phases does not store its key',
+    package: 'testing',
+    code: "if (note.idempotencyKey && !(await this.#insertKey(note.idempotencyKey)))\n        return { kind: 'refused', reason: keyTaken }\n      const othersMayLock",
+    replacement: 'const othersMayLock',
+    caughtBy: [inHistories],
+  },
 ]

@@ -13,6 +13,8 @@ import { deadlockStates } from './deadlocks/deadlock-checker.ts'
 import { runDeadlockHistory } from './deadlocks/deadlock-history.ts'
 import { draw } from './draw.ts'
 import { runHistory } from './history.ts'
+import { keyStates } from './keys/key-checker.ts'
+import { runKeyHistory } from './keys/key-history.ts'
 import { snapshotStates } from './snapshots/snapshot-coverage.ts'
 import { runSnapshotHistory } from './snapshots/snapshot-history.ts'
 import { runVisibilityHistory, visibilityStates } from './visibility/visibility-history.ts'
@@ -37,6 +39,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
   --with bursts=1  run histories of bursts instead, which have no faults and print no trace
   --with snapshots=1  run histories of snapshots instead; further --with set the rates of their faults
   --with visibility=1  run histories of reads after locks instead; further --with set the rates of their faults
+  --with keys=1  run histories of idempotency keys instead; further --with set the rates of their faults
 `
 
 /** The separate kinds of histories, by the name that selects them. */
@@ -47,6 +50,7 @@ const kinds = [
   { name: 'bursts', run: runBurstHistory, states: styles },
   { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },
   { name: 'visibility', run: runVisibilityHistory, states: visibilityStates },
+  { name: 'keys', run: runKeyHistory, states: keyStates },
 ]
 
 const { values, positionals } = parseArgs({

@@ -88,7 +88,9 @@ function differential(name: string, least: number, args: readonly string[], corr
 export const searches: readonly Part[] = [
   simulator('system', [[], [manyBatches], [manyBatches, shortPath, ['guarded', 0.8]], [manyBatches, ['snapshots', 1]]]),
   simulator('mixes', [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
-  ...['chains', 'http', 'deadlocks', 'bursts', 'snapshots', 'visibility'].map((kind) => simulator(kind, [[[kind, 1]]])),
+  ...['chains', 'http', 'deadlocks', 'bursts', 'snapshots', 'visibility', 'keys'].map((kind) =>
+    simulator(kind, [[[kind, 1]]]),
+  ),
   simulator('short-path', [
     [shortPath],
     [shortPath, ['oneShots', 0], ['lone', 0]],

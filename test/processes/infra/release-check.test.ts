@@ -206,7 +206,10 @@ test('the long run has all mutants, and the property tests', () => {
 })
 
 test.each([
-  ['simulate', 'system mixes chains http deadlocks bursts snapshots visibility short-path servers raft paxos forming'],
+  [
+    'simulate',
+    'system mixes chains http deadlocks bursts snapshots visibility keys short-path servers raft paxos forming',
+  ],
   ['differential', 'strict default layers releases-postgres releases-mysql releases-mariadb http'],
   ['chaos', 'calls mysql plain-nats locks'],
 ])('the long run gives ten minutes to each search of the group %s', (group, names) => {
