@@ -1,19 +1,20 @@
-import { hostname } from 'node:os'
-import { startService } from 'verdict'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Lease, startService } from 'verdict'
 import type { Inventory } from './inventory.ts'
 
-const verdict = await startService<{ inventory: Inventory }>({ name: 'restock', signals: [] })
+const verdict = await startService({ name: 'restock', signals: [] })
+const election = verdict.election('restock')
 const shutdown = new AbortController()
 process.once('SIGTERM', () => shutdown.abort())
 
-const work = verdict.election('restock').lead(
-  async (lease) => {
-    console.log('leading')
-    while (!lease.signal.aborted) {
-      // This commits only if the process is still the leader at the moment of the commit.
-      await lease.transaction((tx) => tx.on('inventory').add({ sku: 'tea', quantity: 1 }))
-    }
-  },
-  { value: hostname(), signal: shutdown.signal, releaseWhen: 'disconnected' },
-)
-await work.catch((error) => shutdown.signal.aborted || Promise.reject(error))
+async function restock(lease: Lease) {
+  console.log('leading')
+  while (!lease.signal.aborted)
+    await lease.transaction((tx) => tx.on<Inventory>('inventory').add({ sku: 'tea', quantity: 1 }))
+}
+while (!shutdown.signal.aborted)
+  await election.lead(restock, { signal: shutdown.signal, releaseWhen: 'disconnected' }).catch(async (error) => {
+    if (shutdown.signal.aborted) return
+    console.error(error) // For example, inventory is down.
+    await sleep(1000)
+  })

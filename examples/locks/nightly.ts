@@ -7,7 +7,8 @@ const today = new Date().toISOString().slice(0, 10)
 
 const { value } = await verdict.transaction(
   async (tx) => {
-    if ((await tx.get(done)) === today) return 'already done'
+    const lastDay = (await tx.get(done)) ?? ''
+    if (lastDay >= today) return 'already done' // A delayed run must not set the date back.
     await tx.on('inventory').add({ sku: 'mug', quantity: 10 })
     await tx.set(done, today) // Commits together with the work, or not at all.
     return 'done'

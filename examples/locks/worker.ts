@@ -1,20 +1,20 @@
-import { type Lease, LeaseUnavailable, startService } from 'verdict'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { LeaseUnavailable, startService } from 'verdict'
 import type { Inventory } from './inventory.ts'
 
-const verdict = await startService({ name: 'worker', signals: [] })
-/** Locks the first free shard. */
-async function lockFreeShard(): Promise<Lease> {
-  for (let shard = 1; ; shard = (shard % 8) + 1) {
-    try {
-      return await verdict.lock(`shards/${shard}`, { waitMs: 100 })
-    } catch (error) {
-      if (!(error instanceof LeaseUnavailable)) throw error
-    }
-  }
-}
-await using lease = await lockFreeShard()
+const verdict = await startService<{ inventory: Inventory }>({ name: 'worker', signals: [] })
 const shutdown = new AbortController()
 process.once('SIGTERM', () => shutdown.abort())
-console.log(`working on ${lease.name}`)
-while (!shutdown.signal.aborted)
-  await lease.transaction((tx) => tx.on<Inventory>('inventory').add({ sku: lease.name, quantity: 1 }))
+
+for (let shard = 1; !shutdown.signal.aborted; shard = (shard % 8) + 1) {
+  try {
+    await using lease = await verdict.lock(`shards/${shard}`, { waitMs: 100 })
+    console.log(`working on ${lease.name}`)
+    while (!shutdown.signal.aborted)
+      await lease.transaction((tx) => tx.on('inventory').add({ sku: lease.name, quantity: 1 }))
+  } catch (error) {
+    if (error instanceof LeaseUnavailable) continue
+    console.error(error) // For example, inventory is down, or the lock was lost.
+    await sleep(1000)
+  }
+}

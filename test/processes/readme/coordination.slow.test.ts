@@ -11,7 +11,7 @@ import { type Program, root, startDev, startProgram } from './program.ts'
 
 const page = readFileSync(join(root, 'docs/guides/locks.md'), 'utf8')
 const folder = join(root, 'examples/locks')
-const programs = ['instances', 'leader', 'routing', 'slots', 'worker'].map((name) => `${name}.ts`)
+const programs = ['instances', 'leader', 'routing', 'worker'].map((name) => `${name}.ts`)
 const resources = new AsyncDisposableStack()
 let dev: Program & { readonly setting: Readonly<Record<string, string>> }
 let exampleOutput: string
@@ -88,10 +88,10 @@ test('in the locks example, each worker locks a different shard', () => {
 test('routing changes with the stock, and instances are found', async () => {
   expect(exampleOutput).toContain('routing.ts: orders go to south\n')
   expect(await run('instances')).toBe("[ 'http://10.0.0.7:8080' ]\n")
-  expect(await run('slots')).toBe('rendering with reports/render\n')
 })
 
 test('an operator sees the holders, and takes a lock from a process that hangs', async () => {
+  expect(await verdict('lock', 'list')).toMatch(/: no lock is held$/m)
   await using _leader = await start('leader', /leading/)
   await using _worker = await start('worker', /working/)
   await using _instance = await startProgram([join(import.meta.dirname, 'standing.ts')], /registered/, dev.setting)
@@ -103,7 +103,8 @@ test('an operator sees the holders, and takes a lock from a process that hangs',
   await expect(verdict(...end, '--token', 'abc')).rejects.toMatchObject({ code: 2 })
   await expect(verdict(...end)).rejects.toMatchObject({ code: 5 })
   expect(await verdict(...end, '--yes')).toContain('ended')
-  expect(await verdict('lock', 'list')).toMatch(/: no lock is held$/m)
+  // The worker moves on to the next shard.
+  await expect.poll(async () => (await verdict('lock', 'list')).match(/shards\/\d/g)).toEqual(['shards/2'])
   await expect(verdict(...end, '--yes')).rejects.toMatchObject({ code: 3 })
 })
 

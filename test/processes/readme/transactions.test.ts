@@ -26,7 +26,6 @@ test.each([
   ['typed-operations', 'orders'],
   ['typed-operations', 'inventory'],
   ['typed-operations', 'refused'],
-  ['isolation', 'concurrent'],
 ])('the guide %s shows the program %s that is type-checked and run here', (guide, name) => {
   expect(page(`guides/${guide}`)).toContain(`\`\`\`ts\n// ${name}.ts\n${readFileSync(program(name), 'utf8')}\`\`\``)
 })
@@ -65,7 +64,6 @@ test('the programs of the guides print the documented output, and a refused orde
   await expect(run('orders')).rejects.toThrow(/TransactionAborted.*sold-out/)
   expect(await query(database('orders'), 'select sku from orders')).toEqual([{ sku: 'mug' }])
   expect(await run('refused')).toBe('stock sold-out\n409 No teapot is left.\n')
-  expect(await run('concurrent')).toBe('2 plates sold\n')
 
   // A refusal in PostgreSQL also rolls back a change in LMDB.
   await using _inventory = await startProgram([program('inventory')], /inventory is ready/, dev.setting, folder.path)

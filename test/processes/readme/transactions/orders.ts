@@ -3,6 +3,7 @@ import { startService } from 'verdict'
 import type { Stock } from './stock.ts'
 
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
+pool.on('error', (error) => console.error(error.message)) // otherwise a database restart ends the process
 const verdict = await startService<{ stock: Stock }>({ name: 'orders', database: pool })
 
 try {

@@ -2,6 +2,7 @@ import { Pool } from 'pg'
 import { refuse, startService } from 'verdict'
 
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
+pool.on('error', (error) => console.error(error.message)) // otherwise a database restart ends the process
 
 async function reserve({ sku }: { sku: string }) {
   const { rows } = await pool.query('select free from items where sku = $1 for update', [sku])
