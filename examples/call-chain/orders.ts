@@ -35,7 +35,9 @@ app.post('/orders', async ({ body, headers }, response) => {
 
 const sendError: ErrorRequestHandler = (error, _request, response, _next) => {
   const refusal = (error.cause ?? error).response // Verdict: what the callback has thrown is now the cause
-  response.status(error.status ?? 500).json({ message: refusal?.data.message ?? 'The order has failed.' })
+  // The text of a server error may contain SQL. An order that is in doubt may have committed, and `answer` says so.
+  const body = refusal?.status < 500 ? { message: refusal.data.message } : error.answer
+  response.status(error.status ?? 500).json(body ?? { message: 'An error has occurred.' })
 }
 
 await once(app.use(sendError).listen(Number(PORT), '127.0.0.1'), 'listening')

@@ -10,5 +10,6 @@ await setup.query('create table example_billing.invoices (order_id int primary k
 await setup.end()
 
 export const shop = new Pool({ connectionString: SHOP_DATABASE_URL })
+shop.on('error', (error) => console.error(error.message)) // otherwise a database restart ends the process
 export const billing = createPool({ uri: MARIADB_URL, database: 'example_billing' })
 billing.pool.on('connection', (one) => one.query('set session transaction isolation level read committed'))

@@ -2,6 +2,9 @@ import { expect } from 'vitest'
 import { block, file } from './harness/manual.ts'
 import { testRecipes } from './harness/recipes.ts'
 
+/** Like any route without a transaction, it leaves an idle connection in the pool, which a restart then breaks. */
+const plainRoute = "app.post('/plain', async (_, response) => response.json((await pool.query('select 1')).rows))"
+
 testRecipes(
   {
     databases: {
@@ -9,15 +12,18 @@ testRecipes(
       stock: { schema: file('examples/quickstart/stock.sql') },
     },
     services: {
-      stock: { code: block('docs/start/quickstart.md', 'stock listens') },
-      orders: { code: block('docs/start/quickstart.md', 'orders listens') },
+      stock: { code: block('docs/start/quickstart.md', 'stock listens') + plainRoute },
+      orders: { code: block('docs/start/quickstart.md', 'orders listens') + plainRoute },
     },
   },
   [
     {
       promise: 'the quickstart sells its last item once, and its responses are true',
       writes: ['orders', 'stock'],
-      prepare: ({ system, round }) => system.database('stock').query(`insert into items values ('${round}', 1)`),
+      async prepare({ system, round }) {
+        await system.database('stock').query(`insert into items values ('${round}', 1)`)
+        for (const service of ['orders', 'stock']) await system.post(service, '/plain')
+      },
       request: ({ system, round }) => system.post('orders', '/orders', { sku: `${round}` }),
       async check({ system, round, fault, replies }) {
         const orders = await system.database('orders').query(`select id, sku from orders where sku = '${round}'`)
