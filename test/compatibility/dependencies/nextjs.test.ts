@@ -25,6 +25,10 @@ const files: Readonly<Record<string, string>> = {
   'app/layout.tsx': `export default function Layout({ children }: { children: React.ReactNode }) {
     return <html lang="en"><body>{children}</body></html>
   }`,
+  'app/page.tsx': `import { order } from './actions'
+  export default function Page() {
+    return <form action={order}><input name="sku" /></form>
+  }`,
   'app/render/loading.tsx': 'export default function Loading() { return null }',
   // This page writes while it renders, so that the test can see whether a server component's own insert is rolled back.
   'app/render/[sku]/page.tsx': `import { connection } from 'next/server'
@@ -141,7 +145,7 @@ describe.each([
         'location',
       )
     }
-    expect([await submit('mug'), await submit('rare')], server.output).toEqual(['/?ordered', '/?refused=sold-out'])
+    expect([await submit('mug'), await submit('rare')], server.output).toEqual(['/?ordered', '/?code=sold-out'])
     expect(await stored()).toEqual(['mug'])
   })
 

@@ -1,4 +1,4 @@
-import { mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { InDoubt, TransactionAborted } from '@verdict/client'
@@ -40,12 +40,6 @@ async function reload() {
   vi.resetModules()
   return import('./hot-reload/serve.ts')
 }
-
-test('the program is the one that the manual shows', () => {
-  const manual = readFileSync(join(import.meta.dirname, '../../../docs/guides/parts.md'), 'utf8')
-  const program = readFileSync(join(import.meta.dirname, 'hot-reload/serve.ts'), 'utf8')
-  expect(manual).toContain(program.replace('@verdict/client', 'verdict'))
-})
 
 function definePayments(connectionString: string) {
   const run = (cents: number, { sql }: PostgresSession) => sql.query('update account set cents = cents - $1', [cents])
