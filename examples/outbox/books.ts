@@ -2,6 +2,7 @@ import { Pool } from 'pg'
 import { startService } from 'verdict'
 
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
+pool.on('error', (error) => console.error(error.message)) // otherwise a database restart ends the process
 await startService({
   name: 'books',
   database: pool,

@@ -6,7 +6,7 @@ const databaseUrl = required('ORDERS_DATABASE_URL')
 const mailServer = await startMailServer()
 
 console.log('orders.ts commits an order together with the call that sends its confirmation email.')
-console.log('The mail server rejects the first attempt, so Verdict retries the call a second later.\n')
+console.log('The mail server rejects the first attempt, so Verdict retries the call within a second.\n')
 const orders = start('orders.ts', { DATABASE_URL: databaseUrl, SMTP_URL: mailServer.url })
 await mailServer.accepted
 console.log('\nThe email has arrived. Both attempts had the same id, so a receiver can detect a duplicate.')

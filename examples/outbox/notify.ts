@@ -2,6 +2,7 @@ import type { DeferredCallContext } from 'verdict'
 
 export async function notify({ url, data }: { url: string; data: object }, { key, signal }: DeferredCallContext) {
   const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': key }
-  const { ok, status } = await fetch(url, { method: 'POST', headers, body: JSON.stringify(data), signal })
-  if (!ok) throw new Error(`${url} responded with status ${status}.`) // Verdict retries the call.
+  const body = JSON.stringify(data)
+  const { ok, status } = await fetch(url, { method: 'POST', headers, body, signal, redirect: 'error' })
+  if (!ok) throw new Error(`The webhook responded with status ${status}.`) // Verdict retries the call.
 }

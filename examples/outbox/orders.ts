@@ -4,6 +4,7 @@ import { startService } from 'verdict'
 
 const smtp = createTransport(process.env['SMTP_URL'])
 const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
+pool.on('error', (error) => console.error(error.message)) // otherwise a database restart ends the process
 const verdict = await startService({
   name: 'orders',
   database: pool,

@@ -1,0 +1,132 @@
+import { execFile } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { beforeAll, describe, expect } from 'vitest'
+import { root } from '../readme/program.ts'
+import { block, file } from './harness/manual.ts'
+import { type Recipe, testRecipes } from './harness/recipes.ts'
+import type { SystemOptions } from './harness/system.ts'
+import { awaitCalls } from './outbox/programs.ts'
+import { type Stream, startStream } from './outbox/receivers.ts'
+
+const main = block('docs/guides/nestjs-operations.md', '// orders/main.ts')
+const items = block('docs/guides/nestjs-operations.md', '// stock/items.service.ts')
+const schema = block('docs/guides/nestjs-operations.md', 'create table items')
+
+/** The root module that the guide to routes leaves to the reader. Its route calls one method of `Service`. */
+function rootModule(imports: string, path: string, method: string, entities = ''): string {
+  return `${imports}
+    import { Controller, Module, Param, Post } from '@nestjs/common'
+    import { TypeOrmModule } from '@nestjs/typeorm'
+    import { verdictModule } from './verdict.js'
+    @Controller('${path}')
+    class Routes {
+      constructor(private readonly service: Service) {}
+      @Post(':sku') post(@Param('sku') sku: string) { return this.service.${method}(sku) }
+    }
+    const database = TypeOrmModule.forRoot({ type: 'postgres', url: process.env.DATABASE_URL, entities: [${entities}] })
+    @Module({ imports: [database, verdictModule], controllers: [Routes], providers: [Service] })
+    export class AppModule {}`
+}
+
+const sources = {
+  'operations/stock/main.ts': main,
+  'operations/stock/items.service.ts': items,
+  'operations/stock/app.module.ts': block('docs/guides/nestjs-operations.md', '// stock/app.module.ts'),
+  'operations/orders/main.ts': main,
+  'operations/orders/orders.service.ts': block('docs/guides/nestjs-operations.md', '// orders/orders.service.ts'),
+  'operations/orders/app.module.ts': block('docs/guides/nestjs-operations.md', '// orders/app.module.ts'),
+  'routes/stock/main.ts': main,
+  'routes/stock/service.ts': items,
+  'routes/stock/verdict.ts': block('docs/guides/nestjs.md', '// stock/with-routes.ts'),
+  'routes/stock/app.module.ts': rootModule("import { Item, ItemsService as Service } from './service.js'", 'items', 'reserve', 'Item'),
+  'routes/orders/main.ts': main,
+  'routes/orders/service.ts': block('docs/guides/nestjs.md', '// orders/checkout.service.ts'),
+  'routes/orders/verdict.ts': block('docs/guides/nestjs.md', '// orders/with-calls.ts'),
+  'routes/orders/app.module.ts': rootModule("import { CheckoutService as Service } from './service.js'", 'orders', 'place'),
+}
+
+let built: string
+
+// Node cannot run decorators, so the programs are compiled first.
+beforeAll(async () => {
+  const { path, remove } = mkdtempDisposableSync(join(tmpdir(), 'verdict-nestjs-'))
+  for (const name of ['package.json', 'tsconfig.json']) cpSync(join(root, 'examples/nestjs', name), join(path, name))
+  cpSync(join(root, 'examples/nestjs/services'), join(path, 'services/example'), { recursive: true })
+  for (const [name, text] of Object.entries(sources)) {
+    mkdirSync(dirname(join(path, 'services', name)), { recursive: true })
+    writeFileSync(join(path, 'services', name), text)
+  }
+  symlinkSync(join(root, 'test/node_modules'), join(path, 'node_modules'))
+  await promisify(execFile)(join(root, 'infra/node_modules/.bin/tsc'), ['-p', path, '--noCheck'])
+  built = join(path, 'built/services')
+  symlinkSync(join(root, 'examples/nestjs/node_modules'), join(built, 'example/node_modules'))
+  return remove
+})
+
+function servicesIn(folder: string, ready: RegExp): SystemOptions['services'] {
+  const service = (name: string) => ({
+    ready,
+    code: `process.env.NATS_URL = process.env.VERDICT_NATS_URL
+      await import(process.env.BUILT + '/${folder}/${name}/main.js')
+      console.log('imported')`,
+  })
+  return { stock: service('stock'), orders: service('orders') }
+}
+
+const selling: Recipe = {
+  promise: 'the last item is sold once, and the responses are true',
+  writes: ['orders', 'stock'],
+  prepare: ({ system, round }) => system.database('stock').query(`insert into items values ('${round}', 1)`),
+  request: ({ system, round }) => system.post('orders', `/orders/${round}`),
+  async check({ system, round, fault, replies }) {
+    const { length } = await system.database('orders').query(`select from orders where sku = '${round}'`)
+    expect(await system.database('stock').query(`select free from items where sku = '${round}'`)).toEqual([{ free: 1 - length }])
+    if (fault === 'in doubt') return expect(replies).toMatchObject([{ status: 500, body: { code: 'in-doubt' } }])
+    expect(length).toBe(fault === 'abort' ? 0 : 1)
+    expect(replies.filter(({ status }) => status !== 409)).toMatchObject([{ status: fault === 'abort' ? 503 : 201 }])
+  },
+}
+
+describe.each(['routes', 'operations'])('the guide to %s', (folder) => {
+  testRecipes(
+    {
+      databases: { orders: { schema }, stock: { schema } },
+      services: servicesIn(folder, /^Listening/),
+      setUp: async () => ({ BUILT: built }),
+    },
+    [selling],
+  )
+})
+
+describe('the example', () => {
+  let stream: Stream
+  testRecipes(
+    {
+      databases: {
+        orders: { schema: file('examples/nestjs/orders.sql') },
+        stock: { schema: file('examples/nestjs/stock.sql') },
+      },
+      services: servicesIn('example', /^imported/),
+      async setUp(end) {
+        stream = await startStream(end)
+        return { BUILT: built, BROKER_URL: stream.url }
+      },
+    },
+    [
+      {
+        ...selling,
+        promise: 'the last item is sold once, and exactly the committed orders have an event',
+        request: ({ system, round }) => system.post('orders', '/orders', { sku: `${round}`, quantity: 1 }),
+        async check(result) {
+          await selling.check(result)
+          await awaitCalls(result.system, 'orders')
+          const events = (await stream.read()).toSorted((a, b) => Number(a['id']) - Number(b['id']))
+          expect(events).toEqual(await result.system.database('orders').query('select * from orders order by id'))
+        },
+      },
+    ],
+  )
+})
