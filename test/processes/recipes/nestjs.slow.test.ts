@@ -41,11 +41,20 @@ const sources = {
   'routes/stock/main.ts': main,
   'routes/stock/service.ts': items,
   'routes/stock/verdict.ts': block('docs/guides/nestjs.md', '// stock/with-routes.ts'),
-  'routes/stock/app.module.ts': rootModule("import { Item, ItemsService as Service } from './service.js'", 'items', 'reserve', 'Item'),
+  'routes/stock/app.module.ts': rootModule(
+    "import { Item, ItemsService as Service } from './service.js'",
+    'items',
+    'reserve',
+    'Item',
+  ),
   'routes/orders/main.ts': main,
   'routes/orders/service.ts': block('docs/guides/nestjs.md', '// orders/checkout.service.ts'),
   'routes/orders/verdict.ts': block('docs/guides/nestjs.md', '// orders/with-calls.ts'),
-  'routes/orders/app.module.ts': rootModule("import { CheckoutService as Service } from './service.js'", 'orders', 'place'),
+  'routes/orders/app.module.ts': rootModule(
+    "import { CheckoutService as Service } from './service.js'",
+    'orders',
+    'place',
+  ),
 }
 
 let built: string
@@ -83,7 +92,9 @@ const selling: Recipe = {
   request: ({ system, round }) => system.post('orders', `/orders/${round}`),
   async check({ system, round, fault, replies }) {
     const { length } = await system.database('orders').query(`select from orders where sku = '${round}'`)
-    expect(await system.database('stock').query(`select free from items where sku = '${round}'`)).toEqual([{ free: 1 - length }])
+    expect(await system.database('stock').query(`select free from items where sku = '${round}'`)).toEqual([
+      { free: 1 - length },
+    ])
     if (fault === 'in doubt') return expect(replies).toMatchObject([{ status: 500, body: { code: 'in-doubt' } }])
     expect(length).toBe(fault === 'abort' ? 0 : 1)
     expect(replies.filter(({ status }) => status !== 409)).toMatchObject([{ status: fault === 'abort' ? 503 : 201 }])

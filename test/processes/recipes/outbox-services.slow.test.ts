@@ -21,6 +21,7 @@ console.log('listens')`
 const orders = `${createPool}
 ${block('docs/guides/outbox.md', '// cancel.ts')}
 ${block('docs/guides/outbox.md', 'function expire')}
+const waiting = []
 const cancelAndRestock = (order) => verdict.join(async (tx) => {
   await pool.query('insert into expiries values ($1)', [order])
   await tx.on('cards').restock(order)
@@ -28,14 +29,23 @@ const cancelAndRestock = (order) => verdict.join(async (tx) => {
 const verdict = await startService({ name: 'orders', database: pool, operations: {
   cancel,
   place: async (cents) => (await pool.query('insert into orders (cents) values ($1) returning id', [cents])).rows[0].id,
-  async expire(order, context) {
+  async expire({ order, index }, context) {
     await expire(order, context)
     if (context.attempt === 1) throw new Error('The attempt fails after its transaction has committed.')
+    waiting[index].resolve()
   },
 } })
 const handlers = {
-  expire: ({ order }) => verdict.transaction((tx) => tx.after('orders').expire(order)),
-  charge: (payment) => verdict.transaction((tx) => tx.after('cards').charge(payment)),
+  // The faults are meant for the inner transaction, so the request lasts until the call has run.
+  async expire({ order }) {
+    const index = waiting.push(Promise.withResolvers()) - 1
+    await verdict.transaction((tx) => tx.after('orders').expire({ order, index }))
+    await waiting[index].promise
+  },
+  charge: (payment) => verdict.transaction(async (tx) => {
+    await pool.query('insert into orders (id, cents) values ($1, $2)', [payment.order, payment.cents])
+    tx.after('cards').charge(payment)
+  }),
 }
 ${serveHandlers}`
 
@@ -56,7 +66,9 @@ const charging: Recipe = {
     const rows = await system.database('orders').query('select * from orders order by id')
     expect(rows).toMatchObject(rows.map(({ cents }) => ({ state: cents === declinedCents ? 'declined' : null })))
     const paid = rows.filter(({ state }) => state === null).map(({ id, cents }) => ({ order: id, cents }))
-    expect(await system.database('cards').query('select order_id as "order", cents from payments order by 1')).toEqual(paid)
+    expect(await system.database('cards').query('select order_id as "order", cents from payments order by 1')).toEqual(
+      paid,
+    )
     expect(provider.accepted.toSorted((a, b) => Number(a['order']) - Number(b['order']))).toEqual(paid)
   },
 }
@@ -64,15 +76,12 @@ const charging: Recipe = {
 const expiring: Recipe = {
   promise: 'a transaction in a deferred call commits once in both services, although the call is retried',
   writes: ['orders', 'cards'],
-  async request({ system, round }) {
-    const reply = await system.post('orders', '/expire', { order: round })
-    // The faults are meant for the inner transaction, so the request lasts until the call is done.
-    const calls = () => system.database('orders').query('select tries, state from verdict.call')
-    await expect.poll(calls, { interval: 200, timeout: 120_000 }).toEqual([])
-    return reply
-  },
+  request: ({ system, round }) => system.post('orders', '/expire', { order: round }),
   async check({ system, round, replies }) {
-    expect(await system.database('orders').query(`select from expiries where id = ${round}`)).toHaveLength(replies.length)
+    await awaitCalls(system, 'orders')
+    expect(await system.database('orders').query(`select from expiries where id = ${round}`)).toHaveLength(
+      replies.length,
+    )
     expect(await system.database('cards').query(`select from returns where id = ${round}`)).toHaveLength(replies.length)
   },
 }
@@ -80,11 +89,15 @@ const expiring: Recipe = {
 const running = testRecipes(
   {
     databases: {
-      orders: { schema: 'create table orders (id serial primary key, cents int, state text); create table expiries (id int)' },
+      orders: {
+        schema: 'create table orders (id serial primary key, cents int, state text); create table expiries (id int)',
+      },
       cards: { schema: 'create table payments (order_id int, cents int); create table returns (id int)' },
     },
     services: { cards: { code: cards }, orders: { code: orders }, checkout: { code: checkout } },
-    setUp: async (end) => ({ PROVIDER_URL: await provider.start(end, ({ cents }) => (cents === declinedCents ? 402 : 200)) }),
+    setUp: async (end) => ({
+      PROVIDER_URL: await provider.start(end, ({ cents }) => (cents === declinedCents ? 402 : 200)),
+    }),
   },
   [charging, expiring],
 )
@@ -105,7 +118,12 @@ test('a card is charged once although the database crashes during the request to
     title: 'with a crash during the request',
     async run(system) {
       const before = provider.requests.length
-      provider.next.push(() => system.database('cards').restart().then(() => 200))
+      provider.next.push(() =>
+        system
+          .database('cards')
+          .restart()
+          .then(() => 200),
+      )
       await system.post('checkout', '/buy', { amounts: [900] })
       await expect.poll(() => provider.requests.length).toBeGreaterThan(before + 1)
     },

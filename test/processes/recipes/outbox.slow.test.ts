@@ -148,7 +148,11 @@ test('a failed webhook keeps the secret in its URL out of the log', async () => 
   webhook.next.push(418)
   await defer('notify', { url: `${webhook.url}?token=secret`, data: {} })
   await awaitCalls(running(), 'orders')
-  expect(await running().service('orders').line(/status 418/)).not.toContain('secret')
+  expect(
+    await running()
+      .service('orders')
+      .line(/status 418/),
+  ).not.toContain('secret')
 })
 
 test('a call to the old name of a renamed operation runs', async () => {
@@ -168,7 +172,8 @@ test('a consumer that compares versions keeps the last state, although an earlie
   await expect.poll(events).toMatchObject([{ state: 'cancelled' }, { state: 'placed' }])
 
   const upsert = block('docs/guides/outbox.md', 'order_states')
-  const consume = (id: number, { state, version }: Row) => query(running().database('orders'), upsert, [id, state, version])
+  const consume = (id: number, { state, version }: Row) =>
+    query(running().database('orders'), upsert, [id, state, version])
   for (const event of events()) await consume(1, event)
   for (const event of events().toReversed()) await consume(2, event)
   await Promise.all([...events(), ...events()].map((event) => consume(3, event)))
@@ -198,7 +203,9 @@ test('a service with publish.ts starts while its broker is down', async () => {
   await Promise.all([stream.server.stop(), running().service('orders').terminate()])
   await running().service('orders').start()
   await defer('publish', { subject: 'orders.placed', data: { outage: 'at startup' } })
-  await running().service('orders').line(/orders\.publish/)
+  await running()
+    .service('orders')
+    .line(/orders\.publish/)
   await stream.server.start()
   await expect.poll(() => stream.read(), { interval: 500 }).toContainEqual({ outage: 'at startup' })
 })
@@ -214,8 +221,15 @@ test('delayed calls keep their times through a crash of the database', async () 
 })
 
 test('a call with one attempt is not repeated after its database crashed during the request', async () => {
-  webhook.next.push(() => running().database('orders').restart().then(() => 200))
+  webhook.next.push(() =>
+    running()
+      .database('orders')
+      .restart()
+      .then(() => 200),
+  )
   await defer('notifyOnce', { url: webhook.url, data: { once: true } })
-  await running().service('orders').line(/for good/)
+  await running()
+    .service('orders')
+    .line(/for good/)
   expect(webhook.requests.filter(({ body }) => 'once' in body)).toHaveLength(1)
 })

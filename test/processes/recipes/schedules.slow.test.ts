@@ -54,16 +54,17 @@ test.each(['no fault', 'a lost connection', 'a crash of the database'])(
   async (fault) => {
     await stopForThreeDays()
     const database = running().database('books')
-    using trap = database.proxy.before(/insert into closings/, async () => {
+    let hasHappened = false
+    using _trap = database.proxy.before(/insert into closings/, async () => {
       await started
       if (fault === 'a crash of the database') await database.restart()
+      hasHappened = true
       return fault === 'no fault' ? 'send' : 'cut'
     })
     const started: Promise<void> = startInstances()
     await started
-    await expect.poll(closings, { interval: 200, timeout: 120_000 }).not.toEqual([])
+    await expect.poll(() => hasHappened).toBe(true)
     await awaitCalls(running(), 'books')
-    expect(trap.isHit).toBe(true)
     expect(await closings()).toEqual([{ time: '03:00' }])
     expect(instances().map(({ isRunning }) => isRunning)).toEqual([true, true])
   },
