@@ -51,6 +51,7 @@ ${service
   .replace('outbox: {', `$& notifyOnce: { ${advice('docs/guides/outbox.md', 'attempts: 1')} },`)}
 const handlers = {
   order: ({ sku }) => tenant.run('acme', async () => {
+    await pool.query('select 1') // This leaves an idle connection in the pool, as other routes would.
     ${transaction.replace(`('mug') returning id")`, () => `($1) returning id", [sku]) ${furtherCalls}`)}
   }),
   defer: ({ operation, input }) => verdict.transaction((tx) => tx.after('orders')[operation](input)),
