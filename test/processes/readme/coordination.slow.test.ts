@@ -97,7 +97,8 @@ test('an operator sees the holders, and takes a lock from a process that hangs',
   await using _instance = await startProgram([join(import.meta.dirname, 'standing.ts')], /registered/, dev.setting)
   expect(await shown('lock list')).toMatchObject({ locks: [{ name: 'shards/1', waiting: 0 }] })
   expect(await shown('election show', 'restock')).toMatchObject({ elections: [{ leader: { owner: 'restock' } }] })
-  expect(await shown('service list')).toMatchObject({ services: [{ name: 'render', instances: [{ value: 'here' }] }] })
+  const services = [{ name: 'render', instances: [{ value: 'here' }] }]
+  await expect.poll(() => shown('service list')).toMatchObject({ services }) // The entry of instances.ts expires.
   const end = ['lock', 'end', 'shards/1', '--by', 'alice', '--because', 'it hangs']
   await expect(verdict(...end, '--token', '5')).rejects.toThrow('No holder of shards/1 has the token 5. It is held by')
   await expect(verdict(...end, '--token', 'abc')).rejects.toMatchObject({ code: 2 })
