@@ -1,6 +1,6 @@
 import { afterCommit, type Transaction } from '@verdict/client'
 import type { OwnerName } from '@verdict/protocol'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { readKey } from '../../packages/client/src/keys/request-key.ts'
 import { atOnce, Shop } from './overload/shop.ts'
 
@@ -109,9 +109,29 @@ test('keys are compared exactly, and a missing key is no key (K8)', () =>
   Shop.run(async ({ verdict }) => {
     for (const idempotencyKey of ['k', 'K', 'k ', '\ud800', '\ud801', 0, undefined, undefined, null, null])
       expect(await verdict.transaction(() => 1, { idempotencyKey })).toMatchObject({ replayed: false })
-    for (const idempotencyKey of ['', 'k'.repeat(513), ['k'] as never])
+    for (const idempotencyKey of ['', 'k'.repeat(513), ['k', 'l'], [], [undefined], {}])
       await expect(verdict.transaction(() => 1, { idempotencyKey })).rejects.toMatchObject({ status: 400 })
   }))
+
+test('a header is the same key as a string, as a list of one value, and with the type unknown', () =>
+  Shop.run(async ({ verdict }) => {
+    const headers: readonly (string | string[] | undefined)[] = ['k', ['k']]
+    await verdict.transaction(() => 1, { idempotencyKey: headers[0] as unknown })
+    for (const idempotencyKey of headers) {
+      expect(await verdict.transaction(() => 2, { idempotencyKey })).toMatchObject({ value: 1 })
+      expect(await verdict.join(() => 2, { idempotencyKey })).toBe(1)
+    }
+  }))
+
+test.each(['idempotency_key', 'Idempotency-Key', 'idempotency', 'idempotentKey', 'idempotenceKey'])(
+  'the option %s gets the suggestion idempotencyKey',
+  (name) =>
+    Shop.run(async ({ verdict }) => {
+      using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+      await verdict.transaction(() => 1, { [name]: 'k' })
+      expect(String(warn.mock.calls)).toContain('Did you mean idempotencyKey?')
+    }),
+)
 
 test('a key is refused wherever it could not be stored', () =>
   Shop.run(async (shop) => {

@@ -1,4 +1,4 @@
-import type { IdempotencyOptions, KeptTransactionOptions, SubmitOptions, TransactionOptions } from './core/options.ts'
+import type { KeyOptions, KeptTransactionOptions, SubmitOptions, TransactionOptions } from './core/options.ts'
 import type { IdempotentResult } from './keys/keyed-transactions.ts'
 import type { PlannedCall, Submitted, ValuesOf } from './submit.ts'
 import type { Executed, Replayed } from './transaction.ts'
@@ -16,7 +16,7 @@ export interface TransactionRunner<R extends Registry<R> = object> {
   ): Promise<Executed<T> | Replayed>
   transaction<T>(
     work: (tx: Transaction<R>) => Promise<T> | T,
-    options: TransactionOptions & IdempotencyOptions & { id?: never },
+    options: TransactionOptions & KeyOptions & { id?: never },
   ): Promise<IdempotentResult<T>>
   transaction<T>(
     work: (tx: Transaction<R>) => Promise<T> | T,

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
-import { afterCommit, outside, type TransactionOptions } from '@verdict/client'
+import { afterCommit, connect, outside, type TransactionOptions } from '@verdict/client'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { timers } from '@verdict/runtime'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -333,3 +333,31 @@ test.for([
     expect(reset).toHaveBeenCalledTimes(Number(runs))
   },
 )
+
+class Price {
+  readonly cents = 250
+  format(): string {
+    return `${this.cents / 100}`
+  }
+}
+
+type Keyed = <T>(value: T, hasKey?: boolean) => Promise<{ readonly value: T; readonly replayed: boolean }>
+
+test.for<[string, (order: Keyed) => Promise<unknown>, string?]>([
+  ['accepts plain data', (order) => order({ at: new Date() })],
+  ['ignores headers', async (order) => new Response('a', { headers: { replayed: `${(await order(1)).replayed}` } })],
+  ['finds a missing key', (order) => order(1, false), '`check` failed after a run that had committed'],
+  ['finds a lost class', (order) => order(new Price()), 'another result'],
+  ['finds a replay that throws', async (order) => (await order(new Price())).value.format(), 'another result'],
+  ['finds another body', async (order) => Response.json((await order(1)).replayed), 'another result'],
+])('the option repeat %s', async ([, run, fault]) => {
+  const { rehearsal, services } = await start()
+  await using left = await connect({ owner: 'left' })
+  const orderOf = (n: number): Keyed => (value, hasKey = true) =>
+    left.transaction(
+      (tx) => tx.local(services.left.participant, ({ table }) => table.add(`${n}`, 1)).then(() => value),
+      { idempotencyKey: hasKey ? n : undefined },
+    )
+  const report = await rehearse({ ...rehearsal(['left'], (n) => run(orderOf(n))), repeat: true })
+  expect(faultsOf(report)).toEqual(fault === undefined ? [] : [expect.stringContaining(fault)])
+})

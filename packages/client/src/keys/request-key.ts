@@ -1,7 +1,9 @@
-import { createHash } from 'node:crypto'
 import { describeError, kindOf, type OwnerName } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 import { ClientError } from '../core/errors.ts'
-import type { IdempotencyOptions } from '../core/options.ts'
+import type { KeyOptions } from '../core/options.ts'
+import { describeClass, hasMembers, prototypesOf } from './classes.ts'
+import { hashOf } from './hash.ts'
 
 /** Enough for a key of 255 characters, as payment APIs allow, behind the ids of a tenant and a user. */
 const maxKeyLength = 512
@@ -23,39 +25,48 @@ export function hasKey(options: unknown): boolean {
  * Checks and hashes the key (rules K6, K8). No message contains it.
  * @throws ClientError `bad-idempotency-key`, `bad-option`
  */
-export function readKey(owner: OwnerName, options: Partial<IdempotencyOptions> & { readonly id?: string }): RequestKey {
-  const { idempotencyKey: given, fingerprint, id } = options
+export function readKey(owner: OwnerName, options: Partial<KeyOptions> & { readonly id?: string }): RequestKey {
+  const { idempotencyKey, fingerprint, id } = options
   if (id !== undefined)
     throw new ClientError('bad-option', 'The options id and idempotencyKey cannot be used together. Remove id.')
+  const given: unknown = Array.isArray(idempotencyKey) && idempotencyKey.length === 1 ? idempotencyKey[0] : idempotencyKey
   const key = Number.isSafeInteger(given) ? String(given) : given
   if (typeof key !== 'string' || key.length === 0 || key.length > maxKeyLength) {
     const found = typeof key === 'string' ? `has ${key.length} characters` : `is ${kindOf(key)}`
     throw new ClientError(
       'bad-idempotency-key',
-      `idempotencyKey ${found}: expected a string of 1 to ${maxKeyLength} characters.`,
+      `idempotencyKey ${found}: expected a string of 1 to ${maxKeyLength} characters, or undefined for no key.`,
     )
+  }
+  let unreadable = typeof fingerprint === 'function' ? 'a function' : undefined
+  const visit = (part: object): void => {
+    if (part instanceof Blob) throw new Error('It contains a Blob or a File. Pass its bytes or a hash of them.')
+    unreadable ??= describeUnreadable(part)
   }
   try {
     // With the key in it, the hash does not show which requests were equal.
-    return { hash: hashOf([owner, key]), fingerprint: hashOf([key, fingerprint]) }
+    return { hash: hashOf([owner, key]), fingerprint: hashOf([key, fingerprint], visit) }
   } catch (error) {
     throw new ClientError(
       'bad-option',
       `fingerprint must be data without cycles, such as the body of a request: ${describeError(error)}`,
     )
+  } finally {
+    if (unreadable !== undefined)
+      warnOnce(
+        `fingerprint contains ${unreadable}, so Verdict cannot compare requests reliably, and another request with the same key may get the first one's result. Read the body first, as in await request.json(), and pass plain data.`,
+        { code: 'VERDICT_FINGERPRINT_UNREADABLE' },
+      )
   }
 }
 
-function hashOf(value: unknown): string {
-  return createHash('sha256').update(JSON.stringify(value, canonical)).digest('hex')
-}
-
-/** Sorts the fields of objects, and keeps the contents that JSON would drop, such as those of a `Map`. */
-function canonical(_name: string, value: unknown): unknown {
-  if (typeof value === 'bigint') return `${value}n`
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
-  if (Object.prototype.toString.call(value) === '[object ArrayBuffer]') return [...new Uint8Array(value as ArrayBuffer)]
-  if (value instanceof Blob) throw new Error('It contains a Blob or a File. Pass its bytes or a hash of them.')
-  if (Symbol.iterator in value) return [...(value as Iterable<unknown>)]
-  return Object.fromEntries(Object.entries(value).toSorted(([one], [other]) => (one < other ? -1 : 1)))
+/** Describes an object whose data is not in its fields, or can be read only once. */
+function describeUnreadable(part: object): string | undefined {
+  const has = (method: string | symbol): boolean => typeof Reflect.get(part, method) === 'function'
+  if (has(Symbol.iterator)) return has('next') ? 'an iterator, which hashing uses up' : undefined
+  if (has('then')) return 'a promise'
+  if (has(Symbol.asyncIterator) || has('pipe')) return 'a stream'
+  const hidesData = (prototype: object): boolean =>
+    hasMembers(prototype) && (Object.keys(part).length === 0 || String(prototype.constructor).includes('this.#'))
+  return has('arrayBuffer') || prototypesOf(part).some(hidesData) ? `${describeClass(part)} with private data` : undefined
 }

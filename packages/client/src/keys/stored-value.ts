@@ -1,17 +1,21 @@
 import { types } from 'node:util'
 import { describeError, encodePayload, type Payload } from '@verdict/protocol'
+import { warnOnce } from '@verdict/protocol/internal'
 import { ClientError } from '../core/errors.ts'
+import { describeClass, hasMembers, mayHaveSerializerRules, prototypesOf } from './classes.ts'
 
 /** Deeper values are probably cycles. */
 const maxDepth = 100
 
 /**
- * Encodes the value of a callback for later repeats (rule K5).
+ * Encodes the value of a callback for later repeats (rule K5), and warns if they will get less than the first caller.
  * @throws ClientError `bad-value`
  */
 export function encodeStoredValue(value: unknown): Payload {
   try {
-    return encodePayload(withoutClasses(value, 0), 'The value')
+    const payload = encodePayload(withoutClasses(value, 0), 'The value')
+    warnOfLosses(value)
+    return payload
   } catch (error) {
     const why = describeError(error).replace(/^.*?The value cannot be sent: /, '')
     const message = `The callback's value cannot be stored with its idempotency key, so return less, such as the id of the order: ${why}`
@@ -28,11 +32,38 @@ function withoutClasses(value: unknown, depth: number): unknown {
   if (Array.isArray(value)) return Array.from(value, convert)
   if (types.isSet(value)) return new Set(Array.from(value, convert))
   if (types.isMap(value)) return new Map(Array.from(value, convertEntry))
-  // A test runner may have its own `Object`, so this counts the prototypes.
-  const isPlain = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null
-  if (!isPlain || typeof Reflect.get(value, 'toJSON') === 'function')
+  if (prototypesOf(value).length > 0 || typeof Reflect.get(value, 'toJSON') === 'function')
     return JSON.parse(
       JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? `${part}` : part)) ?? 'null',
     )
   return Object.fromEntries(Object.entries(value).map(convertEntry))
+}
+
+/** @param owner the nearest instance of a class around the value, which is stored as JSON with all that it contains */
+function warnOfLosses(value: unknown, owner?: object): void {
+  const isCollection = types.isSet(value) || types.isMap(value)
+  const isTyped = types.isDate(value) || types.isUint8Array(value) || typeof value === 'bigint'
+  const isDropped = typeof value === 'function' || (typeof value === 'number' && !Number.isFinite(value))
+  if (owner !== undefined && (isCollection || isTyped || isDropped))
+    return warnOfLoss(owner, `the type of a field (${Object(value).constructor.name})`)
+  if (typeof value !== 'object' || value === null || isTyped) return
+  // Callbacks often return the result of a query of pg, whose methods and parsers only the driver uses.
+  if (prototypesOf(value).length > 0 && 'rows' in value && 'rowCount' in value && 'addRow' in value && !('toJSON' in value))
+    return warnOfLosses(value.rows, value)
+  const isList = isCollection || Array.isArray(value)
+  const classes = prototypesOf(value).slice(0, isList ? -1 : undefined)
+  if (classes.some(mayHaveSerializerRules)) return warnOfLoss(value, 'its decorators, so @Exclude() hides nothing')
+  if (classes.some(hasMembers) || typeof Reflect.get(value, 'toJSON') === 'function')
+    return warnOfLoss(value, 'its methods and getters')
+  const parts: readonly unknown[] = isList ? [...value.values()] : Object.values(value)
+  if (Object.getOwnPropertyNames(value).length > parts.length + Number(Array.isArray(value)))
+    return warnOfLoss(value, 'the fields that JSON omits')
+  for (const part of parts) warnOfLosses(part, classes.length > 0 && !isList ? value : owner)
+}
+
+function warnOfLoss(instance: object, loss: string): void {
+  warnOnce(
+    `A transaction with an idempotencyKey returned ${describeClass(instance)}. A repeated request gets a plain copy, which loses ${loss}. Convert the value inside the callback, for example with instanceToPlain() or toJSON(), or return only the fields that you need.`,
+    { code: 'VERDICT_REPLAY_DIFFERS' },
+  )
 }

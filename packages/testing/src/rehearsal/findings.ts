@@ -14,6 +14,8 @@ type FindingName =
   | 'runFails'
   | 'abortIsHidden'
   | 'retryFails'
+  | 'repeatDiffers'
+  | 'wrongAfterRepeat'
   | 'noneCommits'
   | 'lostCall'
   | 'sentAfterAbort'
@@ -31,6 +33,7 @@ export const findings: Readonly<Record<FindingName, Finding>> = {
     '`run` resolved without committing a transaction that writes, so there is nothing to rehearse.',
     'The client is connected to NATS or to another in-process Verdict. Call startInProcess() before the application connects, and unset VERDICT_NATS_URL.',
     'The code does not call verdict.transaction or verdict.join, or `run` does not await it.',
+    'An earlier rehearsal has stored the same idempotency key. Give the keys of each rehearsal a random prefix.',
     'The application refused the work, and `run` did not throw. Make `run` throw for an error status.',
     "The transaction's pool belongs to no participant that this process serves, and its requests go to no declared service.",
   ),
@@ -51,6 +54,17 @@ export const findings: Readonly<Record<FindingName, Finding>> = {
     'A cache or a lock outside the database still marks the request as seen. Set the mark in afterCommit, or keep it in a table.',
     'A model object of the aborted attempt was saved again, which Verdict refuses. Load the object inside the callback.',
     'A row of the first attempt was written outside the transaction, and now violates a unique key.',
+  ),
+  repeatDiffers: finding(
+    'After a commit, the same run had another result when it was repeated.',
+    'The callback returns an instance of a class, which a replay turns into plain JSON. Convert it inside the callback.',
+    'The response uses a variable that the callback sets, but a replay does not run the callback. Return that data.',
+    'The key, the fingerprint or the value of `run` contains something that changes, such as the time.',
+  ),
+  wrongAfterRepeat: finding(
+    '`check` failed after a run that had committed was repeated.',
+    'The transaction has no idempotencyKey, or `run` does not derive the key from its number.',
+    'Code after the transaction, such as sending an email, also runs after a replay. Defer it with tx.after.',
   ),
   noneCommits: finding('No run succeeded when several overlapped, although none was made to abort.', sharedQueue),
   lostCall: finding(

@@ -1,0 +1,163 @@
+/** How fingerprints are hashed, and which fingerprints and values of a keyed transaction cause a warning. */
+import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { runInNewContext } from 'node:vm'
+import type { OwnerName } from '@verdict/protocol'
+import { Exclude, Expose, instanceToPlain, Transform } from 'class-transformer'
+import fc from 'fast-check'
+import pg from 'pg'
+import { beforeEach, expect, test, vi } from 'vitest'
+import { readKey } from '../../packages/client/src/keys/request-key.ts'
+import { encodeStoredValue } from '../../packages/client/src/keys/stored-value.ts'
+
+const warnings = vi.hoisted((): string[] => [])
+vi.mock('../../packages/protocol/src/warning.ts', async (original) => ({
+  ...(await original<object>()),
+  warnOnce: (message: string) => warnings.push(message),
+}))
+beforeEach(() => void warnings.splice(0))
+
+const hash = (fingerprint: unknown): string => readKey('orders' as OwnerName, { idempotencyKey: 'k', fingerprint }).fingerprint
+
+/** The algorithm of 0.8.0. */
+function releasedHash(fingerprint: unknown): string {
+  const text = JSON.stringify(['k', fingerprint], (_, value: unknown) => {
+    if (typeof value === 'bigint') return `${value}n`
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+    if (Object.prototype.toString.call(value) === '[object ArrayBuffer]') return [...new Uint8Array(value as ArrayBuffer)]
+    if (Symbol.iterator in value) return [...(value as Iterable<unknown>)]
+    return Object.fromEntries(Object.entries(value).toSorted(([one], [other]) => (one < other ? -1 : 1)))
+  })
+  return createHash('sha256').update(text).digest('hex')
+}
+
+function runNode(file: string, program: string, ...flags: readonly string[]): string {
+  const url = new URL(`../../packages/client/src/keys/${file}`, import.meta.url)
+  const text = `import * as keys from '${url}'\n${program}`
+  return execFileSync(process.execPath, [...flags, '--conditions=@verdict/source', '--no-warnings', '-e', text], { encoding: 'utf8' })
+}
+
+class Row {
+  readonly field: unknown
+  constructor(field?: unknown) {
+    this.field = field
+  }
+}
+
+class Money {
+  readonly currency = 'EUR'
+  readonly #cents = 1
+  get cents(): number {
+    return this.#cents
+  }
+}
+
+const request = (): Request => new Request('http://127.0.0.1/', { method: 'POST', body: '1' })
+
+function form(value: string | Blob): FormData {
+  const data = new FormData()
+  data.set('field', value)
+  return data
+}
+
+test('random fingerprints have the hashes of 0.8.0', () => {
+  const key = fc.oneof(fc.string(), fc.constantFrom('9', '10', '-1', '__proto__', 'toJSON', 'constructor', '\ud83d'))
+  const odd = [
+    () => 1,
+    Symbol('a'),
+    { toJSON: (name: unknown) => [name] },
+    { toJSON: () => undefined },
+    { toJSON: () => Buffer.from('a') },
+    Object.assign(Buffer.from('a'), { toJSON: () => 'custom' }),
+    Buffer.alloc(8_193, 'abc'),
+    new Uint8Array(8_192),
+    BigInt64Array.of(1n),
+    new SharedArrayBuffer(1),
+    new Money(),
+    new Row(new Date(0)),
+    '😀'.repeat(5_000),
+  ]
+  const bytes = fc.uint8Array().chain((one) => fc.constantFrom<unknown>(Buffer.from(one).subarray(1), one.buffer))
+  const values = [fc.string({ unit: 'binary' }), fc.double(), fc.constantFrom(null, undefined, true), bytes, fc.nat(odd.length - 1).map((n) => odd[n])]
+  const anything = fc.anything({ key, values, maxDepth: 3, withBigInt: true, withBoxedValues: true, withDate: true, withMap: true, withSet: true, withNullPrototype: true, withSparseArray: true, withTypedArray: true })
+  fc.assert(
+    fc.property(anything, (value) => hash(value) === releasedHash(value)),
+    { seed: Number(process.env['SEED'] ?? 1), numRuns: 1_000 },
+  )
+  expect(hash([odd, odd])).toBe(releasedHash([odd, odd]))
+})
+
+test('10 MiB are hashed in a heap of 32 MB', () => {
+  const program = 'console.log(keys.hashOf([{ upload: Buffer.alloc(10 * 2 ** 20, 200) }]))'
+  expect(runNode('hash.ts', program, '--max-old-space-size=32')).toMatch(/^[\da-f]{64}\n$/)
+})
+
+test.each<[string, () => unknown]>([
+  ['a stream', () => request().body],
+  ['a stream', () => ({ files: [Readable.from(['a'])] })],
+  ['a promise', () => new Map([['body', new Row(request().json())]])],
+  ['a function', () => request],
+  ['an iterator', () => form('a').entries()],
+  ['an instance of Request', request],
+  ['an instance of DataView', () => new DataView(new ArrayBuffer(1))],
+  ['an instance of Money', () => ({ amount: new Money() })],
+])('a fingerprint with %s causes one warning, and keeps its hash', (what, create) => {
+  expect(hash(create())).toBe(releasedHash(create()))
+  expect(warnings).toEqual([expect.stringMatching(`contains ${what}.*Read the body first`)])
+})
+
+test('a fingerprint that can be compared causes no warning', () => {
+  hash([{}, Object.create(Row.prototype), new Row(1), new Date(), Buffer.alloc(0), form('a'), new Headers(), { pipe: 1 }])
+  expect(warnings).toEqual([])
+})
+
+test('a fingerprint with a file or a cycle is refused', () => {
+  const cycle: unknown[] = []
+  cycle.push({ cycle })
+  expect(() => hash(cycle)).toThrow('It contains itself')
+  expect(() => hash(form(new Blob(['a'])))).toThrow('Pass its bytes')
+})
+
+function decorated(decorator: PropertyDecorator): object {
+  class Base extends Row {}
+  decorator(Base.prototype, 'field')
+  return new (class User extends Base {})('secret')
+}
+
+const resultOf = (row: object): object => Object.assign(new pg.Result('', pg.types), { rows: [row], _parsers: [String] })
+
+test.each<[string, unknown]>([
+  ['User.*@Exclude', decorated(Exclude())],
+  ['User.*decorators', { users: [decorated(Expose({ name: 'other' }))] }],
+  ['User.*decorators', new Row(decorated(Transform(() => '***')))],
+  ['Money.*getters', new Map([['secret', new Set([new Money()])]])],
+  ['Response.*methods', new Response('secret')],
+  ['an object.*methods', { toJSON: () => 'secret' }],
+  ['Row.*Date', new Row({ at: [new Date()] })],
+  ['Row.*BigInt', new Row(1n)],
+  ['Row.*Set', new Row(new Set())],
+  ['Row.*Function', new Row(() => 1)],
+  ['Result.*Date', resultOf({ at: new Date() })],
+  ['Array.*fields', Object.assign([], { count: 1 })],
+])('a value that a replay changes causes the warning %s', (pattern, value) => {
+  encodeStoredValue(value)
+  expect(warnings).toEqual([expect.stringMatching(`${pattern}.*inside the callback`)])
+  expect(String(warnings)).not.toContain('secret')
+})
+
+test.each<[string, unknown]>([
+  ['plain data', { at: new Date(), cents: 1n, tags: new Set([Buffer.alloc(1)]), bare: Object.create(null) }],
+  ["data of a test runner's sandbox", runInNewContext('({ list: [new Date()], get total() { return 1 } })')],
+  ['a class with only JSON fields', new Row([new Row(), { id: 1 }])],
+  ['a converted entity', instanceToPlain(decorated(Exclude()))],
+  ['a result of pg with only JSON values', resultOf({ id: 1 })],
+])('%s is stored without a warning', (_, value) => {
+  encodeStoredValue(value)
+  expect(warnings).toEqual([])
+})
+
+test('any class may have decorators if reflect-metadata is bundled', () => {
+  const ask = 'console.log(String(keys.mayHaveSerializerRules(class {}.prototype)))'
+  expect(runNode('classes.ts', `${ask}; Reflect.getMetadata = () => {}; ${ask}`)).toBe('false\ntrue\n')
+})
