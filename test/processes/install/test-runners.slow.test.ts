@@ -1,11 +1,12 @@
 /** Runs a user's test suite, project/suite, on the packed file with each test runner and HTTP mock. */
-import { symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { advice, block } from '../recipes/harness/manual.ts'
 import { addByPnpm, newProject, packAll } from './new-project.ts'
 
-const libraries = ['express@5', 'pg@8', 'undici@8', 'axios@1', 'supertest@7', '@elastic/elasticsearch@9']
+const libraries = ['express@5', 'pg@8', 'undici@8', 'axios@1', 'supertest@7', 'nock@15', '@jest/globals@30', '@elastic/elasticsearch@9']
 const aliases = ['jest-29', 'jest-30', 'nock-14', 'nock-15', 'msw-2', 'msw-3']
 
 const cleanup = new AsyncDisposableStack()
@@ -23,6 +24,7 @@ beforeAll(async () => {
 afterAll(() => cleanup.disposeAsync())
 
 function write(file: string, ...lines: readonly string[]): string {
+  mkdirSync(dirname(user.path(`suite/${file}`)), { recursive: true })
   writeFileSync(user.path(`suite/${file}`), lines.join('\n'))
   return `suite/${file}`
 }
@@ -62,8 +64,7 @@ test.each([29, 30])('the suite passes under Jest %i with ES modules', async (ver
 
 test('the suite passes under Vitest', async () => {
   const file = write('vitest.test.mjs', importSuite, `suite(await import('vitest'), ${mocks['nock 15']})`)
-  const flags = ['--testTimeout=120000', '--hookTimeout=120000']
-  expect(await user.run('node', 'node_modules/vitest/vitest.mjs', 'run', file, ...flags)).toContain('6 passed')
+  expect(await runVitest(file)).toContain('6 passed')
 })
 
 test.each(Object.entries(mocks))('the suite passes under node:test with %s', async (_, mock) => {
@@ -76,4 +77,101 @@ test.each(Object.entries(mocks))('the suite passes under node:test with %s', asy
     `suite({ test, beforeAll: before, beforeEach, afterAll: after }, ${mock})`,
   )
   expect(await user.run('node', '--test', file)).toContain('fail 0')
+})
+
+function runVitest(file: string): Promise<string> {
+  return user.run('node', 'node_modules/vitest/vitest.mjs', 'run', file, '--testTimeout=120000', '--hookTimeout=120000')
+}
+
+const serviceHead = `import express from 'express'
+  import pg from 'pg'
+  import { startService } from 'verdict'
+  export const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL })`
+
+const firstTest = block('docs/guides/testing.md', 'an order is stored if stock accepts it')
+const firstService = `${serviceHead}
+  export const [app, stockUrl] = [express(), 'http://127.0.0.1:3001']
+  await pool.query('create table if not exists orders (sku text)')
+  ${block('README.md', "app.post('/orders'")}
+  export { verdict }`
+
+test("the guide's first test passes under Vitest", async () => {
+  write('first/src/orders.ts', firstService)
+  expect(await runVitest(write('first/test/first.test.ts', firstTest))).toContain('2 passed')
+})
+
+test("the guide's first test passes under Jest with its advice, in two files and with fake timers", async () => {
+  write('jest/src/orders.mjs', firstService)
+  const code = firstTest.replace("} from 'vitest'", ", jest } from '@jest/globals'").replace('orders.ts', 'orders.mjs')
+  const restore = `afterAll(() => ${advice('docs/guides/testing.md', 'nock.restore()')})`
+  const fake = advice('docs/guides/testing.md', "jest.useFakeTimers({ doNotFake: ['nextTick'] })")
+  const files = ['', fake].map((timers, n) => write(`jest/test/${n}.test.mjs`, code, restore, timers))
+  expect(await runJest(30, files, '--experimental-vm-modules')).toMatchObject({ numPassedTests: 4 })
+})
+
+test("the guide's mock, chain of calls and delayed call pass, also beside aborts", async () => {
+  const file = write(
+    'chain.test.ts',
+    `import { startService } from 'verdict'
+    import { memoryResource, startInProcess } from 'verdict/testing'
+    import { expect, test, vi } from 'vitest'
+    const inProcess = await startInProcess({ participants: {} })
+    test('mock', async () => {
+      ${block('docs/guides/testing.md', 'vi.fn(')}
+      await using orders = await startService({ name: 'orders' })
+      const pay = () => orders.transaction((tx) => tx.on('payments').charge({ cents: 1 }))
+      expect((await pay()).value).toEqual({ left: 99 })
+      charge.mockRejectedValue(new Error('declined'))
+      await expect(pay()).rejects.toMatchObject({ name: 'TransactionAborted' })
+    })
+    test('chain', async () => {
+      const seen = []
+      const operations = { reserve: (_, { metadata }) => seen.push(metadata) }
+      await using stock = await startService({ name: 'stock', database: memoryResource(), callers: ['orders'], operations })
+      ${block('docs/guides/testing.md', "tenant: 'acme'")}
+      await expect(inProcess.client.transaction((tx) => tx.on('stock').reserve({}))).rejects.toThrow('callers')
+      expect(seen).toEqual([{ tenant: 'acme' }])
+    })
+    test('idle', async () => {
+      const [order, sent] = [1, []]
+      const operations = { remind: ({ order }) => sent.push(order) }
+      await using mailer = await startService({ name: 'mailer', database: memoryResource(), operations })
+      await using verdict = await startService({ name: 'orders' })
+      await expect(verdict.transaction((tx) => (tx.after('mailer').remind({ order: 2 }), tx.abort('no')))).rejects.toThrow()
+      ${block('docs/guides/testing.md', 'upTo')}
+    })`,
+  )
+  expect(await runVitest(file)).toContain('3 passed')
+})
+
+test("the guide's rehearsal passes twice on one database, and fails for an order without its key", async () => {
+  write(
+    'stock/src/server.ts',
+    `${serviceHead}
+    async function reserve(customer) {
+      await pool.query('update mugs set free = free - 1')
+      await pool.query('insert into reserved values ($1)', [customer])
+    }
+    await startService({ name: 'stock', database: pool, operations: { reserve } })`,
+  )
+  const orders = `${serviceHead}
+    await pool.query('create table if not exists placed (n int); create table if not exists reserved (n int)')
+    await pool.query('create table if not exists mugs (free int check (free >= 0))')
+    const verdict = await startService({ name: 'orders', database: pool })
+    export const placeOrder = ({ customer, key }) => verdict.transaction(async (tx) => {
+      await pool.query('insert into placed values ($1)', [customer])
+      await tx.on('stock').reserve(customer)
+    }, { idempotencyKey: key })`
+  const file = write(
+    'orders/test/rehearsal.test.ts',
+    block('docs/guides/testing.md', 'await rehearse('),
+    `const { pool } = await import('../src/orders.ts')
+    const seedDatabases = ({ mugs }) => pool.query('truncate placed, reserved, mugs; insert into mugs values (' + mugs + ')')
+    const reader = (table) => async () => (await pool.query('select n from ' + table + ' order by n')).rows.map(({ n }) => n)
+    const [customersWithOrders, customersWithReservations] = ['placed', 'reserved'].map(reader)`,
+  )
+  write('orders/src/orders.ts', orders)
+  for (const run of ['first', 'second']) expect(await runVitest(file), run).toContain('1 passed')
+  write('orders/src/orders.ts', orders.replace('idempotencyKey: key', ''))
+  await expect(runVitest(file)).rejects.toThrow('a run that had committed was repeated')
 })

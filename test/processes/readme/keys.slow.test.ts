@@ -6,7 +6,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { until } from '../../../infra/servers/until.ts'
 import { root, startDev, startProgram } from './program.ts'
 
 const program = join(import.meta.dirname, 'transactions/keys.ts')
@@ -35,8 +34,8 @@ beforeAll(async () => {
 }, 120_000)
 afterAll(() => stack.disposeAsync())
 
-async function post(path: string, key: string, sku: string, user = 'anna'): Promise<readonly unknown[]> {
-  const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': key, User: user }
+async function post(path: string, key: string, sku: string): Promise<readonly unknown[]> {
+  const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': key }
   const body = JSON.stringify({ sku })
   const response = await fetch(`http://localhost:${port}${path}`, { method: 'POST', headers, body })
   return [response.status, await response.json()]
@@ -45,37 +44,10 @@ async function post(path: string, key: string, sku: string, user = 'anna'): Prom
 const ordersOf = (sku: string): Promise<readonly unknown[]> =>
   query(orders, `select id from orders where sku = '${sku}'`)
 
-test.each([
-  ['guides/errors-and-retries', "app.post('/orders'"],
-  ['guides/errors-and-retries', 'await boss.work'],
-  ['reference/idempotency-keys', '// create table requests'],
-])('%s shows the tested code of %s', (page, start) => {
-  const blocks = readFileSync(join(root, `docs/${page}.md`), 'utf8').split(/```(?:ts\n)?/)
+test('the reference shows the tested code', () => {
+  const blocks = readFileSync(join(root, 'docs/reference/idempotency-keys.md'), 'utf8').split(/```(?:ts\n)?/)
   const code = readFileSync(program, 'utf8')
-  expect(blocks.filter((block) => block.startsWith(start) && code.includes(block))).toHaveLength(1)
-})
-
-test('the route places one order for each user and key, and refuses a reused or empty key', async () => {
-  const clicks = await Promise.all([post('/orders', 'k', 'mug'), post('/orders', 'k', 'mug')])
-  const placed = await ordersOf('mug')
-  expect(clicks).toEqual([
-    [201, ...placed],
-    [201, ...placed],
-  ])
-  await post('/orders', 'k', 'mug', 'ben')
-  expect(await ordersOf('mug')).toHaveLength(2)
-  expect(await post('/orders', 'k', 'cup')).toMatchObject([422, { code: 'idempotency-key-reused' }])
-  expect(await post('/orders', '', 'mug')).toMatchObject([400, { code: 'bad-idempotency-key' }])
-})
-
-test('a job that is delivered twice places one order', async () => {
-  const isDone = async (): Promise<boolean> =>
-    (await query(orders, "select 1 from pgboss.job where name = 'orders' and state = 'completed'")).length > 0
-  await post('/jobs', '', 'cup')
-  await until(isDone)
-  await query(orders, "update pgboss.job set state = 'retry' where name = 'orders'")
-  await until(isDone)
-  expect(await ordersOf('cup')).toHaveLength(1)
+  expect(blocks.filter((block) => block.startsWith('// create table requests') && code.includes(block))).toHaveLength(1)
 })
 
 test('the recipe for newId() replaces an id whose abort is final, and then orders once', async () => {

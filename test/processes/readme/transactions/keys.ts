@@ -1,7 +1,6 @@
-/** The manual's examples of idempotency keys, in a service that calls the stock service of the README. */
+/** The manual's example of an id from `newId()`, in a service that calls the stock service of the README. */
 import express, { type ErrorRequestHandler } from 'express'
 import { Pool } from 'pg'
-import { PgBoss } from 'pg-boss'
 import { isTransactionAborted, startService } from 'verdict'
 
 interface Cart {
@@ -11,35 +10,13 @@ interface Cart {
 const { ORDERS_DATABASE_URL: connectionString = '', STOCK_URL: stockUrl, PORT } = process.env
 const pool = new Pool({ connectionString })
 const verdict = await startService({ name: 'orders', database: pool, calls: { stock: stockUrl } })
-const boss = await new PgBoss(connectionString).start()
-await boss.createQueue('orders')
 const app = express().use(express.json())
-app.use((request, response, next) => {
-  response.locals['userId'] = request.get('User')
-  next()
-})
 
 async function placeOrder({ sku }: Cart): Promise<{ id: number }> {
   const { rows } = await pool.query('insert into orders (sku) values ($1) returning id', [sku])
   await fetch(`${stockUrl}/items/${sku}/reservations`, { method: 'POST' })
   return rows[0]
 }
-
-app.post('/orders', async (request, response) => {
-  const { userId } = response.locals // set by your authentication
-  const key = request.get('Idempotency-Key')
-  const { value } = await verdict.transaction(() => placeOrder(request.body), {
-    idempotencyKey: key && `order:${userId}:${key}`,
-    fingerprint: request.body,
-  })
-  response.status(201).json(value)
-})
-
-await boss.work<Cart>('orders', async (jobs) => {
-  for (const job of jobs) {
-    await verdict.transaction(() => placeOrder(job.data), { idempotencyKey: `job:${job.id}` })
-  }
-})
 
 // create table requests (key text primary key, id text not null)
 async function orderOnce(key: string, cart: Cart): Promise<void> {
@@ -63,10 +40,6 @@ async function orderOnce(key: string, cart: Cart): Promise<void> {
 app.post('/orders-by-id', async (request, response) => {
   await orderOnce(String(request.get('Idempotency-Key')), request.body)
   response.status(201).json({})
-})
-
-app.post('/jobs', async (request, response) => {
-  response.status(202).json(await boss.send('orders', request.body))
 })
 
 const handleError: ErrorRequestHandler = (error, _request, response, next) => {
