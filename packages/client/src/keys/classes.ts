@@ -1,5 +1,3 @@
-import { createRequire } from 'node:module'
-
 /** Where class-transformer keeps `@Exclude()`, `@Expose()` and `@Transform()`, by class. */
 const ruleMaps = ['_excludeMetadatas', '_exposeMetadatas', '_transformMetadatas']
 
@@ -25,10 +23,11 @@ export function describeClass(value: object): string {
 /** Whether class-transformer may have rules for a class. Its decorators leave no trace on the class itself. */
 export function mayHaveSerializerRules(prototype: object): boolean {
   if (!knownRules.has(prototype)) {
-    const modules = Object.entries(createRequire(process.execPath).cache ?? {})
+    // Bundlers rewrite an imported `createRequire`.
+    const modules = Object.entries(process.getBuiltinModule('module').createRequire(process.execPath).cache ?? {})
     const storages = modules
       .filter(([path]) => /class-transformer[\\/](cjs[\\/])?storage\.js$/.test(path))
-      .map(([, loaded]) => loaded?.exports.defaultMetadataStorage)
+      .map(([, loaded]) => loaded?.exports?.defaultMetadataStorage)
     const hasRules = storages.some((one) => ruleMaps.some((map) => one?.[map]?.has?.(prototype.constructor) ?? true))
     // A bundle hides its modules, so any class of a bundle with decorators may have rules.
     const isBundle = 'getMetadata' in Reflect && !modules.some(([path]) => path.includes('reflect-metadata'))

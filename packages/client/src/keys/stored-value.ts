@@ -55,7 +55,7 @@ function warnOfLosses(value: unknown, owner?: object): void {
   if (classes.some(mayHaveSerializerRules)) return warnOfLoss(value, 'its decorators, so @Exclude() hides nothing')
   if (classes.some(hasMembers) || typeof Reflect.get(value, 'toJSON') === 'function')
     return warnOfLoss(value, 'its methods and getters')
-  const parts: readonly unknown[] = isList ? [...value.values()] : Object.values(value)
+  const parts: readonly unknown[] = isCollection ? [...value.values()] : Array.isArray(value) ? value : Object.values(value)
   if (Object.getOwnPropertyNames(value).length > parts.length + Number(Array.isArray(value)))
     return warnOfLoss(value, 'the fields that JSON omits')
   for (const part of parts) warnOfLosses(part, classes.length > 0 && !isList ? value : owner)
