@@ -18,14 +18,16 @@ vi.mock('../../packages/protocol/src/warning.ts', async (original) => ({
 }))
 beforeEach(() => void warnings.splice(0))
 
-const hash = (fingerprint: unknown): string => readKey('orders' as OwnerName, { idempotencyKey: 'k', fingerprint }).fingerprint
+const hash = (fingerprint: unknown): string =>
+  readKey('orders' as OwnerName, { idempotencyKey: 'k', fingerprint }).fingerprint
 
 /** The algorithm of 0.8.0. */
 function releasedHash(fingerprint: unknown): string {
   const text = JSON.stringify(['k', fingerprint], (_, value: unknown) => {
     if (typeof value === 'bigint') return `${value}n`
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
-    if (Object.prototype.toString.call(value) === '[object ArrayBuffer]') return [...new Uint8Array(value as ArrayBuffer)]
+    if (Object.prototype.toString.call(value) === '[object ArrayBuffer]')
+      return [...new Uint8Array(value as ArrayBuffer)]
     if (Symbol.iterator in value) return [...(value as Iterable<unknown>)]
     return Object.fromEntries(Object.entries(value).toSorted(([one], [other]) => (one < other ? -1 : 1)))
   })
@@ -35,7 +37,9 @@ function releasedHash(fingerprint: unknown): string {
 function runNode(file: string, program: string, ...flags: readonly string[]): string {
   const url = new URL(`../../packages/client/src/keys/${file}`, import.meta.url)
   const text = `import * as keys from '${url}'\n${program}`
-  return execFileSync(process.execPath, [...flags, '--conditions=@verdict/source', '--no-warnings', '-e', text], { encoding: 'utf8' })
+  return execFileSync(process.execPath, [...flags, '--conditions=@verdict/source', '--no-warnings', '-e', text], {
+    encoding: 'utf8',
+  })
 }
 
 class Row {
@@ -79,8 +83,26 @@ test('random fingerprints have the hashes of 0.8.0', () => {
     '😀'.repeat(5_000),
   ]
   const bytes = fc.uint8Array().chain((one) => fc.constantFrom<unknown>(Buffer.from(one).subarray(1), one.buffer))
-  const values = [fc.string({ unit: 'binary' }), fc.double(), fc.constantFrom(null, undefined, true), bytes, fc.nat(odd.length - 1).map((n) => odd[n])]
-  const anything = fc.anything({ key, values, maxDepth: 3, withBigInt: true, withBoxedValues: true, withDate: true, withMap: true, withSet: true, withNullPrototype: true, withSparseArray: true, withTypedArray: true })
+  const values = [
+    fc.string({ unit: 'binary' }),
+    fc.double(),
+    fc.constantFrom(null, undefined, true),
+    bytes,
+    fc.nat(odd.length - 1).map((n) => odd[n]),
+  ]
+  const anything = fc.anything({
+    key,
+    values,
+    maxDepth: 3,
+    withBigInt: true,
+    withBoxedValues: true,
+    withDate: true,
+    withMap: true,
+    withSet: true,
+    withNullPrototype: true,
+    withSparseArray: true,
+    withTypedArray: true,
+  })
   fc.assert(
     fc.property(anything, (value) => hash(value) === releasedHash(value)),
     { seed: Number(process.env['SEED'] ?? 1), numRuns: 1_000 },
@@ -108,7 +130,16 @@ test.each<[string, () => unknown]>([
 })
 
 test('a fingerprint that can be compared causes no warning', () => {
-  hash([{}, Object.create(Row.prototype), new Row(1), new Date(), Buffer.alloc(0), form('a'), new Headers(), { pipe: 1 }])
+  hash([
+    {},
+    Object.create(Row.prototype),
+    new Row(1),
+    new Date(),
+    Buffer.alloc(0),
+    form('a'),
+    new Headers(),
+    { pipe: 1 },
+  ])
   expect(warnings).toEqual([])
 })
 
@@ -125,7 +156,8 @@ function decorated(decorator: PropertyDecorator): object {
   return new (class User extends Base {})('secret')
 }
 
-const resultOf = (row: object): object => Object.assign(new pg.Result('', pg.types), { rows: [row], _parsers: [String] })
+const resultOf = (row: object): object =>
+  Object.assign(new pg.Result('', pg.types), { rows: [row], _parsers: [String] })
 
 test.each<[string, unknown]>([
   ['User.*@Exclude', decorated(Exclude())],

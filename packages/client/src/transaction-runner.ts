@@ -1,4 +1,4 @@
-import type { KeyOptions, KeptTransactionOptions, SubmitOptions, TransactionOptions } from './core/options.ts'
+import type { KeptTransactionOptions, KeyOptions, SubmitOptions, TransactionOptions } from './core/options.ts'
 import type { IdempotentResult } from './keys/keyed-transactions.ts'
 import type { PlannedCall, Submitted, ValuesOf } from './submit.ts'
 import type { Executed, Replayed } from './transaction.ts'

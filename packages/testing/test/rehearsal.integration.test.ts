@@ -353,11 +353,13 @@ test.for<[string, (order: Keyed) => Promise<unknown>, string?]>([
 ])('the option repeat %s', async ([, run, fault]) => {
   const { rehearsal, services } = await start()
   await using left = await connect({ owner: 'left' })
-  const orderOf = (n: number): Keyed => (value, hasKey = true) =>
-    left.transaction(
-      (tx) => tx.local(services.left.participant, ({ table }) => table.add(`${n}`, 1)).then(() => value),
-      { idempotencyKey: hasKey ? n : undefined },
-    )
+  const orderOf =
+    (n: number): Keyed =>
+    (value, hasKey = true) =>
+      left.transaction(
+        (tx) => tx.local(services.left.participant, ({ table }) => table.add(`${n}`, 1)).then(() => value),
+        { idempotencyKey: hasKey ? n : undefined },
+      )
   const report = await rehearse({ ...rehearsal(['left'], (n) => run(orderOf(n))), repeat: true })
   expect(faultsOf(report)).toEqual(fault === undefined ? [] : [expect.stringContaining(fault)])
 })

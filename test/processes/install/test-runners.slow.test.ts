@@ -6,7 +6,16 @@ import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { advice, block } from '../recipes/harness/manual.ts'
 import { addByPnpm, newProject, packAll } from './new-project.ts'
 
-const libraries = ['express@5', 'pg@8', 'undici@8', 'axios@1', 'supertest@7', 'nock@15', '@jest/globals@30', '@elastic/elasticsearch@9']
+const libraries = [
+  'express@5',
+  'pg@8',
+  'undici@8',
+  'axios@1',
+  'supertest@7',
+  'nock@15',
+  '@jest/globals@30',
+  '@elastic/elasticsearch@9',
+]
 const aliases = ['jest-29', 'jest-30', 'nock-14', 'nock-15', 'msw-2', 'msw-3']
 
 const cleanup = new AsyncDisposableStack()

@@ -15,13 +15,21 @@ import { expect, test } from 'vitest'
 const name = 'idempotency-key'
 const work = (): string => crypto.randomUUID()
 
-const frameworks: Record<string, (verdict: Pick<Verdict, 'join' | 'transaction'>) => RequestListener | Promise<RequestListener>> = {
+const frameworks: Record<
+  string,
+  (verdict: Pick<Verdict, 'join' | 'transaction'>) => RequestListener | Promise<RequestListener>
+> = {
   'node:http': (verdict) => (request, response) =>
     void verdict.join(work, { idempotencyKey: request.headersDistinct[name] }).then((id) => response.end(id)),
   Express: (verdict) =>
-    express().use((request, response) => verdict.join(work, { idempotencyKey: request.get(name) }).then((id) => response.end(id))),
+    express().use((request, response) =>
+      verdict.join(work, { idempotencyKey: request.get(name) }).then((id) => response.end(id)),
+    ),
   async Fastify(verdict) {
-    const app = fastify().get('/', async ({ headers }) => (await verdict.transaction(work, { idempotencyKey: headers[name] })).value)
+    const app = fastify().get(
+      '/',
+      async ({ headers }) => (await verdict.transaction(work, { idempotencyKey: headers[name] })).value,
+    )
     await app.ready()
     return (request, response) => app.routing(request, response)
   },
@@ -38,7 +46,11 @@ const frameworks: Record<string, (verdict: Pick<Verdict, 'join' | 'transaction'>
     ),
   Hapi(verdict) {
     const app = hapi()
-    app.route({ method: 'GET', path: '/', handler: async ({ headers }) => (await verdict.transaction(work, { idempotencyKey: headers[name] })).value })
+    app.route({
+      method: 'GET',
+      path: '/',
+      handler: async ({ headers }) => (await verdict.transaction(work, { idempotencyKey: headers[name] })).value,
+    })
     return (request, response) => app.listener.emit('request', request, response)
   },
 }
@@ -50,6 +62,7 @@ test.each(Object.entries(frameworks))('a header of %s is a key, and a missing on
   await once(server, 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const ids: string[] = []
-  for (const headers of [{ [name]: 'a' }, { [name]: 'a' }, { [name]: 'b' }, {}, {}]) ids.push(await (await fetch(url, { headers })).text())
+  for (const headers of [{ [name]: 'a' }, { [name]: 'a' }, { [name]: 'b' }, {}, {}])
+    ids.push(await (await fetch(url, { headers })).text())
   expect(ids.map((id) => ids.indexOf(id))).toEqual([0, 0, 2, 3, 4])
 })

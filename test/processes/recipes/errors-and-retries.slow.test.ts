@@ -96,12 +96,12 @@ const orders = `${head}
   }
   const { Queue, Worker } = createRequire(import.meta.url)(BULLMQ)
   const connection = { host: '127.0.0.1', port: Number(REDIS_PORT) }
-  const boss = await new PgBoss(DATABASE_URL).on('error', console.error).start()
+  const boss = await new PgBoss({ connectionString: DATABASE_URL, superviseIntervalSeconds: 1, monitorIntervalSeconds: 1 }).on('error', console.error).start()
   const queues = {}
   for (const name of ['q1', 'q2']) {
     queues[name] = new Queue(name, { connection })
     new Worker(name, (job) => work(job.data, ${bullKey}), { connection })
-    await boss.createQueue(name, { retryLimit: 100 })
+    await boss.createQueue(name, { retryLimit: 100, expireInSeconds: 10 }) // after an outage, a job may stay active
     await boss.work(name, { pollingIntervalSeconds: 0.5 }, ([job]) => work(job.data, ${bossKey}))
   }
   app.post('/bullmq', async ({ body }, response) => {
@@ -128,7 +128,8 @@ function recipe(promise: string, path: string, hasKey: boolean, without: Recipe[
     writes: ['orders', 'stock'],
     isRepeated: hasKey,
     without,
-    request: ({ system, round }, customer) => system.post('orders', path, { round, customer }, { 'Idempotency-Key': `${round}` }),
+    request: ({ system, round }, customer) =>
+      system.post('orders', path, { round, customer }, { 'Idempotency-Key': `${round}` }),
     async check({ system, round, replies }) {
       const read = (name: string, table: string): Promise<readonly unknown[]> =>
         system.database(name).query(`select customer from ${table} where round = ${round} order by 1`)
@@ -138,7 +139,9 @@ function recipe(promise: string, path: string, hasKey: boolean, without: Recipe[
       expect(JSON.stringify(replies)).not.toMatch(/secret|127\.0\.0\.1|\[transaction/)
       const successes = replies.filter(({ status }) => status < 300)
       if (hasKey) {
-        expect(placed).toEqual([1, 2].filter((n) => replies.some(({ customer }) => customer === n)).map((customer) => ({ customer })))
+        expect(placed).toEqual(
+          [1, 2].filter((n) => replies.some(({ customer }) => customer === n)).map((customer) => ({ customer })),
+        )
         expect(new Set(successes.map((reply) => JSON.stringify(reply))).size).toBe(placed.length)
       } else {
         const doubts = replies.filter(({ body }) => Object(body).code === 'in-doubt')
@@ -148,7 +151,8 @@ function recipe(promise: string, path: string, hasKey: boolean, without: Recipe[
   }
 }
 
-const schema = 'create table placed (id serial, round int, customer int); create table mailed (id serial, round int, customer int)'
+const schema =
+  'create table placed (id serial, round int, customer int); create table mailed (id serial, round int, customer int)'
 
 const running = testRecipes(
   {
@@ -157,7 +161,15 @@ const running = testRecipes(
     async setUp(end) {
       const redis = installedProgram('redis-server') ?? join(condaForgeCommands('redis-server') ?? '', 'redis-server')
       const port = String(await freePort())
-      await end.use(new Process({ name: 'redis', command: [redis, '--bind', '127.0.0.1', '--port', port, '--save', ''], ready: /Ready to accept/ })).start()
+      await end
+        .use(
+          new Process({
+            name: 'redis',
+            command: [redis, '--bind', '127.0.0.1', '--port', port, '--save', ''],
+            ready: /Ready to accept/,
+          }),
+        )
+        .start()
       const project = end.use(newProject())
       await addByPnpm(project, '--ignore-scripts', 'bullmq', 'ioredis')
       return { REDIS_PORT: port, BULLMQ: project.path('node_modules/bullmq') }
@@ -165,7 +177,9 @@ const running = testRecipes(
   },
   [
     recipe('a route with a key places one order, with one email and equal responses', '/orders', true),
-    recipe('a BullMQ job takes effect once, although its id recurs', '/bullmq', true, { repeat: 'Every job is delivered twice.' }),
+    recipe('a BullMQ job takes effect once, although its id recurs', '/bullmq', true, {
+      repeat: 'Every job is delivered twice.',
+    }),
     recipe('a pg-boss job takes effect once, although another queue has its id', '/boss', true),
     recipe("a workflow's step takes effect once in each run", '/steps', true),
     recipe("retry orders at most once, and Fastify's responses are true", '/fastify/retry', false),
@@ -174,7 +188,8 @@ const running = testRecipes(
 )
 
 test.each(['/orders', '/koa'])('%s needs no header, replays a key, and refuses it for other data', async (path) => {
-  const post = (round: number, headers = {}): Promise<Reply> => running().post('orders', path, { round, customer: 1 }, headers)
+  const post = (round: number, headers = {}): Promise<Reply> =>
+    running().post('orders', path, { round, customer: 1 }, headers)
   const [first, second] = [await post(-1), await post(-1)]
   expect(first.body).toEqual({ id: expect.any(Number) })
   expect(second.body).toEqual({ id: Object(first.body).id + 1 })

@@ -14,21 +14,21 @@ export function hashOf(root: readonly unknown[], visit?: (part: object) => void)
   const parents = new Set<object>()
   let pending = ''
 
-  function write(text: string): void {
+  function write(text: string): undefined {
     pending += text
     if (pending.length < pieceLength) return
     hash.update(pending)
     pending = ''
   }
 
-  function writeNumbers(numbers: NodeJS.TypedArray): void {
+  function writeNumbers(numbers: NodeJS.TypedArray): undefined {
     write('[')
     for (let at = 0; at < numbers.length; at += pieceLength)
       write((at > 0 ? ',' : '') + JSON.stringify([...numbers.subarray(at, at + pieceLength)]).slice(1, -1))
     write(']')
   }
 
-  function writeValue(value: unknown): void {
+  function writeValue(value: unknown): undefined {
     if (typeof value !== 'object' || value === null)
       return write(isOmitted(value) ? 'null' : JSON.stringify(typeof value === 'bigint' ? `${value}n` : value))
     if (types.isArrayBuffer(value)) return writeNumbers(new Uint8Array(value))

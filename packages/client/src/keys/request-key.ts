@@ -29,7 +29,8 @@ export function readKey(owner: OwnerName, options: Partial<KeyOptions> & { reado
   const { idempotencyKey, fingerprint, id } = options
   if (id !== undefined)
     throw new ClientError('bad-option', 'The options id and idempotencyKey cannot be used together. Remove id.')
-  const given: unknown = Array.isArray(idempotencyKey) && idempotencyKey.length === 1 ? idempotencyKey[0] : idempotencyKey
+  const given: unknown =
+    Array.isArray(idempotencyKey) && idempotencyKey.length === 1 ? idempotencyKey[0] : idempotencyKey
   const key = Number.isSafeInteger(given) ? String(given) : given
   if (typeof key !== 'string' || key.length === 0 || key.length > maxKeyLength) {
     const found = typeof key === 'string' ? `has ${key.length} characters` : `is ${kindOf(key)}`
@@ -68,5 +69,7 @@ function describeUnreadable(part: object): string | undefined {
   if (has(Symbol.asyncIterator) || has('pipe')) return 'a stream'
   const hidesData = (prototype: object): boolean =>
     hasMembers(prototype) && (Object.keys(part).length === 0 || String(prototype.constructor).includes('this.#'))
-  return has('arrayBuffer') || prototypesOf(part).some(hidesData) ? `${describeClass(part)} with private data` : undefined
+  return has('arrayBuffer') || prototypesOf(part).some(hidesData)
+    ? `${describeClass(part)} with private data`
+    : undefined
 }

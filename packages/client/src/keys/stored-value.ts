@@ -40,7 +40,7 @@ function withoutClasses(value: unknown, depth: number): unknown {
 }
 
 /** @param owner the nearest instance of a class around the value, which is stored as JSON with all that it contains */
-function warnOfLosses(value: unknown, owner?: object): void {
+function warnOfLosses(value: unknown, owner?: object): undefined {
   const isCollection = types.isSet(value) || types.isMap(value)
   const isTyped = types.isDate(value) || types.isUint8Array(value) || typeof value === 'bigint'
   const isDropped = typeof value === 'function' || (typeof value === 'number' && !Number.isFinite(value))
@@ -48,20 +48,30 @@ function warnOfLosses(value: unknown, owner?: object): void {
     return warnOfLoss(owner, `the type of a field (${Object(value).constructor.name})`)
   if (typeof value !== 'object' || value === null || isTyped) return
   // Callbacks often return the result of a query of pg, whose methods and parsers only the driver uses.
-  if (prototypesOf(value).length > 0 && 'rows' in value && 'rowCount' in value && 'addRow' in value && !('toJSON' in value))
+  if (
+    prototypesOf(value).length > 0 &&
+    'rows' in value &&
+    'rowCount' in value &&
+    'addRow' in value &&
+    !('toJSON' in value)
+  )
     return warnOfLosses(value.rows, value)
   const isList = isCollection || Array.isArray(value)
   const classes = prototypesOf(value).slice(0, isList ? -1 : undefined)
   if (classes.some(mayHaveSerializerRules)) return warnOfLoss(value, 'its decorators, so @Exclude() hides nothing')
   if (classes.some(hasMembers) || typeof Reflect.get(value, 'toJSON') === 'function')
     return warnOfLoss(value, 'its methods and getters')
-  const parts: readonly unknown[] = isCollection ? [...value.values()] : Array.isArray(value) ? value : Object.values(value)
+  const parts: readonly unknown[] = isCollection
+    ? [...value.values()]
+    : Array.isArray(value)
+      ? value
+      : Object.values(value)
   if (Object.getOwnPropertyNames(value).length > parts.length + Number(Array.isArray(value)))
     return warnOfLoss(value, 'the fields that JSON omits')
   for (const part of parts) warnOfLosses(part, classes.length > 0 && !isList ? value : owner)
 }
 
-function warnOfLoss(instance: object, loss: string): void {
+function warnOfLoss(instance: object, loss: string): undefined {
   warnOnce(
     `A transaction with an idempotencyKey returned ${describeClass(instance)}. A repeated request gets a plain copy, which loses ${loss}. Convert the value inside the callback, for example with instanceToPlain() or toJSON(), or return only the fields that you need.`,
     { code: 'VERDICT_REPLAY_DIFFERS' },
