@@ -1,11 +1,10 @@
-// biome-ignore-all lint/suspicious/noTemplateCurlyInString: the strings quote code of the guide
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
 import { Process } from '../../../infra/servers/process.ts'
 import { condaForgeCommands, installedProgram } from '../../../infra/servers/programs.ts'
 import { addByPnpm, newProject } from '../install/new-project.ts'
-import { advice, block } from './harness/manual.ts'
+import { advice, block, file } from './harness/manual.ts'
 import { type Recipe, testRecipes } from './harness/recipes.ts'
 import type { Reply } from './harness/system.ts'
 
@@ -15,10 +14,9 @@ advice('docs/guides/errors-and-retries.md', 'call `instanceToPlain` or `toJSON` 
 advice('docs/guides/errors-and-retries.md', 'Send emails with [`tx.after`]')
 advice('docs/guides/errors-and-retries.md', '`retry` never repeats a transaction that is in doubt')
 
-const key = advice('docs/guides/errors-and-retries.md', 'key ? `order:${userId}:${key}` : undefined')
-const bullKey = advice('docs/guides/errors-and-retries.md', '`job:${job.queueName}:${job.id}:${job.timestamp}`')
-const bossKey = advice('docs/guides/errors-and-retries.md', '`job:${job.name}:${job.id}`')
-const stepKey = advice('docs/guides/errors-and-retries.md', '`step:${workflowId}:${runId}:${stepId}`')
+const guide = file('docs/guides/errors-and-retries.md')
+const key = /idempotencyKey: (.*),/.exec(guide)?.[1]
+const [bullKey, bossKey, stepKey] = [...guide.matchAll(/\| `` (.*) `` \|/g)].map(([, code]) => code)
 
 const head = `import express from 'express'
   import { Pool } from 'pg'
