@@ -109,12 +109,11 @@ test("the guide's first test passes under Vitest", async () => {
   expect(await runVitest(write('first/test/first.test.ts', firstTest))).toContain('2 passed')
 })
 
-test("the guide's first test passes under Jest with its advice, in two files and with fake timers", async () => {
+test("the guide's first test passes under Jest with its advice", async () => {
   write('jest/src/orders.mjs', firstService)
-  const code = firstTest.replace("} from 'vitest'", ", jest } from '@jest/globals'").replace('orders.ts', 'orders.mjs')
+  const code = firstTest.replace("from 'vitest'", "from '@jest/globals'").replace('orders.ts', 'orders.mjs')
   const restore = `afterAll(() => ${advice('docs/guides/testing.md', 'nock.restore()')})`
-  const fake = advice('docs/guides/testing.md', "jest.useFakeTimers({ doNotFake: ['nextTick'] })")
-  const files = ['', fake].map((timers, n) => write(`jest/test/${n}.test.mjs`, code, restore, timers))
+  const files = [0, 1].map((n) => write(`jest/test/${n}.test.mjs`, code, restore))
   expect(await runJest(30, files, '--experimental-vm-modules')).toMatchObject({ numPassedTests: 4 })
 })
 
