@@ -44,7 +44,7 @@ export const queueMutants: readonly Mutant[] = [
   ),
   mutant(
     'is the only limit whose refusals yield',
-    'if (isRefusal(error)) await this.#yield()',
+    'if (isRefusal(error)) await this.nextTurn()',
     '',
     'a refusal lets the event loop turn',
   ),

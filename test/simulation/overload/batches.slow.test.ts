@@ -1,6 +1,6 @@
 import type { ParticipantContract } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { maxTransactions } from '../../../packages/client/src/verdict.ts'
+import { maxTransactions } from '../../../packages/client/src/lifetime.ts'
 import { atOnce, resultsOf, Shop, type Visit } from './shop.ts'
 
 const long = { budgetMs: 120_000 }
