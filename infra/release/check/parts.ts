@@ -14,7 +14,7 @@ const oldestNats = '2.9.10'
 /** Tests of the wire protocol, logins, permissions, TLS, clusters and `verdict server`, which configures NATS. */
 const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|^test\/processes\/(?:security|server)\//
 /** The longest of those tests run only in the parts `slow` and `manual`, with the machine's version of NATS. */
-const runsWithOneNats = /\/(?:fleet|moving|recover|stops|operator-repairs)\.slow\.test\.ts$/
+const runsWithOneNats = /\/(?:fleet|moving|recover|recover-postgres|stops|operator-repairs)\.slow\.test\.ts$/
 
 /** Tests of CI that are skipped without root or without a system tool. */
 const needsPrivileges = /getuid\?\.|'unshare'|whyNoHosts\(|SmallDisk\.mount|'strace'/
