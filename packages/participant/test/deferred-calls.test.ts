@@ -89,6 +89,14 @@ describe('a job whose attempt has failed', () => {
     expect(states.at(-1)).toEqual({ state: 'failed', reason })
   })
 
+  test.each([2, 3, 5, 13])('has the last of %i attempts as late as without jitter', (attempts) => {
+    const states = Array.from({ length: attempts }, (_, n) =>
+      stateAfter({ kind: 'failed', reason }, key(1), n + 1, attempts),
+    )
+    const totalMs = states.reduce((sum, one) => sum + (one.state === 'waiting' ? one.pauseMs : 0), 0)
+    expect(totalMs).toBe(1_000 * (2 ** (attempts - 1) - 1))
+  })
+
   test('fails at once if its service refused it', () => {
     expect(stateAfter({ kind: 'refused', reason }, key(1), 1)).toEqual({ state: 'failed', reason })
   })
@@ -98,7 +106,7 @@ describe('a job whose attempt has failed', () => {
     [2, 500, 2_000],
     [4, 2_000, 8_000],
     [13, 3_480_000, 3_600_000],
-    [999_999, 3_480_000, 3_600_000],
+    [999_998, 3_480_000, 3_600_000],
   ])(
     'does not return together with others: the pauses after attempt %i range from %i to %i ms',
     (attempt, min, max) => {

@@ -130,7 +130,7 @@ describe('the option outbox', () => {
     await defer('notify')
     await eventually(() => expect(failures).toHaveLength(3))
     expect(failures.map(({ what, attempt, retryInMs }) => [what, attempt, retryInMs])).toEqual([
-      [`${name}.notify`, 1, expect.toSatisfy((ms: number) => ms >= 250 && ms <= 1_000)],
+      [`${name}.notify`, 1, 1_000],
       [`${name}.notify`, 2, undefined],
       ['a deferred call, for good', 2, undefined],
     ])

@@ -34,12 +34,23 @@ export function stateAfter(
   const { kind, reason } = result
   if (kind === 'failed' && result.isMisuse) return { state: 'failed', reason }
   if (kind === 'refused' || attempt >= attempts) return { state: 'failed', reason }
-  return { state: 'waiting', pauseMs: pauseAfter(key, attempt), reason }
+  return { state: 'waiting', pauseMs: pauseAfter(key, attempt, attempts), reason }
 }
 
-/** Exponential backoff with jitter. A hash takes the place of a random number, which keeps the function pure. */
-function pauseAfter(key: string, attempt: number): number {
-  const fullMs = backoffMs(firstPauseMs, attempt - 1, longestPauseMs)
+/** The last pause makes up for the jitter of the others, so that few attempts still outlast a short outage. */
+function pauseAfter(key: string, attempt: number, attempts: number): number {
+  let pauseMs = fullPauseMs(attempt)
+  if (attempt < attempts - 1) return pauseMs - jitterMs(key, attempt)
+  for (let earlier = 1; earlier < attempt && pauseMs < longestPauseMs; earlier += 1) pauseMs += jitterMs(key, earlier)
+  return pauseMs
+}
+
+function fullPauseMs(attempt: number): number {
+  return backoffMs(firstPauseMs, attempt - 1, longestPauseMs)
+}
+
+/** A hash takes the place of a random number, which keeps the function pure. */
+function jitterMs(key: string, attempt: number): number {
   const fraction = hash('sha256', `${key} ${attempt}`, 'buffer').readUInt32BE() / 2 ** 32
-  return fullMs - Math.round(fraction * Math.min(fullMs * maxJitterShare, maxJitterMs))
+  return Math.round(fraction * Math.min(fullPauseMs(attempt) * maxJitterShare, maxJitterMs))
 }
