@@ -6,7 +6,7 @@ export async function query<Row extends object = Record<string, unknown>>(
   text: string,
   values: readonly unknown[] = [],
 ): Promise<Row[]> {
-  const client = new pg.Client(url)
+  const client = new pg.Client(url).on('error', () => undefined) // the query rejects too
   await client.connect()
   try {
     const results: pg.QueryResult<Row> | pg.QueryResult<Row>[] = await client.query<Row>(text, [...values])

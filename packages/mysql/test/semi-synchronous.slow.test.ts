@@ -1,4 +1,5 @@
-// What waits for a semi-synchronous replica (rule R13). The server has no replica, so a wait lasts until the test ends it.
+// What waits for a semi-synchronous replica (rule R13). The server has no replica, so a wait lasts until the test ends
+// it.
 import { groupOf, parseId, participantName } from '@verdict/protocol'
 import { createPool, type RowDataPacket } from 'mysql2/promise'
 import { expect, test } from 'vitest'
