@@ -1,2 +1,0 @@
-export type { VerdictModuleAsyncOptions, VerdictModuleOptions } from 'verdict/nestjs'
-export { getVerdictToken, InjectVerdict, VerdictModule } from 'verdict/nestjs'
