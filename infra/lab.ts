@@ -1,5 +1,6 @@
 // The commands that are run by hand, for minutes or hours, when something is to be found out. `npm run lab` prints
 // them.
+import { benchmarks } from '../test/lab/bench/benchmarks.ts'
 
 interface Command {
   readonly run: string
@@ -54,40 +55,16 @@ const lab: Readonly<Record<string, readonly Command[]>> = {
     },
     { run: 'soak -- --minutes 30', what: 'runs without faults and checks whether memory, files or rows grow' },
   ],
-  'Benchmarks (the first three accept --before FOLDER to alternate with an older checkout)': [
-    { run: 'bench', what: 'measures a transfer across two services and compares it with a baseline' },
-    { run: 'bench -- --http', what: "compares the README's order with a saga" },
-    { run: 'bench -- requests', what: 'measures what Verdict adds to a request without a transaction' },
-    { run: 'bench -- start', what: 'measures what Verdict adds to the start of a service' },
-    { run: 'bench -- telemetry', what: 'measures the same transfer with and without telemetry' },
-    { run: 'bench -- raft', what: 'measures only the consensus log, and compares it with etcd if etcd is on PATH' },
+  'Benchmarks (transfer, http, requests and raft accept --before FOLDER to alternate with an older checkout)': [
+    ...[...benchmarks].map(([name, { what }]) => ({ run: `bench -- ${name}`, what })),
     { run: 'compare', what: 'compares Raft and Paxos in the same scenarios, for docs/internals/consensus.md' },
-    {
-      run: 'bench -- branches',
-      what: "measures the leader's cost for 2 to 128 branches and for many in-doubt transactions",
-    },
-    {
-      run: 'bench -- growth',
-      what: "measures a transaction's cost as branches, in-doubt transactions, journals and values grow, and the outbox beside a backlog",
-    },
-    { run: 'bench -- statements', what: 'measures what a PostgreSQL branch adds to one statement' },
-    { run: 'bench -- prisma', what: 'measures the CPU time and memory of a branch that uses Prisma' },
-    { run: 'bench -- chain', what: 'compares a call chain with direct calls, and measures HTTP bodies by size' },
-    { run: 'bench -- waits', what: 'measures what the wait for earlier commits costs after a lock' },
-    { run: 'bench -- failover', what: 'measures how soon a new leader is elected after kill -9' },
-    {
-      run: 'bench -- coordination',
-      what: 'measures locks and settings, and how soon a lock is handed over after kill -9',
-    },
     {
       run: 'hosts -- --costs',
       what: 'compares idle CPU and throughput through `verdict server` with the previous release (needs root)',
     },
-    { run: 'bench -- capacity', what: 'measures the CPU time, memory and disk space that one group needs under load' },
-    { run: 'bench -- idle', what: 'measures the resource use of an idle group' },
   ],
   Other: [
-    { run: 'build', what: 'builds a separate `dist/` for each package in packages/' },
+    { run: 'build', what: 'bundles all packages into `dist/`, as an installation from a Git URL does' },
     { run: 'coordinator', what: 'runs one replica from source; see docs/operate/configuration.md#running-a-replica' },
     {
       run: 'pictures',

@@ -4,11 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { patienceMs } from '../../infra/servers/until.ts'
 import { arrange } from './arrange.ts'
 import { faultsOfBooks, readBooks } from './books.ts'
-import { median } from './figures.ts'
 import type { Layout } from './layout.ts'
 import { Load } from './load.ts'
 import { isCommitted } from './order.ts'
 import { Site, type SiteOptions } from './site.ts'
+import { median } from '../lab/bench/common/median.ts'
 
 /** Long enough to include the periodic work of an idle process, such as polls and reports. */
 const idleMs = 10_000

@@ -26,9 +26,3 @@ export function slowShare(orders: readonly Order[], fromMs: number, toMs: number
   const sent = orders.filter(({ sentMs }) => sentMs >= fromMs && sentMs < toMs)
   return `${sent.filter(({ sentMs, endedMs }) => endedMs - sentMs > slowMs).length} of ${sent.length}`
 }
-
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b)
-  const middle = (sorted.length - 1) / 2
-  return ((sorted[Math.floor(middle)] ?? Number.NaN) + (sorted[Math.ceil(middle)] ?? Number.NaN)) / 2
-}

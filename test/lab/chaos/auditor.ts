@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { ClientError, isInDoubt, isTransactionAborted, type Transaction } from '@verdict/client'
 import { z } from 'zod'
-import { isUnavailable, startClient } from '../bench/client.ts'
+import { isUnavailable, startClient } from '../bench/common/client.ts'
 import type { Bank } from './bank.ts'
 import { type Audited, type Entry, Ledger, type SnapshotAudit } from './ledger.ts'
 

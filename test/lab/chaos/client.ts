@@ -11,7 +11,7 @@ import {
   type Verdict,
 } from '@verdict/client'
 import { z } from 'zod'
-import { isUnavailable, startClient } from '../bench/client.ts'
+import { isUnavailable, startClient } from '../bench/common/client.ts'
 import type { Bank } from './bank.ts'
 import { type BankAccount, type Begun, entriesIn, Ledger, type TransferResult } from './ledger.ts'
 

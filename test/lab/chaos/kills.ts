@@ -1,6 +1,7 @@
 /** Kills the leader again and again under load, and counts what that cost its clients: `npm run kills -- --help`. */
 import { parseArgs } from 'node:util'
 import { killLeaders } from './leader-kills.ts'
+import { median } from '../bench/common/median.ts'
 
 const usage = `npm run kills -- [--kills 100] [--plain-nats]
 
@@ -32,7 +33,7 @@ async function demonstrate(kills: number): Promise<boolean> {
   console.log(`committed on the short path: ${seen.committedOnShortPath}`)
   for (const why of seen.aborts) console.log(`aborted: ${why}`)
   console.log(`operations that ran more than once: ${seen.executedAgain}`)
-  console.log(`pause without a commit: median ${pauses[Math.floor(pauses.length / 2)]} ms, longest ${pauses.at(-1)} ms`)
+  console.log(`pause without a commit: median ${median(pauses)} ms, longest ${pauses.at(-1)} ms`)
   for (const open of seen.open) console.log(`not settled: ${open}`)
   console.log(seen.audit.trimEnd())
   return seen.isFlawless

@@ -1,6 +1,7 @@
 import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts'
 import { command, Scene } from '../../../packages/raft/test/scene.ts'
 import { type ComparisonOptions, type Figures, forEach } from './comparison.ts'
+import { median } from '../bench/common/median.ts'
 
 /** Writes in flight while the leader dies. */
 const writers = 8
@@ -20,8 +21,7 @@ export function compareHub({ any, seeds }: ComparisonOptions): Promise<Figures> 
       const tookMs = await loseLeader(consensus, seed, any)
       if (tookMs !== undefined) readyMs.push(tookMs)
     }
-    const median = readyMs.toSorted((one, other) => one - other)[Math.floor(readyMs.length / 2)]
-    return `${readyMs.length} of ${seeds}${median === undefined ? '' : `, after ${median.toFixed(0)} ms`}`
+    return `${readyMs.length} of ${seeds}${readyMs.length === 0 ? '' : `, after ${median(readyMs).toFixed(0)} ms`}`
   })
 }
 

@@ -20,7 +20,7 @@ interface Measured {
  * Raft's mean.
  */
 export async function compareWrites({ inFlight }: ComparisonOptions): Promise<Figures> {
-  const program = join(import.meta.dirname, '..', 'bench', 'raft.ts')
+  const program = join(import.meta.dirname, '..', 'bench', 'raft', 'raft.ts')
   const options = [
     '--json',
     '--consensus',

@@ -5,8 +5,8 @@ import { createInterface } from 'node:readline'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { ended, nodeCommand, Process, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { root } from '../bench/checkout.ts'
-import { startCoordinators } from '../bench/coordinators.ts'
+import { root } from '../bench/common/checkout.ts'
+import { startCoordinators } from '../bench/common/coordinators.ts'
 
 /** How long a writer thinks between reading and writing back. */
 const pauseMs = 300

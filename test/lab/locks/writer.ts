@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isLeaseLost, isTransactionAborted, LeaseUnavailable } from '@verdict/client'
 import { query } from '../../../infra/servers/query.ts'
-import { isUnavailable, startClient } from '../bench/client.ts'
+import { isUnavailable, startClient } from '../bench/common/client.ts'
 import type { SetStore } from './set-store.ts'
 
 const [, , kind, name, pauseMs, north, south] = process.argv

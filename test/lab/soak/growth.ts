@@ -1,4 +1,4 @@
-import { median } from '../bench/median.ts'
+import { median } from '../bench/common/median.ts'
 import type { Watched } from './sample.ts'
 
 /** The last quarter may show so much more than the half before it: garbage collectors are not that even. */

@@ -6,7 +6,7 @@ import { lmdb } from '@verdict/lmdb'
 import { refuse } from '@verdict/participant'
 import { startService } from 'verdict'
 import { z } from 'zod'
-import { openingCents } from '../bench/bank.ts'
+import { openingCents } from '../bench/transfer/bank.ts'
 
 const { DATA_FOLDER, NATS_URL } = process.env
 if (DATA_FOLDER === undefined || NATS_URL === undefined) throw new Error('DATA_FOLDER and NATS_URL are needed')

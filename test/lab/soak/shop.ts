@@ -4,9 +4,9 @@ import { open } from 'lmdb'
 import pg from 'pg'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { nodeCommand, Process } from '../../../infra/servers/process.ts'
-import { openAccounts } from '../bench/bank.ts'
-import { startCoordinators } from '../bench/coordinators.ts'
-import { Generator } from '../bench/generator-process.ts'
+import { openAccounts } from '../bench/transfer/bank.ts'
+import { startCoordinators } from '../bench/common/coordinators.ts'
+import { Generator } from '../bench/common/generator-process.ts'
 import { memoryOf } from './memory.ts'
 import type { Gauge } from './sample.ts'
 
@@ -46,7 +46,7 @@ export class Shop implements AsyncDisposable {
     const accounts = join(folder, 'bank-b')
     mkdirSync(accounts)
     const banks = await Promise.all([
-      start('bank-a', 'test/lab/bench/bank-service.ts', { DATABASE_URL: database.url, BANK: 'bank-a' }),
+      start('bank-a', 'test/lab/bench/transfer/bank-service.ts', { DATABASE_URL: database.url, BANK: 'bank-a' }),
       start('bank-b', 'test/lab/soak/lmdb-bank.ts', { DATA_FOLDER: accounts }),
     ])
     const load = await Generator.start(join(root, 'test/lab/soak/load.ts'), {

@@ -2,8 +2,8 @@
 import { parseArgs } from 'node:util'
 import { Cluster, canRunServers } from '../../../../infra/servers/cluster.ts'
 import { Guard } from '../../../../infra/servers/process.ts'
-import { median, spreadOf, textOf } from '../median.ts'
-import { parseCount, parsePositive, UsageError } from '../options.ts'
+import { median, spreadOf, textOf } from '../common/median.ts'
+import { parseCount, parsePositive, UsageError } from '../common/options.ts'
 import { fillStores, storeBytes } from './fill-stores.ts'
 import { LoadedGroup, type Measured, mainThread } from './loaded-group.ts'
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Cluster } from '../../../../infra/servers/cluster.ts'
 import { logMessage, nodeCommand, Process } from '../../../../infra/servers/process.ts'
 import { memoryOf } from '../../soak/memory.ts'
-import { ranOf } from '../machine.ts'
+import { ranOf } from '../common/machine.ts'
 import type { Counts, ServiceSettings, Turn } from './service.ts'
 
 export interface Measured extends Readonly<Counts> {

@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline'
 import { type RunningService, startService } from 'verdict'
 import { z } from 'zod'
-import { startClient } from '../client.ts'
+import { startClient } from '../common/client.ts'
 import { emptyResource } from './empty-resource.ts'
 
 export interface ServiceSettings {

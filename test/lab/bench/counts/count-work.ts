@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { connect } from '@nats-io/transport-node'
 import { startBroker, whyNoNatsServer } from '../../../../infra/servers/nats.ts'
-import { postgresStore } from '../bank-store.ts'
-import { checkBooks } from '../books.ts'
-import { System } from '../system.ts'
+import { postgresStore } from '../transfer/bank-store.ts'
+import { checkBooks } from '../transfer/books.ts'
+import { System } from '../transfer/system.ts'
 import type { Counts, Meter } from './meters.ts'
 
 export interface CountOptions {

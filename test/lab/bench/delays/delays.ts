@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { UsageError } from '../options.ts'
-import type { System } from '../system.ts'
+import { UsageError } from '../common/options.ts'
+import type { System } from '../transfer/system.ts'
 
 type Times = Readonly<Record<'flushMs' | 'roundTripMs', number>>
 

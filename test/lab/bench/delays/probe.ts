@@ -1,8 +1,8 @@
 /** A program that prints the median times of a flush and of a TCP round trip, as JSON. */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
-import { flushProbeUs } from '../machine.ts'
-import { median } from '../median.ts'
+import { flushProbeUs } from '../common/machine.ts'
+import { median } from '../common/median.ts'
 
 const samples = 200
 

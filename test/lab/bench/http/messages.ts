@@ -1,5 +1,5 @@
 import { connect } from '@nats-io/transport-node'
-import { checkBooks } from '../books.ts'
+import { checkBooks } from '../transfer/books.ts'
 import { chooseRows, type Row, type RowOptions, startRow } from './rows.ts'
 import { shopStore } from './shop-store.ts'
 

@@ -1,6 +1,6 @@
 import { DBOS } from '@dbos-inc/dbos-sdk'
 import type { Pool } from 'pg'
-import { launchDbos } from '../saga.ts'
+import { launchDbos } from '../transfer/saga.ts'
 
 /** The README's order as a saga with two steps and a compensation. The workflow's id makes each step safe to repeat. */
 export async function startOrderSaga(

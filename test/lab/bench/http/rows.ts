@@ -4,8 +4,8 @@ import { join, resolve } from 'node:path'
 import { type NatsServer, startBroker, whyNoNatsServer } from '../../../../infra/servers/nats.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
 import { type Environment, nodeCommand, Process } from '../../../../infra/servers/process.ts'
-import { UsageError } from '../options.ts'
-import { System } from '../system.ts'
+import { UsageError } from '../common/options.ts'
+import { System } from '../transfer/system.ts'
 import { shopStore } from './shop-store.ts'
 
 /** The systems that can place the README's order, in the order of the table. */

@@ -1,4 +1,4 @@
-import type { Measured, Round } from '../generator-process.ts'
+import type { Measured, Round } from '../common/generator-process.ts'
 
 /**
  * Measures a closed loop for a time that may be only a few latencies long. Orders tend to finish in waves, so counting

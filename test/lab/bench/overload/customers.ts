@@ -1,7 +1,7 @@
 /** The load generator. It writes to raw sockets, because an HTTP client would take the shop's processor time. */
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { median } from '../median.ts'
+import { median } from '../common/median.ts'
 import { itemCount } from './databases.ts'
 
 const maxConnections = 15_000

@@ -1,7 +1,7 @@
 /** What a shop does beyond its capacity. `npm run bench -- overload --help`. */
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { parseCount, parsePositive, UsageError } from '../options.ts'
+import { parseCount, parsePositive, UsageError } from '../common/options.ts'
 import { type Point, plot } from './plot.ts'
 import { audit, drain, type Shop, startShop, type Variant } from './shop.ts'
 import { batch, connections, hang, load, pause, retry, sale, slow, type Turn } from './situations.ts'

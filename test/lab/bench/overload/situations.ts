@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { childrenOf } from '../machine.ts'
+import { childrenOf } from '../common/machine.ts'
 import { startClock, successRate, summary, type Visit } from './customers.ts'
 import type { Job, JobResult, Shop, Variant } from './shop.ts'
 

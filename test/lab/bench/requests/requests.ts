@@ -1,10 +1,10 @@
 /** What `startService` costs requests that use no transaction. `npm run bench -- requests --help`. */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { root } from '../checkout.ts'
-import { estimate, formatEstimate } from '../confidence.ts'
-import { mediansOf } from '../median.ts'
-import { parseCount, UsageError } from '../options.ts'
+import { root } from '../common/checkout.ts'
+import { estimate, formatEstimate } from '../common/confidence.ts'
+import { mediansOf } from '../common/median.ts'
+import { parseCount, UsageError } from '../common/options.ts'
 import { ask, type Cost, measure, newService, startServers } from './services.ts'
 
 const knownRoutes = ['empty', 'query', 'fetch', 'http', 'promises']

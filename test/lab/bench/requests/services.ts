@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { request } from 'undici'
 import { startNats } from '../../../../infra/servers/nats.ts'
 import { type Command, type Environment, logMessage, Process } from '../../../../infra/servers/process.ts'
-import { startMeasured } from '../coordinators.ts'
+import { startMeasured } from '../common/coordinators.ts'
 import { shopStore } from '../http/shop-store.ts'
 
 const inFlight = 10

@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import pg from 'pg'
 import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
 import { until } from '../../../../infra/servers/until.ts'
-import { accounts, openingCents } from '../bank.ts'
-import { postgresStore } from '../bank-store.ts'
-import type { Link } from '../chain-service.ts'
-import { startClient } from '../client.ts'
-import { startCoordinators } from '../coordinators.ts'
+import { accounts, openingCents } from '../transfer/bank.ts'
+import { postgresStore } from '../transfer/bank-store.ts'
+import type { Link } from '../chain/chain-service.ts'
+import { startClient } from '../common/client.ts'
+import { startCoordinators } from '../common/coordinators.ts'
 
 export type Variant = 'default' | 'never'
 
@@ -38,7 +38,7 @@ export async function startServices(stack: AsyncDisposableStack, isPlainNats: bo
     async addInstance() {
       // Its errors are shown, because a wait that ends early would distort the result.
       const instance = new Process({
-        command: nodeCommand('test/lab/bench/chain-service.ts'),
+        command: nodeCommand('test/lab/bench/chain/chain-service.ts'),
         environment,
         showsErrors: true,
       })

@@ -1,9 +1,9 @@
 /** What the wait for earlier commits costs. `npm run bench -- waits --help`. */
 import { parseArgs } from 'node:util'
-import { estimate, formatEstimate } from '../confidence.ts'
-import { CpuTimes } from '../machine.ts'
-import { median } from '../median.ts'
-import { parseCount, parsePositive } from '../options.ts'
+import { estimate, formatEstimate } from '../common/confidence.ts'
+import { CpuTimes } from '../common/machine.ts'
+import { median } from '../common/median.ts'
+import { parseCount, parsePositive } from '../common/options.ts'
 import { type Services, startServices, type Variant } from './services.ts'
 
 const usage = `npm run bench -- waits [--rounds 14] [--seconds 0.6] [--warm-up 10] [--plain-nats]

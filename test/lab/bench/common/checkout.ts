@@ -1,0 +1,61 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { type Estimate, estimate, formatEstimate } from './confidence.ts'
+import { type Spread, spreadOf } from './median.ts'
+
+/** The checkout that this file belongs to. */
+export const root: string = join(import.meta.dirname, '..', '..', '..', '..')
+
+/**
+ * Finds the path of a program in a checkout. Up to 0.8.0, most benchmarks had no folder. In 0.1.0, the contents of `lab`
+ * and `processes` were directly in `test`.
+ */
+export function programIn(checkout: string, path: string): string {
+  const flat = path.replace(/\/bench\/\w+\//, '/bench/')
+  const oldest = flat.replace(/^test\/(lab|processes)\//, 'test/')
+  return [path, flat, oldest].find((candidate) => existsSync(join(checkout, candidate))) ?? path
+}
+
+/** What ratios are called in JSON, by what they refer to. */
+const fields = {
+  before: 'ofBefore',
+  floor: 'ofFloor',
+  logged: 'ofLogged',
+  'one-phase': 'ofOnePhase',
+  saga: 'ofSaga',
+  verdict: 'ofVerdict',
+} as const
+
+interface Subject {
+  readonly system: string
+  readonly inFlight: number
+  readonly json: boolean
+  /** The number of fresh starts that the rounds come from. The default is 1. */
+  readonly starts?: number
+}
+
+/** What two systems are compared by. */
+type Compared = Readonly<Record<'perSecond' | 'cpuSecondsPer1000', number>>
+
+/**
+ * Prints the ratios of rates and of CPU to those of another system, each of two turns that follow each other: of an
+ * older checkout (`before`), of the same transactions where the log decides (`logged`), of those without a deferred
+ * call (`one-phase`), or of a saga.
+ */
+export function reportRatios(
+  { system, inFlight, json, starts }: Subject,
+  ours: readonly Compared[],
+  theirs: readonly Compared[],
+  name: keyof typeof fields = 'before',
+): void {
+  const ratios = (of: keyof Compared): Spread & Estimate => {
+    const all = ours.map((figures, round) => figures[of] / (theirs[round]?.[of] ?? 0))
+    return { ...spreadOf(all), ...estimate(all, starts) }
+  }
+  const [rate, cpu] = [ratios('perSecond'), ratios('cpuSecondsPer1000')]
+  if (json) console.log(JSON.stringify({ system, inFlight, [fields[name]]: { rate, cpu } }))
+  else
+    console.log(
+      `${String(inFlight).padStart(9)}  ${system}, of ${name}: rate ${formatEstimate(rate)}, CPU ${formatEstimate(cpu)}`,
+    )
+}
