@@ -8,7 +8,7 @@ export const operations = {
   rollback: { name: 'XA ROLLBACK' },
   /** The branch's row in the journal, or its tombstone. */
   insertRow: { name: 'INSERT', collection: 'verdict_branch' },
-  /** What the journal has of a branch. */
+  /** The look-up of a branch's row in the journal. */
   selectRow: { name: 'SELECT', collection: 'verdict_branch' },
   /** The look-up of an idempotency key. */
   selectKey: { name: 'SELECT', collection: 'verdict_idempotency_key' },

@@ -81,8 +81,8 @@ function longLock(lock: Parameters<typeof showClaims>[0]): readonly Finding[] {
 /** Deferred calls that have failed permanently or are overdue. */
 export function lateCalls(instances: readonly RunningInstance[]): readonly Finding[] {
   const found = new Map<string, Finding>()
-  // Instances poll at different times. The finding of a service comes from the one that reports the longest wait, which
-  // is last.
+  // Instances poll at different times, so their reports differ. The longest wait is sorted last, so that its finding
+  // overwrites the others of the same service.
   const byWait = instances.toSorted((one, other) => (one.calls?.dueForMs ?? 0) - (other.calls?.dueForMs ?? 0))
   for (const { participant, calls } of byWait) {
     if (calls === undefined) continue

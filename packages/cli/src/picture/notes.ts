@@ -156,7 +156,7 @@ class Timeline {
     return Math.min(note.atMs, request.atMs, ...arrivals)
   }
 
-  /** No leader has asked for these votes, so their first clock reading is 0. */
+  /** The votes that were sent in reply to a seal. Their first time, that of the leader's request, is 0. */
   #votesForSeals(): readonly Reply[] {
     return this.#replies.filter(({ what, times }) => what === 'vote' && times[0] === 0)
   }

@@ -79,7 +79,8 @@ export async function tombstone(
   try {
     const text = `insert into verdict_branch (id, participant, state, digest) values (?, ?, 'aborted', ?)`
     await connection.change(text, [id, participant, digest], operations.insertRow)
-    // After the insertion, or the floor could be raised and the old row be deleted in between (rule R12).
+    // The floor is read after the insert. Otherwise cleanup could raise it and delete an old row between the two
+    // statements (rule R12).
     const expired = await isExpired(connection, participant, id)
     await connection.query(expired ? 'rollback' : 'commit')
     return expired ? 'expired' : 'done'

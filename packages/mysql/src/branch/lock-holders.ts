@@ -4,9 +4,8 @@ import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import type { ServerWaits } from '../deadlocks/server-waits.ts'
 
-// The server shows locks only to users with more rights than a service needs: PROCESS, and in MySQL SELECT on
-// `data_locks` and `data_lock_waits` of performance_schema. Without them, and while that is off, an error names no
-// holder.
+// Listing locks needs privileges that a service may lack: PROCESS, and in MySQL SELECT on `data_locks` and
+// `data_lock_waits` of performance_schema. Without them, or if performance_schema is off, an error names no holder.
 
 // This query is for MySQL. The session is taken from the transaction, where it is 0 for a prepared one. The list of
 // locks has the session that took the lock, which may work for another branch by now.
@@ -21,7 +20,7 @@ const selectHolders = `
 
 interface FoundSession {
   readonly session: number
-  /** Null for one that has ended. */
+  /** Null if the session has ended. */
   readonly user: string | null
   readonly host: string | null
 }

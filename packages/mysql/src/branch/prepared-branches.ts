@@ -12,7 +12,8 @@ import { operations } from '../tracing.ts'
 // outcome, and it holds a lock under the name of the transaction: if that lock has no owner, the session has ended.
 
 const killPauseMs = 50
-// The wait between the end of a session and ending its transaction elsewhere. One in a thousand needs this time.
+// How long to wait after a session has closed, before another session ends its prepared transaction. About one
+// transaction in a thousand is not detached at once.
 const detachDelayMs = 250
 
 const maxNames = 10_000 // the names of older branches are read from the server
@@ -80,7 +81,7 @@ export class PreparedBranches {
   /**
    * Ends a prepared transaction. Returns `false` if that is being done already, and `unproven` if MariaDB may have
    * reported success falsely.
-   * @throws what the database throws, XAER_NOTA among it
+   * @throws what the database throws, including XAER_NOTA
    */
   async end(connection: Connection, xa: string, end: 'commit' | 'rollback'): Promise<boolean | 'unproven'> {
     const tied = this.#tied.get(xa)

@@ -49,8 +49,8 @@ export interface Address {
 }
 
 /**
- * The address without its surrounding options, and without the white space of a file or variable. The password is
- * unchanged.
+ * Extracts the address from the options, and trims the whitespace that a file or variable may have added. The password
+ * is not trimmed.
  */
 export function addressOf({ uri, host, port, user, password, database, ssl }: Address): Address {
   return {

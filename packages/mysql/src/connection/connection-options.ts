@@ -34,7 +34,10 @@ export function isDriverOption(name: string): boolean {
   return name === 'ssl' || addressParts.has(name) || driverOptions.has(name)
 }
 
-/** Settings of other clients' pools, and the first guess of a login method, which the server corrects. */
+/**
+ * Parameters that are safe to ignore: the pool settings of other drivers, and the initial login method, which the
+ * server corrects.
+ */
 const harmless: ReadonlySet<string> = new Set([
   'authplugin',
   'autoreconnect',
@@ -46,7 +49,7 @@ const harmless: ReadonlySet<string> = new Set([
   'reconnect',
 ])
 
-/** The fate of a parameter that neither `mysql2` nor the table for TLS knows. */
+/** Decides how to treat a URL parameter that is neither an option of `mysql2` nor a known TLS parameter. */
 function unknownParameter(name: string, value: string): AddressParameter {
   if (harmless.has(plainName(name))) return { name, fate: 'harmless' }
   const pinsKey = /^server(rsa)?pub(lic)?key/.test(plainName(name))

@@ -75,7 +75,7 @@ export function explain(error: unknown, origin?: string): Reason | undefined {
   )
 }
 
-/** Whether an error has the number of another one in its fields, without having that one as its cause. */
+/** Whether a library's error has copied the error number of `original`, without naming it as its cause. */
 export function repeatsError(error: unknown, original: Error): boolean {
   if (typeof error !== 'object' || error === null) return false
   if (Object.values(error).includes(original)) return true // Sequelize keeps the driver's error as `parent`

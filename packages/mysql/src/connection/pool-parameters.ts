@@ -33,7 +33,7 @@ export function keepIgnoredParameters(): void {
   }
 }
 
-/** The options that `mysql2` does not know, as the parameters from which it or a library has made them. */
+/** Converts the options that `mysql2` does not know back to URL parameters. */
 export function unknownOptions(options: object): UrlParameters {
   return Object.entries(options)
     .filter(([name, value]) => !isDriverOption(name) && ['string', 'number', 'boolean'].includes(typeof value))

@@ -11,9 +11,9 @@ export const errorNumbers = {
   lockTimeout: 1205,
   lockNotFree: 3572,
   deadlock: 1213,
-  /** What follows a deadlock in the same branch. */
+  /** The error of a branch's later statements after a deadlock. */
   rolledBackByDeadlock: 1614,
-  /** What follows a lock time-out in the same branch, on a server with `innodb_rollback_on_timeout`. */
+  /** The error of a branch's later statements after a lock timeout, with `innodb_rollback_on_timeout`. */
   rolledBackByTimeout: 1613,
   /**
    * MariaDB: a row is newer than the read view (`innodb_snapshot_isolation`). The transaction is gone, as after a
@@ -22,9 +22,9 @@ export const errorNumbers = {
   changedSince: 1020,
   interrupted: 1317,
   queryTimeout: 3024,
-  /** No prepared transaction has this name: it has ended, is being ended, or never was. */
+  /** No prepared transaction has this name: it has ended, is being ended, or never existed. */
   unknownBranch: 1397,
-  /** The statement does not go with the state of the branch, as COMMIT and DDL inside of it. */
+  /** The statement is not allowed in this state of the XA transaction, for example COMMIT or DDL while it is open. */
   wrongState: 1399,
   noPrivilege: 1401,
   accessDenied: 1045,
@@ -40,7 +40,7 @@ export const errorNumbers = {
   newerTable: 1412,
   globalVariable: 1229,
   readOnlyVariable: 1238,
-  /** The modes of the next transaction were set inside of one. */
+  /** SET TRANSACTION was sent inside a transaction. */
   transactionInProgress: 1568,
   /** An option of the server forbids the statement. The message names the option. */
   forbiddenByOption: 1290,
@@ -107,7 +107,7 @@ export function missingTableOf(error: unknown): string | undefined {
 }
 
 /**
- * Names in these messages are of tables, columns and constraints. Any other message may quote values or a part of the
+ * Errors whose messages name only tables, columns and constraints. Any other message may quote values or a part of the
  * statement.
  */
 const withoutValues: ReadonlySet<number> = new Set([

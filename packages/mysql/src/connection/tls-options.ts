@@ -20,8 +20,8 @@ interface Opening {
 }
 
 /**
- * The options by which `mysql2` follows the settings. What its option `ssl` cannot express is done when the socket is
- * opened.
+ * Translates TLS settings to options of `mysql2`. Settings that its option `ssl` cannot express are applied when the
+ * socket is opened.
  * @param host the server's name or IP address
  * @param stream the user's own socket, or the function that opens it
  * @param isInherited whether the settings are those of a pool, and the direct address has none

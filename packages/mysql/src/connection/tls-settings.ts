@@ -85,7 +85,7 @@ function locate(name: string, path: string): string {
   return isOfPrisma ? join('prisma', path) : path
 }
 
-/** Whether the settings are more than their option `ssl` says. */
+/** Whether the settings ask for something that their option `ssl` alone does not provide. */
 export function exceedsOption({ level, ssl, added }: TlsSettings): boolean {
   return level !== levelOfOption(ssl) || Object.keys(added).length > 0
 }

@@ -11,14 +11,14 @@ import { operations } from '../tracing.ts'
 
 const branchNameBytes = 10 // enough that random names never collide
 
-/** The prefix of the names that a participant's prepared transactions have. No other one begins with it. */
+/** The prefix of the XA names of a participant's branches. No other XA name begins with it. */
 export function branchPrefix(participant: ParticipantName): string {
   return `verdict_${participant}_`
 }
 
 /**
- * A new name for a branch's XA transaction (rule R14). XA START takes it before digest and token are known. The row of
- * a prepared branch has them, and can be read here. The name is safe inside SQL quotes.
+ * Creates a name for a branch's XA transaction (rule R14). XA START needs the name before the digest and the token are
+ * known, so those are stored in the journal row instead. The name is safe inside SQL quotes.
  */
 export function newBranchName(prefix: string): string {
   return `${prefix}${randomBytes(branchNameBytes).toString('hex')}`
@@ -69,7 +69,7 @@ function json(value: unknown): Buffer | null {
   return value === undefined ? null : Buffer.from(JSON.stringify(value))
 }
 
-/** The results of a one-shot, as its row has them. */
+/** Decodes the results of a one-shot transaction from its journal row. */
 export function readResults({ results }: JournalRow): { readonly results?: readonly Payload[] } {
   if (results === null) return {}
   const texts = JSON.parse(results) as readonly string[]

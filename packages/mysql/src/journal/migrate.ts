@@ -110,7 +110,7 @@ async function hasRows(connection: Connection, unlisted: readonly string[]): Pro
   return false
 }
 
-/** What the database keeps besides branches. */
+/** Which of the tables for deferred calls and schedules are usable. */
 export interface OutboxTables {
   readonly hasCalls: boolean
   readonly hasSchedules: boolean
@@ -162,7 +162,7 @@ async function attemptToCreate(connection: Connection, table: string): Promise<v
   }
 }
 
-/** Warns of tables whose engine knows no transactions: what operations write there is final at once. */
+/** Warns of tables whose storage engine has no transactions, because writes to them cannot be rolled back. */
 export async function warnOfEngines(connection: Connection): Promise<{ readonly isAllInnoDb: boolean }> {
   // MariaDB would wait for a table that is being altered. That ALTER may be waiting for a prepared branch, which only
   // this instance can resolve.

@@ -5,7 +5,7 @@
 /** Ids are compared by their bytes, in the order in which `idsUpTo` takes them. */
 const name = (length: number): string => `varchar(${length}) character set ascii collate ascii_bin`
 
-/** The name of an operation, which a service chooses. */
+/** The column type for the name of an operation, which may contain any Unicode character. */
 const text = 'varchar(64) character set utf8mb4 collate utf8mb4_bin'
 
 export const tables: readonly string[] = [
@@ -56,9 +56,9 @@ export const createQueueIndex: string = `create index ${queueIndex} on verdict_c
 export const addQueueIndex: string = `alter table verdict_call add index ${queueIndex} ${queueColumns}, algorithm = inplace, lock = none`
 
 /**
- * The tables that have come since version 1, which an earlier release still uses: they have no version. All times are
- * in UTC. The index `verdict_call_due` keeps the calls of each group in the order in which they are due. Instances of
- * 0.3.0 name it in their statements.
+ * The tables that were added after schema version 1. They do not raise the version, so that earlier releases can still
+ * use the database. All times are in UTC. The index `verdict_call_due` orders the calls of each group by their due
+ * time, and instances of 0.3.0 name it in their statements.
  */
 export const laterTables: readonly string[] = [
   `create table if not exists verdict_call (

@@ -25,7 +25,7 @@ interface Pool {
 /** Which requests of a pool are diverted, and where to. */
 interface Diversion {
   isDiverted(): boolean
-  /** Whether a diverted request is served after the pool has ended. */
+  /** Whether a request still gets a client of its branch after `pool.end()`, instead of the driver's error. */
   outlastsPool(): boolean
   /** @param proceed gives a request to the driver after all */
   serve(callback: Callback, proceed: (callback: Callback) => void): void

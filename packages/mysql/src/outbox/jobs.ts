@@ -21,13 +21,13 @@ import { now, timestamp } from './time.ts'
 // search that locks may also lock other rows and the gaps between them, for a moment or until the outcome: no session
 // could insert calls there, and an attempt would skip its own call.
 
-/** A text as bytes: the operation may have changed the character set of the session, or the meaning of `\`. */
+/** Encodes a string as bytes, because the operation may have changed the session's character set or escaping. */
 function bytes(text: string): Buffer {
   return Buffer.from(text)
 }
 
 /**
- * Writes calls. One that was passed on a second time, by a restored database, finds its row, which stays as it is.
+ * Inserts deferred calls. If a restored database forwards a call again, the existing row stays unchanged.
  * @throws what the database throws
  */
 export async function insertCalls(
@@ -65,7 +65,7 @@ function storableTrace(trace: TraceContext | null | undefined): Buffer | null {
   return trace ? bytes(JSON.stringify(trace)) : null
 }
 
-/** Calls that a claim looks at. Other instances may take the first ones at the same time. */
+/** How many due calls a claim considers, because other instances may take the first ones at the same time. */
 const candidates = 64
 
 export async function claimCall(
@@ -116,7 +116,7 @@ function ignoreLockTimeout(error: unknown): undefined {
 /**
  * Locks the rows of these calls that no other session has locked, until the end of the transaction, and returns their
  * keys. It works at READ COMMITTED, where a row that is gone leaves no locked gap.
- * @param condition by which they were found: another session may have changed them since
+ * @param condition the condition of the search, which is checked again because the rows may have changed since
  */
 export async function lockFreeCalls(
   connection: Connection,
@@ -162,8 +162,8 @@ export async function waitForRow(connection: Connection, participant: Participan
 }
 
 /**
- * Deletes the row of a call, unless that cannot be locked. Then the transaction has to end at once: it may have locked
- * the gap in which the row was.
+ * Deletes the row of a call if it can be locked. Otherwise the transaction must end at once, because it may have locked
+ * the gap where the row was.
  * @throws what the database throws
  */
 export async function deleteCall(
@@ -244,13 +244,12 @@ async function recordUnlessLocked(
   })
 }
 
-/** Calls that one transaction changes for an operator or a test: it locks them for some milliseconds. */
+/** How many calls one transaction of `changeCalls` changes, so that it holds their locks only for milliseconds. */
 const changedAtOnce = 256
 
 /**
- * Changes all calls that a condition is true of, and returns how many. It leaves out those that are locked, as a call
- * that is being made.
- * @param change makes the statement for rows
+ * Changes all calls that match a condition, and returns their number. It skips locked calls, such as running ones.
+ * @param change builds the statement that changes the given rows
  */
 export async function changeCalls(
   connection: Connection,

@@ -36,7 +36,7 @@ interface ListedRow {
 
 const listedColumns = `call_key as \`key\`, called, operation, state, tries, forgiven, begun, ${msOf('due')} as dueMs, group_id as \`group\`, reason`
 
-/** The operation has the participant before it, if that is another one. */
+/** Returns `participant.operation` for a call to another participant, and otherwise only the operation. */
 function shownOperation(participant: ParticipantName, { called, operation }: ListedRow): string {
   return called === participant ? operation : `${called}.${operation}`
 }

@@ -24,8 +24,8 @@ export const findDestinations: StoreRequest<Connection, 'destinations'> = async 
 const isWaiting: SqlPart = { text: `state = 'waiting' and begun = false`, values: [] }
 
 /**
- * Finds the first due calls for another participant that no session has locked, as a prepared branch has that deleted
- * them. It locks them for a moment only: so a branch that takes them along locks no others until its outcome.
+ * Finds the first due calls for another participant. It skips locked calls, such as those that a prepared branch has
+ * deleted. The search holds its locks only briefly, so the forwarding branch locks only the calls that it takes.
  */
 export async function findFreeCalls(
   connection: Connection,

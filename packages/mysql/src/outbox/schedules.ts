@@ -6,8 +6,8 @@ import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { deleteCalls, insertCalls, lockFreeCalls } from './jobs.ts'
 import { msOf, now, timestamp } from './time.ts'
 
-// The table `verdict_schedule` has the last time of each schedule. One transaction moves it and writes the call that is
-// due.
+// The table `verdict_schedule` stores when each schedule was last due. One transaction advances that time and inserts
+// the due call.
 
 export const readSchedules: StoreRequest<Connection, 'read'> = async (connection, participant, group) => {
   const rows = await connection.query<SelectedSchedule>(
@@ -18,7 +18,7 @@ export const readSchedules: StoreRequest<Connection, 'read'> = async (connection
   return groupSchedules(rows, group)
 }
 
-/** Errors by which another instance shows that it is changing the row. */
+/** Errors that mean that another instance is changing the row. */
 const contended: ReadonlySet<number | undefined> = new Set([errorNumbers.lockTimeout, errorNumbers.deadlock])
 
 export const moveSchedule: StoreRequest<Connection, 'move'> = async (connection, participant, change) => {
@@ -61,7 +61,7 @@ async function move(
   return true
 }
 
-/** Returns false if there is such a row. */
+/** Inserts the row of a schedule. Returns false if it already exists. */
 async function insertRow(connection: Connection, values: readonly InternalValue[]): Promise<boolean> {
   try {
     const text = 'insert into verdict_schedule (participant, group_id, name, text, last) values (?, ?, ?, ?, ?)'
@@ -73,12 +73,12 @@ async function insertRow(connection: Connection, values: readonly InternalValue[
   }
 }
 
-/** Failed calls that one move deletes. The next one deletes more. */
+/** The maximum number of failed calls that are deleted each time that a schedule advances. */
 const forgottenAtOnce = 256
 
 /**
- * Deletes the failed calls of a schedule but for those of its newest times. Only the keys of scheduled calls have a
- * colon, in their time.
+ * Deletes the failed calls of a schedule, except the newest ones. Scheduled calls are recognised by the colon in their
+ * key, which contains a time.
  */
 async function forgetFailed(
   connection: Connection,
@@ -94,6 +94,6 @@ async function forgetFailed(
     [participant, participant, Buffer.from(name), retained],
   )
   const found = old.map(({ key }) => key)
-  // An operator may have had one tried again meanwhile.
+  // An operator may have retried one of the calls meanwhile.
   await deleteCalls(connection, participant, await lockFreeCalls(connection, participant, found, failed))
 }

@@ -15,7 +15,7 @@ export const flushSettings =
 /** SQL: whether the server flushes its commits now. */
 export const isFlushing = '@@innodb_flush_log_at_trx_commit = 1 and (@@log_bin = 0 or @@sync_binlog = 1)'
 
-/** The command that changes a server setting for good. On a managed server it may not be allowed. */
+/** The command that changes a server setting permanently. A managed server may not allow it. */
 export function changing(kind: ServerKind, name: string, value: string): string {
   return kind === 'MySQL'
     ? `Run SET PERSIST ${name} = ${value}, or set it in the parameter group or the flags of a managed server.`

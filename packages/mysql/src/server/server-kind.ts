@@ -6,9 +6,9 @@ export function kindOfServer(version: string): ServerKind {
 }
 
 /**
- * Why a server of this version cannot be used. Before 8.0.30 a crash of MySQL leaves binary log and data apart. Before
- * 10.5 MariaDB rolls a prepared transaction back when its session ends; versions between that and 10.11 were never
- * tried.
+ * Why a server of this version cannot be used. Before MySQL 8.0.30, a crash can leave the binary log and the data
+ * inconsistent. Before 10.5, MariaDB rolls a prepared transaction back when its session ends, and its later versions
+ * before 10.11 are untested.
  */
 export function faultInVersion(version: string): string | undefined {
   const oldest = kindOfServer(version) === 'MySQL' ? [8, 0, 30] : [10, 11, 0]

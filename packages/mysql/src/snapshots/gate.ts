@@ -8,10 +8,7 @@
 import { createHash, randomInt } from 'node:crypto'
 import type { ParticipantName } from '@verdict/protocol'
 
-/**
- * The number of slots is the square of this. It is far more than the one-phase commits that a participant has in
- * progress.
- */
+/** The square root of the number of slots. A gate has far more slots than concurrent one-phase commits. */
 const slotBase = 32
 
 /**
@@ -20,7 +17,10 @@ const slotBase = 32
  */
 const slotTries = 6
 
-/** Far longer than a gate can stay closed. The lock timeout of the branch does not apply to named locks. */
+/**
+ * How long a one-phase commit waits at the gate, which is far longer than a snapshot keeps it closed. The gate needs
+ * its own timeout, because the branch's lock timeout does not apply to named locks.
+ */
 export const gateTimeoutS = 10
 
 /**

@@ -15,7 +15,10 @@ const rowLock = new RegExp(String.raw`for${gap}(?:share|update)\b|share${gap}mod
 const start = String.raw`^(?:[\s(]|${lineComment}|/\*(?!M?!)${commentEnd})*`
 const query = new RegExp(String.raw`${start}(?:select|with|values|table|show|explain|describe|desc)\b`, 'i')
 
-/** Without a parenthesis it has neither a subquery nor a function. MariaDB's SET STATEMENT … FOR runs any statement. */
+/**
+ * Matches USE or SET that reads no rows. A parenthesis could be a subquery or a function, and MariaDB's SET STATEMENT …
+ * FOR runs any statement.
+ */
 const setting = new RegExp(String.raw`${start}(?:use|set)\b(?![^]*(?:\(|\bfor\b))`, 'i')
 
 /** The views and stored routines that a snapshot must not use, by their names in lower case, and why. */

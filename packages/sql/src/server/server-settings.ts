@@ -21,8 +21,8 @@ export function unfitServer(product: string, message: string, cause?: unknown): 
 }
 
 /**
- * The durability of the votes of a server with these weaknesses.
- * @throws ResourceUnfitError if the server is weak without permission
+ * Returns `full` for a server whose settings cannot lose a vote, and otherwise `weak`.
+ * @throws ResourceUnfitError if the server can lose a vote, and the option `durability` is not `weak`
  */
 export function durabilityDespite(
   product: string,

@@ -29,7 +29,8 @@ const maxPatience = 16
 export function waitForLeader(state: RaftState, elapsedMs: number, chance: number, effects: Effect[]): void {
   const { id, isVoter, role } = state
   const isDue = advanceElectionTimer(state, elapsedMs)
-  // Only a refusal makes a proposer give up its number. Without one, the missing pages may just be slow.
+  // A proposer keeps its proposal number after a timeout, unless a replica has refused it, because the missing pages of
+  // the promises may just be slow.
   if (role.kind === 'preparing' && !(isDue && isRefused(role))) waitForPages(state, role, elapsedMs, effects)
   // A pre-vote comes first, so that a number is taken only if a majority would promise it.
   else if (isDue && isVoter && !isInstalling(state))

@@ -219,7 +219,10 @@ function membersOf({ voters, learners }: Card): readonly string[] {
   return [...voters, ...learners]
 }
 
-/** A store runs once enough peers have had the chance to show that it is a copy (rules 4 and 8). */
+/**
+ * Decides whether the replica may start on its existing store. It first waits for enough peers, because they can reveal
+ * that the store is a copy (rules 4 and 8).
+ */
 function starting(facts: Facts): Step {
   const { me, others, hasWaitedForPeers } = facts
   const heard = (has: (card: Card) => boolean): readonly string[] =>
