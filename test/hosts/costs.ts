@@ -2,13 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { loadavg } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { patienceMs } from '../../infra/servers/until.ts'
+import { median } from '../lab/bench/common/median.ts'
 import { arrange } from './arrange.ts'
 import { faultsOfBooks, readBooks } from './books.ts'
 import type { Layout } from './layout.ts'
 import { Load } from './load.ts'
 import { isCommitted } from './order.ts'
 import { Site, type SiteOptions } from './site.ts'
-import { median } from '../lab/bench/common/median.ts'
 
 /** Long enough to include the periodic work of an idle process, such as polls and reports. */
 const idleMs = 10_000

@@ -267,7 +267,7 @@ test('verdict dev prefers a nats-server on PATH, stops it on exit, and reports i
   const { url, broker } = await killed.ready()
   expect(broker).toBe('nats-server')
   await killed.end('SIGKILL')
-  await vi.waitFor(() => expect(freeAgain(Number(port))).resolves.toBe(true), { timeout: 10_000 })
+  await vi.waitFor(() => expect(freeAgain(Number(port))).resolves.toBe(true))
   const again = new Dev(['--json', '--port', port], environment)
   expect(await again.ready()).toMatchObject({ url, broker })
   expect(await again.end('SIGINT')).toBe(0)

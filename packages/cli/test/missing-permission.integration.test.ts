@@ -12,6 +12,7 @@ import { afterAll, beforeEach, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { replicaInGroup } from '../../../infra/servers/verdict.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { answer } from '../../server/src/replica/health.ts'
 import { startMemoryReplica } from '../../testing/test/memory-replica.ts'
 import { type NatsUser, usersOf } from '../src/commands/permissions.ts'
@@ -199,9 +200,9 @@ const begin: Readonly<Record<Kind, (servers: string, subject: string) => Promise
     return { onEvent: events.join('\n'), ...(failure && { serve: failure }) }
   },
   async client(servers) {
-    const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+    const warned = collectWarnings()
     const failure = await failureOf(connect({ servers, owner: names.client }))
-    const warning = warned.mock.calls.map(([text]) => String(text)).join('\n')
+    const warning = warned.messages.join('\n')
     warned.mockRestore()
     return { ...(failure && { connect: failure }), ...(warning && { warning }) }
   },
@@ -226,14 +227,13 @@ test.each(table.map((row, index) => [index, ...row] as const))(
 
 test('a call without a NATS permission fails at once, with the same message', async () => {
   const user = userWithout(table.findIndex(([, , subject]) => subject === 'call.*.checkout'))
-  const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  using _warnings = collectWarnings()
   await using client = await connect({ servers: loginOf(user), owner: names.client })
   const called = client.transaction((tx) => tx.on<ReturnType<typeof definePayments>>('payments').count())
   await expect(called).rejects.toThrow(
     `: NATS does not let the user ${user} publish on verdict.v1.call.payments.checkout, which a client needs to do.`,
   )
   await expect(called).rejects.toThrow('[aborted (unreachable), ')
-  warned.mockRestore()
 })
 
 test('a replica names a missing permission in its log and in /readyz until it has it', async () => {

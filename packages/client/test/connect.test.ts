@@ -3,6 +3,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { connect, isInDoubt, isTransactionAborted } from '@verdict/client'
 import { Simulation } from '@verdict/runtime/simulated'
 import { expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { type Inventory, type Payments, recorded, ScriptedPeers } from './scripted-peers.ts'
 
 test('a client sends hello until the leader of its group replies', async () => {
@@ -61,7 +62,7 @@ test('a port with another, silent server is named when the signal is aborted', a
 })
 
 test('a group without a reply for 3 s causes a warning, and one that elects its leader does not', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  const warn = collectWarnings()
   try {
     const peers = new ScriptedPeers()
     peers.onHello = (nth) => nth > 0

@@ -1,7 +1,8 @@
 import type { Transaction, Verdict } from '@verdict/client'
 import { type Epoch, groupId, groupName, makeIncarnation, parseId } from '@verdict/protocol'
 import type { SimulatedWorld } from '@verdict/runtime/simulated'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { type Payments, ScriptedPeers } from './scripted-peers.ts'
 
 const minuteMs = 60_000
@@ -30,7 +31,7 @@ function staged(): ScriptedPeers {
 
 test('a client whose group was created anew warns once that it must be restarted', async () => {
   const peers = staged()
-  const warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  using warned = collectWarnings()
   const anew = groupId(groupName('main'), makeIncarnation(new Uint8Array(8).fill(9)))
   await peers.run(async (_, world) => {
     peers.group = anew
@@ -39,7 +40,6 @@ test('a client whose group was created anew warns once that it must be restarted
   expect(warned.mock.calls).toEqual([
     [expect.stringMatching(`^The group ${anew} replied, .* Restart this process`), { code: 'VERDICT_OTHER_GROUP' }],
   ])
-  warned.mockRestore()
 })
 
 const hellos = (peers: ScriptedPeers): number => peers.requests.filter(({ type }) => type === 'hello').length

@@ -1,5 +1,6 @@
 import { type Answerer, answerSubject, encodePacket, participantName } from '@verdict/protocol'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { Recorded } from '../../../test/processes/telemetry/recorded.ts'
 import { group, type Inventory, type Payments, ScriptedPeers } from './scripted-peers.ts'
 
@@ -9,10 +10,9 @@ type Client = Parameters<Parameters<ScriptedPeers['run']>[0]>[0]
 
 const pay = (verdict: Client) => verdict.transaction((tx) => tx.on<Payments>('payments').debit(input))
 
-let warnings: string[]
+let warnings: readonly string[]
 beforeEach(() => {
-  warnings = []
-  vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)))
+  warnings = collectWarnings().messages
 })
 afterEach(() => vi.restoreAllMocks())
 

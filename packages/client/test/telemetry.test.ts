@@ -1,7 +1,8 @@
 import { context, ROOT_CONTEXT, SpanKind, SpanStatusCode, TraceFlags, trace } from '@opentelemetry/api'
 import { InDoubt } from '@verdict/client'
 import type { Reason } from '@verdict/protocol'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { idOf, parentOf, Recorded } from '../../../test/processes/telemetry/recorded.ts'
 import { type Inventory, type Payments, recorded as record, ScriptedPeers } from './scripted-peers.ts'
 
@@ -44,11 +45,10 @@ describe('the span of a transaction', () => {
       }
       recorded[Symbol.dispose]()
       recorded = new Recorded({ processor })
-      const warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
+      using _warnings = collectWarnings()
       const peers = newPeers()
       peers.participant('payments')
       expect(await peers.run((verdict) => debit(verdict))).toMatchObject({ outcome: 'committed' })
-      warned.mockRestore()
     },
   )
 

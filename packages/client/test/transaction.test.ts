@@ -1,6 +1,7 @@
 import { ClientError, isTransactionAborted, type Transaction, TransactionAborted } from '@verdict/client'
 import { digestOf, maxBranches, parseId, type Reason } from '@verdict/protocol'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { type Inventory, type Payments, ScriptedPeers } from './scripted-peers.ts'
 
 const input = { account: 'ada', cents: 5 }
@@ -293,7 +294,7 @@ describe('a transaction that gives up before the commit request', () => {
   })
 
   test('refuses later calls, and warns of a call that was not awaited', async () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    using warn = collectWarnings()
     const peers = new ScriptedPeers()
     peers.participant('payments')
     const error = await peers.runToError(async (verdict) => {

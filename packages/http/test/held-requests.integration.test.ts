@@ -12,6 +12,7 @@ import axios from 'axios'
 import fc from 'fast-check'
 import * as undici from 'undici'
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { maxHeldBytes, maxHeldRequests } from '../../context/src/http/held-requests.ts'
 import { maxIdleMs } from '../../context/src/http/hold-rule.ts'
 import type { MemoryBus } from '../../testing/src/memory-bus.ts'
@@ -23,7 +24,7 @@ type Work = () => Promise<unknown>
 const cleanup = new AsyncDisposableStack()
 afterAll(() => cleanup.disposeAsync())
 const inProcess = cleanup.use(await startInProcess())
-const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(ignore)
+const warnings = collectWarnings()
 const declined = new Error('declined')
 const destroyResponse = new Error('The route destroys its response.')
 const patience = { timeout: 20_000 }

@@ -23,7 +23,8 @@ import { httpOperation } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import express from 'express'
 import Fastify from 'fastify'
-import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { joinHttp } from '../src/index.ts'
 import { listen, reasonOf, send } from './network.ts'
 
@@ -206,8 +207,7 @@ describe('the routes option', () => {
   })
 
   test('is asked for in one warning if it is missing', async () => {
-    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-    onTestFinished(() => warnings.mockRestore())
+    using warnings = collectWarnings()
     for (const option of [undefined, { server: writing, routes: ['* /*'] }]) {
       await serve(option)
       joinHttp({ [name]: [] })

@@ -6,6 +6,7 @@ import { raw } from 'mysql2'
 import { createConnection, createPool, type Pool, type PoolOptions, type RowDataPacket } from 'mysql2/promise'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { Wire } from '../../postgres/test/wire.ts'
 import { hasTriedToWrite } from '../src/branch/hidden-writes.ts'
@@ -686,7 +687,7 @@ describe.each([
 
     test('branches may use the whole limit, and free connections for the pool after the peak', async () => {
       await using stack = new AsyncDisposableStack()
-      using warn = vi.spyOn(process, 'emitWarning')
+      using warn = collectWarnings()
       const { pool, open } = await startLimited(stack, 'peak')
       const branches = []
       while (branches.length < (kind === 'MySQL' ? 8 : 12)) branches.push(await open())

@@ -102,7 +102,7 @@ test('a deferred call has its own instance, and a callback after the commit has 
     await tx.on('shop').use('now')
     tx.after('shop').use('later')
   })
-  await vi.waitFor(() => expect(seen.toSorted()).toEqual(['later', 'now']), { timeout: 20_000 })
+  await vi.waitFor(() => expect(seen.toSorted()).toEqual(['later', 'now']))
 })
 
 test('an exception in the constructor of a request-scoped provider refuses the call', async () => {

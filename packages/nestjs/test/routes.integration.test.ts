@@ -37,6 +37,7 @@ import { memoryResource, startInProcess } from '@verdict/testing'
 import { AxiosError } from 'axios'
 import { firstValueFrom, map, NEVER, retry, Subject, switchMap, TimeoutError, takeUntil, timeout } from 'rxjs'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { getVerdictToken, VerdictModule, type VerdictModuleOptions } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
@@ -151,7 +152,7 @@ async function send(url: string, headers: object = ann, method = 'POST'): Promis
 
 describe.each(['Express', 'Fastify'] as const)('on %s', (platform) => {
   test('a request in a transaction passes middleware, request-scoped providers, pipes and interceptors', async () => {
-    const warnings = vi.spyOn(process, 'emitWarning')
+    using warnings = collectWarnings()
     const url = await declared(await createStock(platform))
     const { value } = await client.transaction(async () => [
       await send(`${url}/items/2`, { ...ann, 'x-tenant': 'north' }),
@@ -251,8 +252,7 @@ test('callers, http.routes and around of the module apply, and metadata reaches 
 })
 
 test('http: true starts with a warning, because it lists no routes', async () => {
-  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => warnings.mockRestore())
+  using warnings = collectWarnings()
   const imports = [VerdictModule.forRoot({ owner: 'unlisted', participant: memoryResource(), callers: [], http: true })]
   const app = await NestFactory.create({ module: class Unlisted {}, imports }, { logger: false })
   await (await app.init()).close()

@@ -6,7 +6,8 @@ import type { Verdict } from '@verdict/client'
 import { defineParticipant, type Resource } from '@verdict/participant'
 import { ambientSession } from '@verdict/participant/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { afterEach, beforeEach, expect, type MockInstance, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { collectWarnings, type Warnings } from '../../../infra/test-runner/warnings.ts'
 import { getVerdictToken, VerdictModule } from '../src/index.ts'
 
 /** A database object that commits by itself until `join` is called, as a DataSource does until `postgres` is. */
@@ -29,10 +30,10 @@ class Database {
 
 const resources: AsyncDisposable[] = []
 let database: Database
-let warnings: MockInstance
+let warnings: Warnings
 beforeEach(async () => {
   database = new Database()
-  warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  warnings = collectWarnings()
   resources.push(await startInProcess())
 })
 afterEach(async () => {

@@ -1,5 +1,6 @@
 import { digestOf, type InquiryAnswer } from '@verdict/protocol'
 import { expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import type { Serving } from '../src/index.ts'
 import { calledList, id, idOf, instanceOf, tokenOf } from './names.ts'
 import { TestEnvironment } from './test-environment.ts'
@@ -45,8 +46,8 @@ test('the sweep before a migration also lists branches that were prepared a mome
 })
 
 test('the warning about a branch without an outcome precedes the migration, which may block the process', async () => {
-  using warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  const migrate = vi.fn(() => warned.mock.calls.map(([warning]) => String(warning)).join())
+  using warned = collectWarnings()
+  const migrate = vi.fn(() => warned.messages.join())
   await starting(migrate)
   expect(migrate).toHaveReturnedWith(expect.stringContaining(`the prepared transaction ${id}`))
 })

@@ -53,7 +53,7 @@ test('a report names the process, and a permission to subscribe or publish for a
       onReport = resolve
     })
   }
-  const eventually = () => expect.poll(report, { timeout: 15_000, interval: 200 })
+  const eventually = () => expect.poll(report, { interval: 200 })
   await eventually().toHaveProperty('process', systemProcess)
   expect(await report()).not.toHaveProperty('lacking')
 

@@ -1,13 +1,14 @@
-import { afterEach, beforeEach, expect, type MockInstance, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { collectWarnings, type Warnings } from '../../../infra/test-runner/warnings.ts'
 import { defineParticipant } from '../src/index.ts'
 import type { Refusals } from '../src/operations.ts'
 import { MemoryStore } from './memory-store.ts'
 
-let warn: MockInstance<typeof process.emitWarning>
+let warn: Warnings
 let participants = 0
 
 beforeEach(() => {
-  warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  warn = collectWarnings()
 })
 
 afterEach(() => warn.mockRestore())

@@ -1,4 +1,5 @@
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { describeEntries, matches, type RouteEntry, readEntry } from '../src/http/route-list.ts'
 import { readRoutes } from '../src/http/routes.ts'
 
@@ -46,8 +47,7 @@ test.each([
   ['GET /items;v=1', 'no request with this path'],
   ['GET /a/../items', 'no request with this path'],
 ])('the entry %j gives a warning, and the service starts', (text, fault) => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
+  using warn = collectWarnings()
   const routes = readRoutes('stock', { server: () => undefined, routes: ['GET /items', text] }, true)
   expect(routes?.allowed).toHaveLength(2)
   expect(warn).toHaveBeenCalledExactlyOnceWith(

@@ -2,6 +2,7 @@ import { type Call, decodePacket, encodePacket, type InboxToken, type Message, m
 import { connectNats } from '@verdict/runtime'
 import { expect, test, vi } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { defineParticipant } from '../src/index.ts'
 import { MemoryStore } from './memory-store.ts'
 import { id, me, nonceOf, owner, payloadOf } from './names.ts'
@@ -77,7 +78,7 @@ test('an instance that cannot stop is reported once, and does not keep the next 
 
 test('a process that serves a name twice is warned, unless the first instance has stopped', async () => {
   await using nats = await startNats()
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  using warn = collectWarnings()
   const serve = () =>
     defineParticipant({ name: me, resource: new MemoryStore().resource(), operations: {} }).serve({
       servers: nats.url,
@@ -90,7 +91,6 @@ test('a process that serves a name twice is warned, unless the first instance ha
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('pass the option takeOver: true'), {
     code: 'VERDICT_SERVED_TWICE',
   })
-  warn.mockRestore()
 })
 
 test('an onEvent that throws when the connection is lost does not keep the instance from coming back', async () => {
@@ -101,5 +101,5 @@ test('an onEvent that throws when the connection is lost does not keep the insta
   }
   await using serving = await payments.serve({ servers: nats.url, settings: { drainMs: 10 }, onEvent })
   await nats.restart()
-  await vi.waitFor(() => expect(serving.isReady).toBe(true), { timeout: 10_000 })
+  await vi.waitFor(() => expect(serving.isReady).toBe(true))
 })

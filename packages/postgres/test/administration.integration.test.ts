@@ -4,12 +4,14 @@ import type { DeferredCallStore, NewCall, OpenCall, Resource } from '@verdict/pa
 import { encodePayload } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { schemaSql } from '../src/journal/schema.ts'
 import type { PostgresSession } from '../src/resource.ts'
 import { examineServer } from '../src/server/server-condition.ts'
 import type { Query } from '../src/server/server-settings.ts'
-import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { debit, makeNote, opened, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 let resource: Resource<PostgresSession>
@@ -84,10 +86,8 @@ test('a lock timeout behind a migration names the deferred call for which the mi
   const job = await runningJob(call)
   await readAccount(job)
   const migrating = testDb.sql('alter table account add column note text')
-  await until(
-    async () => (await testDb.sql('select from pg_locks where not granted')).length > 0,
-    'the migration waits',
-  )
+  // Wait until the migration is blocked.
+  await until(async () => (await testDb.sql('select from pg_locks where not granted')).length > 0)
   const branch = await resource.open({ lockTimeoutMs: 1_000 })
   const reason = resource.explain?.(await debit(branch, 'a3').catch((error: unknown) => error))
   await Promise.all([branch.rollback(), job.rollback(), migrating])
@@ -104,12 +104,13 @@ test('a migration with lock_timeout lets branches pass a slow deferred call, and
   void testDb.sql(migration).catch((error: unknown) => {
     failure = error
   })
+  // Run branches until the migration gives up.
   await until(async () => {
     const branch = await resource.open({ lockTimeoutMs: 3_000 })
     await debit(branch, 'a4')
     await branch.rollback()
     return failure !== undefined
-  }, 'the migration gives up')
+  })
   expect(failure).toMatchObject({ code: '55P03' })
   await job.commit([])
   await testDb.sql(migration)
@@ -137,8 +138,7 @@ test('the doctor and the first start report a publication of all tables, and the
   const advice = /everything.*subscriber that lacks the tables, run the SQL that `verdict postgres schema` prints/
   expect(await findings()).toMatch(advice)
 
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
+  using warn = collectWarnings()
   const branch = await opened(await testDb.start({ connectionString: shop }))
   expect(warn).toHaveBeenCalledWith(expect.stringMatching(advice), { code: 'VERDICT_TABLE_PUBLISHED' })
   expect(await findings()).not.toContain('publication')
@@ -148,12 +148,10 @@ test('the doctor and the first start report a publication of all tables, and the
   const hasRow = async (table: string): Promise<boolean> =>
     (await testDb.sql(`select from ${table}`, reports)).length > 0
   await testDb.sql(schemaSql(), reports)
-  await until(() => hasRow('entry'), 'the subscriber catches up')
+  await until(() => hasRow('entry')) // the subscriber catches up
   await testDb.sql('alter subscription reports refresh publication', reports)
-  await until(
-    async () => !(await hasRow("pg_subscription_rel where srsubstate not in ('s', 'r')")),
-    'all tables are copied',
-  )
+  // Wait until all tables are copied.
+  await until(async () => !(await hasRow("pg_subscription_rel where srsubstate not in ('s', 'r')")))
   expect(await hasRow('verdict.branch')).toBe(true)
 })
 

@@ -1,7 +1,8 @@
 import { type Epoch, groupOf } from '@verdict/protocol'
 import { expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import { schemaSql } from '../src/index.ts'
-import { makeNote, TestDatabase, until } from './test-database.ts'
+import { makeNote, TestDatabase } from './test-database.ts'
 
 test('logical replication moves a database with the rows below its floors, and the floors apply on the other server', async () => {
   await using from = await TestDatabase.make({ settings: { wal_level: 'logical' } })
@@ -14,7 +15,7 @@ test('logical replication moves a database with the rows below its floors, and t
   await to.sql(`${schemaSql()} truncate account, verdict.version`)
   const copied = async (): Promise<void> => {
     const missing = "select from pg_subscription_rel where srsubstate <> 'r'"
-    await until(async () => (await to.sql(missing)).length === 0, 'all tables are copied', 20_000)
+    await until(async () => (await to.sql(missing)).length === 0) // all tables are copied
   }
   // Tables arrive in any order. Here the floors come first, then the rows below them.
   await from.sql('create publication move for table verdict.floor')

@@ -1,8 +1,9 @@
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import type { Connection } from '../src/connection/connection.ts'
 import { terminable, terminate } from '../src/connection/terminate.ts'
-import { makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { makeNote, opened, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 let listener: pg.Client
@@ -53,7 +54,7 @@ describe.each([
     expect(await branch.commit(note)).toEqual({ kind: 'committed' })
     // A repeated request does not run it again.
     expect(await resource.look(note.id)).toMatchObject({ state: 'committed', mode: 'lone' })
-    await until(async () => received.includes(what), 'the listener has received the notification')
+    await until(async () => received.includes(what)) // the listener has received the notification
   })
 
   test('refuses a transaction with other branches, and the error names the alternative', async () => {
@@ -121,7 +122,7 @@ test('a notification that no statement shows is sent in a one-phase commit', asy
   const branch = await opened(await testDb.start())
   await branch.session.sql.query('select * from notifying')
   expect(await branch.commit({ ...makeNote(), rowAlways: false })).toEqual({ kind: 'read-only' })
-  await until(async () => received.includes('a view'), 'the listener has received the notification')
+  await until(async () => received.includes('a view')) // the listener has received the notification
 })
 
 test.each([

@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import { makeGid } from '../src/branch/gid.ts'
 import { serverTimeline } from '../src/server/timeline.ts'
-import { makeNote, opened, payments, TestDatabase, until } from './test-database.ts'
+import { makeNote, opened, payments, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 
@@ -92,7 +93,7 @@ test('phase two works while every connection for branches waits for a lock', asy
   )
   await expect(opened(resource)).rejects.toMatchObject({ reason: { code: 'overloaded', retryable: true } })
   const blocked = "select 1 from pg_stat_activity where wait_event_type = 'Lock'"
-  await until(async () => (await testDb.sql(blocked)).length === connections, 'all connections wait')
+  await until(async () => (await testDb.sql(blocked)).length === connections) // all connections wait
   expect((await resource.look(note.id)).state).toBe('prepared')
   expect(await resource.finish(note, 'committed')).toBe('done')
   expect(await Promise.race(debits)).toBe('went on')
@@ -143,7 +144,6 @@ test('a rolled back branch whose statement still runs has released its locks', a
     async () =>
       (await testDb.sql("select 1 from pg_stat_activity where query like '%pg_sleep(60)' and wait_event = 'PgSleep'"))
         .length === 1,
-    'it sleeps',
   )
   await branch.rollback()
   expect(await sleeping).toMatchObject({ retryable: true })

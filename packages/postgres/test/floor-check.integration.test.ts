@@ -1,8 +1,9 @@
 import { type Epoch, groupOf } from '@verdict/protocol'
 import pg from 'pg'
 import { expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import { schemaSql } from '../src/index.ts'
-import { makeNote, TestDatabase, until } from './test-database.ts'
+import { makeNote, TestDatabase } from './test-database.ts'
 
 const checkOfBefore = `create or replace function verdict.check_floor() returns trigger language plpgsql volatile as $body$
   begin
@@ -28,10 +29,7 @@ test('a row that waits sees a floor that rises meanwhile, with the plan of a fir
       () => 'written',
       (error) => error.code,
     )
-    await until(
-      async () => (await testDb.sql(`select from pg_locks where pid = ${pid} and not granted`)).length > 0,
-      'it waits',
-    )
+    await until(async () => (await testDb.sql(`select from pg_locks where pid = ${pid} and not granted`)).length > 0)
     // Raises the floor past the row directly, for one round.
     const group = String(id).split('_').slice(0, 2).join('_')
     await testDb.sql(`insert into verdict.floor values ('payments', '${group}', 'vvvvvvv')`)

@@ -12,8 +12,9 @@ import {
 } from '@verdict/protocol'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import type { PostgresSession } from '../src/resource.ts'
-import { debit, makeNote, opened, payments, TestDatabase, until } from './test-database.ts'
+import { debit, makeNote, opened, payments, TestDatabase } from './test-database.ts'
 
 type Postgres = Resource<PostgresSession>
 
@@ -227,7 +228,7 @@ test('rows below the floor are found by the primary key, and their space is reus
         `select idx_scan::int as index, seq_scan::int as whole from pg_stat_user_tables where relname = 'branch'`,
       )
     )[0]
-  await until(async () => ((await scans())?.index ?? 0) > 30, 'the server counts the scans')
+  await until(async () => ((await scans())?.index ?? 0) > 30) // the server counts the scans
   expect((await scans())?.whole).toBe(0)
   const pages = async (): Promise<number> =>
     (await own.sql<{ pages: number }>(`select pg_relation_size('verdict.branch')::int / 8192 as pages`))[0]?.pages ?? 0

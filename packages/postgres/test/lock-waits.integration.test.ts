@@ -2,8 +2,9 @@ import type { LockWait, LockWaitSource, OpenBranch, Resource } from '@verdict/pa
 import { participantName, type TransactionId } from '@verdict/protocol'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import type { PostgresSession } from '../src/resource.ts'
-import { makeNote, TestDatabase, until } from './test-database.ts'
+import { makeNote, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 let resource: Resource<PostgresSession>
@@ -56,7 +57,7 @@ test('a branch that runs no statement causes no query, and a slow statement is n
   await run(update('a1'))
   expect(await source.read(0)).toBeUndefined()
   run('select pg_sleep(60)').catch(() => undefined)
-  await until(async () => (await source.read(20)) !== undefined, 'the statement has run for 20 ms')
+  await until(async () => (await source.read(20)) !== undefined) // the statement has run for 20 ms
   expect(await source.read(0)).toEqual([])
 })
 
@@ -118,13 +119,14 @@ async function pidOfNextBranch(): Promise<unknown> {
 test('the rollback of a waiting branch releases its locks and keeps its session', async () => {
   await holding(update('a4'))
   // On a stalled machine the cancellation can take so long that the session is terminated.
+  // So this repeats until a session is kept.
   await until(async () => {
     const pid = await pidOfNextBranch()
     await waiting(update('a5'), update('a4'))
     await branches.pop()?.rollback()
     await testDb.sql("select from account where id = 'a5' for update nowait")
     return (await pidOfNextBranch()) === pid
-  }, 'a session is kept')
+  })
 })
 
 test('the rollback of a statement that catches its cancellation terminates the session', async () => {

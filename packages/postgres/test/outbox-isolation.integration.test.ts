@@ -3,8 +3,9 @@ import { encodePayload, groupOf, participantName } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import type { PostgresSession } from '../src/resource.ts'
-import { makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { makeNote, opened, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 
@@ -120,7 +121,7 @@ describe.each(['read committed', 'repeatable read', 'serializable'])('with the d
     const of = await claimed()
     await testDb.sql("begin; select from verdict.call for key share; prepare transaction 'poll'")
     const opening = open(of)
-    await until(async () => (await testDb.sql('select from pg_locks where not granted')).length > 0, 'the job waits')
+    await until(async () => (await testDb.sql('select from pg_locks where not granted')).length > 0) // the job waits
     await testDb.sql("commit prepared 'poll'")
     expect(await (await opening).commit()).toEqual(committed)
   })

@@ -2,7 +2,8 @@ import type { ScheduleChange, ScheduleStore } from '@verdict/participant'
 import { encodePayload, groupOf } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { makeNote, TestDatabase, until } from './test-database.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { makeNote, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 
@@ -74,7 +75,7 @@ test('a new time deletes no failed call that an operator has had tried again mea
       end loop;
     end $body$`)
   const updating = "select from pg_stat_activity where wait_event = 'PgSleep'"
-  await until(async () => (await testDb.sql(updating)).length === 1, 'the row of the schedule is locked')
+  await until(async () => (await testDb.sql(updating)).length === 1) // the row of the schedule is locked
   expect(await schedules.move(due)).toBe(true)
   await retried
   const left =

@@ -1,11 +1,12 @@
 import { groupOf } from '@verdict/protocol'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import { makeGid } from '../src/branch/gid.ts'
 import type { ServerSettings } from '../src/server/durability.ts'
 import { conditionOf, type ServerState } from '../src/server/server-condition.ts'
 import { serverTimeline } from '../src/server/timeline.ts'
-import { makeNote, payments, TestDatabase, until } from './test-database.ts'
+import { makeNote, payments, TestDatabase } from './test-database.ts'
 
 const sound: ServerSettings = {
   version: 180_004,
@@ -130,7 +131,7 @@ test('a running participant examines its server: settings, connections, tables, 
   })
   await testDb.sql('alter system set full_page_writes = off')
   await testDb.sql('select pg_reload_conf()')
-  await until(async () => ((await resource.examine?.())?.findings.length ?? 0) > 0, 'the setting is read')
+  await until(async () => ((await resource.examine?.())?.findings.length ?? 0) > 0) // the setting is read
   expect(await resource.examine?.()).toMatchObject({
     findings: [{ severity: 'error', what: expect.stringMatching(/^full_page_writes is off/) }],
   })

@@ -7,13 +7,14 @@ import {
   pgBouncerProgram,
   startPgBouncer,
 } from '../../../infra/servers/pgbouncer.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { ClientFactory } from '../src/connection/client-factory.ts'
 import { Connection, connectorOf } from '../src/connection/connection.ts'
 import { isTransient, reasonOf } from '../src/connection/error-reason.ts'
 import { terminable, terminate } from '../src/connection/terminate.ts'
 import type { PostgresOptions } from '../src/options.ts'
 import { postgres } from '../src/resource.ts'
-import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { debit, makeNote, opened, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
 
 const program = pgBouncerProgram()
@@ -193,7 +194,7 @@ describe.skipIf(program === undefined)(program ? 'PgBouncer' : noPgBouncer, () =
     const branch = await testDb.debited(resource, 'a3')
     const sleeping = branch.session.sql.query('select pg_sleep(60)').catch(() => undefined)
     const sleepers = () => testDb.sql("select from pg_stat_activity where wait_event = 'PgSleep'")
-    await until(async () => (await sleepers()).length === 1, 'the statement runs')
+    await until(async () => (await sleepers()).length === 1) // the statement runs
     await branch.rollback()
     expect(await sleepers()).toEqual([])
     await sleeping

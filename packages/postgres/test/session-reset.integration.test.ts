@@ -3,8 +3,9 @@ import type { OpenBranch, Resource } from '@verdict/participant'
 import fc from 'fast-check'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import { type PostgresSession, postgres } from '../src/resource.ts'
-import { debit, makeNote, opened, payments, TestDatabase, until } from './test-database.ts'
+import { debit, makeNote, opened, payments, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
 
 let testDb: TestDatabase
@@ -207,7 +208,7 @@ test('no statement commits by itself when its BEGIN fails behind a reset that fa
   await expect(debit(branch, 'a8')).rejects.toThrow()
   await branch.rollback()
   const session = `select from pg_stat_activity where pid = ${rows[0]?.pid}`
-  await until(async () => (await testDb.sql(session)).length === 0, 'the end of the session')
+  await until(async () => (await testDb.sql(session)).length === 0, 10_000) // the end of the session
   expect(await testDb.cents('a8')).toBe(100)
 })
 

@@ -2,8 +2,9 @@ import type { Resource } from '@verdict/participant'
 import { encodePayload, groupOf } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import type { PostgresSession } from '../src/resource.ts'
-import { makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { makeNote, opened, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
 
 const commitNote = () => ({ ...makeNote(), rowAlways: false })
@@ -12,7 +13,7 @@ async function change(testDb: TestDatabase, name: string, value: string): Promis
   await testDb.sql(`alter system set ${name} = ${value}`)
   await testDb.sql('select pg_reload_conf()')
   const seen = `select 1 from pg_settings where name = '${name}' and setting = '${value}'`
-  await until(async () => (await testDb.sql(seen)).length === 1, 'the server has read its settings again')
+  await until(async () => (await testDb.sql(seen)).length === 1) // the server has read its settings again
 }
 
 test('a commit outlives a crash, though synchronous_commit was switched off meanwhile', async () => {
@@ -83,7 +84,7 @@ test('a role that gets no warnings does not hide that the wait for a standby was
   await change(testDb, 'synchronous_standby_names', 'absent')
   const answers = [lone.commit(commitNote()), prepared.prepare(makeNote()), resource.finish(note, 'committed')]
   const waiters = "from pg_stat_activity where wait_event = 'SyncRep'"
-  await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 3, 'all three wait for the standby')
+  await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 3) // all three wait for the standby
   await expect
     .poll(async () => (await resource.examine?.())?.findings, { interval: 500 })
     .toContainEqual(
@@ -100,9 +101,9 @@ test('a received call is not confirmed while a standby lacks it, even if its sen
   const call = { key: callKey(id, 1), operation: 'send', input: encodePayload(1, 'an input') }
   await change(testDb, 'synchronous_standby_names', 'absent')
   const waiters = "from pg_stat_activity where wait_event = 'SyncRep'"
-  for (const attempt of ['first', 'second']) {
+  for (let attempt = 0; attempt < 2; attempt += 1) {
     const received = facts.calls?.receive?.([call], groupOf(id)).catch((error: unknown) => error)
-    await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 1, `the ${attempt} attempt waits`)
+    await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 1)
     await testDb.sql(`select pg_cancel_backend(pid) ${waiters}`)
     expect(await received).toMatchObject({ reason: { retryable: true, message: expect.stringContaining('standby') } })
   }

@@ -1,8 +1,9 @@
 import type { OpenBranch, Resource } from '@verdict/participant'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import type { PostgresSession } from '../src/resource.ts'
 import { selectLimits } from '../src/server/connection-limits.ts'
-import { makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { makeNote, opened, TestDatabase } from './test-database.ts'
 
 const connections = 43 // and 3 of them are for superusers: 40, of which 8 are reserved for phase two
 
@@ -76,13 +77,13 @@ test('idle sessions of branches are closed, and those of phase two stay', async 
   expect(branches).toHaveLength(20)
   expect(await sessions()).toBe(22)
   await Promise.all(branches.map((branch) => branch.rollback()))
-  await until(async () => (await sessions()) === 2, 'only phase two has sessions')
+  await until(async () => (await sessions()) === 2, 10_000) // only phase two has sessions
   await (await opened(instance)).rollback()
   await instance.stop()
 })
 
 test("the limit of a role is shared like that of the server, and an instance's idle connections go to the next", async () => {
-  await until(async () => (await sessions()) === 0, 'the sessions of others are gone')
+  await until(async () => (await sessions()) === 0, 10_000) // the sessions of others are gone
   await testDb.sql('alter role shop connection limit 10')
   const [first, second] = [await testDb.start(asShop()), await testDb.start(asShop())]
   const { branches, refusals } = await openAll([first])
@@ -94,7 +95,7 @@ test("the limit of a role is shared like that of the server, and an instance's i
       (branch) => branch.rollback().then(() => true),
       () => false,
     )
-  await until(canOpen, 'the first instance has given sessions back', 20_000)
+  await until(canOpen, 20_000) // the first instance has given sessions back
   const note = await testDb.prepared(second, 'a1')
   expect(await second.finish(note, 'committed')).toBe('done')
 })

@@ -3,9 +3,10 @@ import { type Epoch, groupOf, participantName, type TransactionId } from '@verdi
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import { noPgBouncer, pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { schemaSql } from '../src/index.ts'
 import type { PostgresSession } from '../src/resource.ts'
-import { debit, makeNote, TestDatabase, until } from './test-database.ts'
+import { debit, makeNote, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
 
 type Store = Resource<PostgresSession>
@@ -67,9 +68,9 @@ async function commitOne(on = store, note = makeNote(), lockTimeoutMs = longMs):
 
 const finds = async (text: string): Promise<boolean> => (await admin.query(text)).rowCount !== 0
 
-function untilWaiting(forMs = 0): Promise<void> {
+function untilWaiting(forMs = 0): Promise<true> {
   const text = `select from pg_locks where locktype = 'advisory' and waitstart < clock_timestamp() - interval '${forMs} ms'`
-  return until(() => finds(text), 'a session waits at the gate', 5_000)
+  return until(() => finds(text), 5_000)
 }
 
 test('a snapshot shows what was committed before the pin, and nothing later', async () => {

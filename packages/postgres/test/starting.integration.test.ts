@@ -3,8 +3,10 @@ import { type Epoch, encodePayload, groupOf, participantName } from '@verdict/pr
 import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { Pooler } from './pooler.ts'
-import { makeNote, TestDatabase, until } from './test-database.ts'
+import { makeNote, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 
@@ -155,7 +157,7 @@ test('R9: a database is the same by every address, and another one on the same s
 test("a service that uses another one's database with its login gets a warning, and starts", async () => {
   const { connectionString } = await emptyDatabase('taken')
   vi.stubEnv('NODE_ENV', 'development')
-  using warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  using warned = collectWarnings()
   const others = ['verdict orders', 'verdict payments', 'psql'].map(
     (name) => new pg.Client({ connectionString, application_name: name }),
   )
@@ -198,7 +200,7 @@ test('a refused login gets the cause and advice, without any password', async ()
     const starting = testDb.start({ connectionString: `postgres://${login}@127.0.0.1:${port}/${database}` })
     return String(await starting.catch((error: unknown) => error))
   }
-  await until(async () => (await errorFor('encrypted')).includes('pg_hba.conf'), 'the server has reloaded pg_hba.conf')
+  await until(async () => (await errorFor('encrypted')).includes('pg_hba.conf')) // the server has reloaded pg_hba.conf
   const kinds = [
     [await errorFor('locked:hunter2'), 'Check the password'],
     [await errorFor('locked'), 'connectionString has none'],
@@ -287,7 +289,7 @@ test('a standby is refused; after its promotion branches that were prepared befo
   const [folder] = await failing.sql<{ data: string }>("select current_setting('data_directory') as data")
   await failing.sql(`copy (select) to '${folder?.data}/standby.signal'`)
   const restarted = failing.server.restart() // resolves once it is no standby any more
-  await expect.poll(() => failing.start().catch(String), { timeout: 10_000 }).toContain('standby')
+  await expect.poll(() => failing.start().catch(String)).toContain('standby')
   await expect(resource.open({ lockTimeoutMs: 100 })).rejects.toMatchObject({ code: 'resource-refused' })
   await failing.sql('select pg_promote()')
   await restarted

@@ -1,8 +1,9 @@
 import { context, trace } from '@opentelemetry/api'
 import { version } from '@verdict/protocol/internal'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import { Recorded, spanId } from '../../participant/test/recorded.ts'
-import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { debit, makeNote, opened, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 let recorded: Recorded
@@ -138,7 +139,7 @@ test("an operation's span stays active after its statements, even after a wait f
     }),
   )
   const blocked = "select 1 from pg_stat_activity where wait_event_type = 'Lock'"
-  await until(async () => (await testDb.sql(blocked)).length > 0, 'a statement waits')
+  await until(async () => (await testDb.sql(blocked)).length > 0) // a statement waits
   await within('another', () => holder.rollback())
   await Promise.all(operations)
   for (const n of [0, 1]) {

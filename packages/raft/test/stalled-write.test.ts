@@ -22,8 +22,8 @@ test('the status shows the age of a write until the disk has finished it', async
     world: { clock: systemClock, random: systemRandom, bus: new LocalBus().bus() },
     subject: (one, other) => `raft.${one}.${other}`,
   })
-  await expect.poll(() => replica.status().writingMs, { timeout: 20_000 }).toBeGreaterThanOrEqual(1_000)
+  await expect.poll(() => replica.status().writingMs).toBeGreaterThanOrEqual(1_000)
   disk.resolve()
-  await expect.poll(() => replica.status().writingMs, { timeout: 20_000 }).toBeUndefined()
+  await expect.poll(() => replica.status().writingMs).toBeUndefined()
   await replica.stop()
 })

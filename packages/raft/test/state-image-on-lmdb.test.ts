@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
 import { systemClock, systemRandom } from '@verdict/runtime'
 import { expect, test } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
 import {
   initLmdbStore,
   openLmdbStore,
@@ -91,10 +91,6 @@ class Group implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop()
   }
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await setTimeout(5)
 }
 
 /** Proposes commands, sixteen at a time, until `isOver`. Resolves with their number. */

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 export interface BusFixture extends AsyncDisposable {
   open(name: string): Promise<Bus>
   /** Waits while messages are delivered. @throws Error when the condition stays false */
-  until(condition: () => boolean): Promise<void>
+  until(condition: () => boolean): Promise<unknown>
   /** Waits for a promise of a bus. */
   waitFor(promise: Promise<unknown>): Promise<void>
 }

@@ -6,8 +6,8 @@ import { connectNats, type NatsAccess, NatsConnectionError, withoutLogins } from
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type ConfiguredNats, startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { makeCertificates, makeNkey, makeOperator } from '../../../infra/servers/nats-keys.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { readAccess } from '../src/nats/access.ts'
-import { until } from './until.ts'
 
 type Ways = Readonly<
   Record<string, (hostAndPort: string) => { access: NatsAccess; variables?: Record<string, string> }>

@@ -8,8 +8,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vite
 import { describeBrokers } from '../../../infra/servers/both-brokers.ts'
 import type { NatsServer } from '../../../infra/servers/nats.ts'
 import { startOptions } from '../../../infra/servers/process.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { bytes, describeBus, text } from './bus-contract.ts'
-import { until } from './until.ts'
 
 describeBrokers('the NATS bus', (start) => {
   let server: NatsServer
@@ -297,7 +298,7 @@ describeBrokers('the NATS bus', (start) => {
 
     test('without a log, a lasting loss and its end are warnings of the process', async () => {
       await open('alice')
-      using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+      using warn = collectWarnings()
       await server.kill()
       await until(() => warn.mock.calls.length > 0)
       await server.restart()
@@ -396,7 +397,7 @@ test('another program on the port is reported long before the attempt ends', asy
   const sockets: Socket[] = []
   await using other = createServer((socket) => void sockets.push(socket)).listen(0, '127.0.0.1')
   await once(other, 'listening')
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  using warn = collectWarnings()
   const servers = `nats://127.0.0.1:${(other.address() as AddressInfo).port}`
   const connecting = connectNats({ servers, name: 'alice' }).catch((error: unknown) => error)
   await until(() => warn.mock.calls.length > 0)

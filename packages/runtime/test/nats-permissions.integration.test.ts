@@ -4,8 +4,8 @@ import { pipeline } from 'node:stream'
 import { connectNats, type NatsStatus } from '@verdict/runtime'
 import { expect, test } from 'vitest'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { bytes } from './bus-contract.ts'
-import { until } from './until.ts'
 
 /** A server with one user that may subscribe to these subjects, and one that may do anything. */
 function allowing(...subjects: readonly string[]): string {

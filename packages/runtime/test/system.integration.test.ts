@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 import { systemClock, systemRandom } from '@verdict/runtime'
 import { expect, test } from 'vitest'
 import { startOptions } from '../../../infra/servers/process.ts'
-import { until } from './until.ts'
+import { until } from '../../../infra/servers/until.ts'
 
 test('a timer fires once, and not early by the clock that roles use', async () => {
   const early: number[] = []

@@ -4,9 +4,8 @@ import { type AddressInfo, createConnection, createServer, type Socket } from 'n
 import { describe, expect, test, vi } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { ended, lineOf, startOptions } from '../../../infra/servers/process.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { reconnectIfSilent, wasFrozen } from '../src/nats/wake-check.ts'
-
-const until = (condition: () => boolean) => vi.waitUntil(condition, { timeout: 20_000, interval: 10 })
 
 test.each([
   ['both clocks advance', true, 20_000, 20_000, 1],

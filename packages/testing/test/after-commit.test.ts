@@ -3,6 +3,7 @@ import { afterCommit, isInDoubt, isTransactionAborted, outside, type Transaction
 import { commitCallbackSavepoint } from '@verdict/context'
 import { defineParticipant, type ParticipantEvent, refuse } from '@verdict/participant'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { startInProcess } from '../src/in-process.ts'
 import { memoryResource } from '../src/index.ts'
 import { AmbientStore } from './ambient-store.ts'
@@ -138,7 +139,7 @@ test('a callback that throws is reported, and does not change the outcome', asyn
 })
 
 test('outside a transaction a callback runs at once, and its failure causes a warning', async () => {
-  const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  using warned = collectWarnings()
   afterCommit(note('free'))
   afterCommit(() => Promise.reject(new Error('no mail')))
   await verdict.client.transaction(() => {
@@ -149,7 +150,6 @@ test('outside a transaction a callback runs at once, and its failure causes a wa
   expect(warned.mock.calls).toEqual([
     [expect.stringContaining('no mail'), expect.objectContaining({ code: 'VERDICT_AFTER_COMMIT' })],
   ])
-  warned.mockRestore()
 })
 
 test('a callback can begin transactions and write, like any other code', async () => {

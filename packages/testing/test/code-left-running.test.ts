@@ -4,6 +4,7 @@ import { leftBehindMs, maxHeldQueries } from '@verdict/context'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { systemClock } from '@verdict/runtime'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { InteractiveTransaction } from '../../client/src/interactive-transaction.ts'
 import { type InProcess, startInProcess } from '../src/in-process.ts'
 import { memoryResource } from '../src/index.ts'
@@ -52,12 +53,11 @@ afterEach(() => {
   store.alone.length = 0
 })
 
-const spyOnWarnings = () => vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
 const write = () => inTimer(() => store.add('usage'))
 const readAndWrite = () => client.transaction((tx) => Promise.all([tx.on('prices').read(), tx.on('stock').take()]))
 
 test('the timer of an operation that has only read can write after its branch has ended, with a warning', async () => {
-  const warnings = spyOnWarnings()
+  using warnings = collectWarnings()
   await readAndWrite()
   await write()
   expect(store.alone).toEqual(['usage'])
@@ -98,7 +98,7 @@ function writeDuringRefusedCommit(): Promise<unknown> {
 }
 
 test('with strict, a write after the end of a read-only branch is held, and refused if the writer aborts', async () => {
-  spyOnWarnings()
+  collectWarnings()
   store.isStrict = true
   const late = writeDuringRefusedCommit()
   await expect(readAndWrite()).rejects.toMatchObject({ reason: { code: 'sold-out' } })
@@ -107,7 +107,7 @@ test('with strict, a write after the end of a read-only branch is held, and refu
 })
 
 test('a strict resource refuses the timer of an operation that has only read if the outcome does not arrive', async () => {
-  spyOnWarnings()
+  collectWarnings()
   store.isStrict = true
   vi.spyOn(InteractiveTransaction.prototype, 'sendOutcomeToReaders').mockReturnValue()
   const after = vi.spyOn(systemClock, 'after')
@@ -129,7 +129,7 @@ test('the timer of an operation that has only read is refused if its branch was 
 })
 
 test('afterCommit in the timer of an operation that has only read does not run, and warns', async () => {
-  const warnings = spyOnWarnings()
+  using warnings = collectWarnings()
   const callback = vi.fn()
   await readAndWrite()
   inTimer(() => afterCommit(callback))
@@ -145,7 +145,7 @@ test('the timer of a deferred call that has succeeded can write', async () => {
 })
 
 test('the timer of a deferred call that has failed is refused only for a limited time', async () => {
-  spyOnWarnings()
+  collectWarnings()
   await client.transaction((tx) => tx.after('prices').job(true))
   await verdict.idle()
   await expect(write()).rejects.toThrow()
@@ -157,7 +157,7 @@ test('the timer of a deferred call that has failed is refused only for a limited
 
 /** Calls `prices.read`, whose timer then writes while the callback continues. */
 function writeBeforeOutcome(count: number, rest: (tx: Transaction) => unknown) {
-  spyOnWarnings()
+  collectWarnings()
   const writes: Promise<unknown>[] = []
   const transaction = client.transaction(async (tx) => {
     await tx.on('prices').read()
@@ -195,7 +195,7 @@ test.each([
   ['a strict resource refuses', true, []],
   ['the default mode runs', false, ['usage']],
 ])('%s a late write of a callback whose transaction is in doubt', async (_, isStrict, written) => {
-  const warnings = spyOnWarnings()
+  using warnings = collectWarnings()
   store.isStrict = isStrict
   const [cancel, stuck] = [new AbortController(), Promise.withResolvers<void>()]
   let late: Promise<unknown> | undefined
@@ -219,7 +219,7 @@ test.each([
 })
 
 test('a held write of a callback whose transaction aborts fails with transaction-over, and is reported as lost', async () => {
-  const warnings = spyOnWarnings()
+  using warnings = collectWarnings()
   const late = writeDuringRefusedCommit()
   const transaction = client.transaction(async (tx) => {
     await tx.on('stock').take()

@@ -3,6 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { afterCommit, outside, type Transaction } from '@verdict/client'
 import { currentSession, defineParticipant } from '@verdict/participant'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { startInProcess } from '../src/in-process.ts'
 import { AmbientStore } from './ambient-store.ts'
 
@@ -28,7 +29,7 @@ type Tx = Transaction<{ shop: typeof shop; stock: typeof stock }>
 let verdict: Awaited<ReturnType<typeof start>>
 const start = () => startInProcess({ participants: { shop, stock } })
 beforeAll(async () => {
-  vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  collectWarnings()
   vi.spyOn(process.stderr, 'write').mockReturnValue(true) // the participant logs each late query
   verdict = await start()
 })

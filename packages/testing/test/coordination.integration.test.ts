@@ -5,6 +5,7 @@ import { systemRandom } from '@verdict/runtime'
 import { type InProcess, memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { GroupClient } from '../../admin/src/requests/group-client.ts'
 import { runProgram } from '../../cli/src/program.ts'
 
@@ -40,10 +41,10 @@ async function operate(...args: string[]): Promise<void> {
 
 /** Warnings of the process meanwhile. */
 async function warned(of: RegExp, work: () => Promise<unknown>): Promise<void> {
-  const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  const warning = collectWarnings()
   try {
     await work()
-    await vi.waitFor(() => expect(warning.mock.calls.map(([text]) => text)).toContainEqual(expect.stringMatching(of)))
+    await vi.waitFor(() => expect(warning.messages).toContainEqual(expect.stringMatching(of)))
   } finally {
     warning.mockRestore()
   }
@@ -240,7 +241,7 @@ describe('a setting', () => {
     )
     await strict.set({ shard: 'a' })
     using seen = await strict.watch()
-    const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+    const warning = collectWarnings()
     await verdict.setting('strict').set('something else')
     await vi.waitFor(() => expect(warning).toHaveBeenCalled())
     expect(warning.mock.calls[0]?.[0]).toMatch(

@@ -48,7 +48,7 @@ test('a failing job is reported without its message, also after a restart, until
   const first = await serve()
   await using client = await connect<{ mailer: typeof mailer }>({ world: verdict.world, owner: 'test' })
   await client.transaction((tx) => tx.on('mailer').plan())
-  const calls = () => expect.poll(async () => (await reportOf(verdict)).calls, { timeout: 10_000 })
+  const calls = () => expect.poll(async () => (await reportOf(verdict)).calls)
   const failing = { operation: 'send', code: 'mailbox-full' }
   await calls().toMatchObject({ failed: 0, due: expect.any(Number), failing })
   const report = await reportOf(verdict)

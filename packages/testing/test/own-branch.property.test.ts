@@ -4,6 +4,7 @@ import { runInDatabaseTransaction } from '@verdict/context'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { SeededRandom } from '@verdict/runtime/simulated'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { startInProcess } from '../src/in-process.ts'
 import { AmbientStore } from './ambient-store.ts'
 
@@ -27,7 +28,7 @@ type Tx = Transaction<{ shop: typeof shop; stock: typeof stock }>
 let verdict: Awaited<ReturnType<typeof start>>
 const start = () => startInProcess({ participants: { shop, stock } })
 beforeAll(async () => {
-  vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined) // of calls that are not awaited
+  collectWarnings() // of calls that are not awaited
   verdict = await start()
 })
 afterAll(async () => {

@@ -36,7 +36,7 @@ const clock = {
 /** Waits until the service has looked at its schedules, at least once from now on: each look reads the clock twice. */
 async function untilLooked(): Promise<void> {
   const before = reads
-  await vi.waitFor(() => expect(reads).toBeGreaterThan(before + 4), { timeout: 10_000 })
+  await vi.waitFor(() => expect(reads).toBeGreaterThan(before + 4))
 }
 
 test('an operation is called at its time, with a key and that time', async () => {
@@ -52,7 +52,7 @@ test('an operation is called at its time, with a key and that time', async () =>
   await untilLooked()
   expect(resource.read('closed')).toBeUndefined()
   wallMs += 1_000
-  await vi.waitFor(() => expect(resource.read('closed')).toBeDefined(), { timeout: 10_000 })
+  await vi.waitFor(() => expect(resource.read('closed')).toBeDefined())
   const dueAt = new Date('2026-01-01T03:00Z')
   expect(resource.read('closed')).toEqual({ key: expect.stringMatching(/^main_.*\.2026-01-01T03:00:00\.000Z$/), dueAt })
 })
@@ -101,7 +101,7 @@ test('a store that cannot be copied runs the call that an earlier process left, 
   })
   await using verdict = await startInProcess({ participants: { mailer } })
   await using _served = await books.serve({ world: verdict.world })
-  await vi.waitFor(() => expect(sent).toHaveBeenCalledWith(key), { timeout: 10_000 })
+  await vi.waitFor(() => expect(sent).toHaveBeenCalledWith(key))
 })
 
 test('a service with schedules does not start on a resource that cannot store them', async () => {

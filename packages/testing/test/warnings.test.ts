@@ -3,12 +3,13 @@ import type { AddressInfo } from 'node:net'
 import { connect, type Lease, type Verdict } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 const end = new AsyncDisposableStack()
 const server = createServer((_, response) => response.end('ok'))
-const warned = vi.spyOn(process, 'emitWarning').mockReturnValue(undefined)
+const warned = collectWarnings()
 let client: Verdict
 
 const participant = defineParticipant({

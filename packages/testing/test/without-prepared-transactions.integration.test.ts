@@ -88,7 +88,6 @@ const place = (id: string) => pool.query('insert into placed values ($1)', [id])
 const placed = async () => (await pool.query('select id from placed order by id')).rows.map(({ id }) => id)
 const waiting = async () => (await pool.query("select * from verdict.call where participant = 'orders'")).rows
 const taken = async (id: string) => (await client.transaction((tx) => tx.on('stock').taken(id))).value
-const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 10_000 })
 const namesSetting = expect.stringContaining('max_prepared_transactions')
 
 test('the service commits as the only writer, alone, beside a reader and in a submit', async () => {
@@ -112,12 +111,12 @@ test('the service runs its own deferred calls, compensations and scheduled calls
     tx.after('orders', { otherwise: client.call('orders').place('c') }).decline('c')
   })
   await client.submit([client.call('orders').place('d')], { after: [client.call('orders').place('e')] })
-  await eventually(async () => expect(await placed()).toEqual(['a', 'b', 'c', 'd', 'e']))
-  await eventually(async () => expect((await pool.query('select from verdict.schedule')).rowCount).not.toBe(0))
+  await vi.waitFor(async () => expect(await placed()).toEqual(['a', 'b', 'c', 'd', 'e']))
+  await vi.waitFor(async () => expect((await pool.query('select from verdict.schedule')).rowCount).not.toBe(0))
   await servingOrders.stop()
   await pool.query("update verdict.schedule set last = last - interval '1 year'")
   servingOrders = await serveOrders()
-  await eventually(async () => expect((await pool.query('select from ticks')).rowCount).toBe(1))
+  await vi.waitFor(async () => expect((await pool.query('select from ticks')).rowCount).toBe(1))
 })
 
 test.each<[string, (id: string) => Promise<unknown>]>([
@@ -156,13 +155,13 @@ test('a callback that only reads the database can defer a call to another servic
     await pool.query('select from placed')
     tx.after('stock').take('deferred')
   })
-  await eventually(async () => expect(await taken('deferred')).toBe(1))
+  await vi.waitFor(async () => expect(await taken('deferred')).toBe(1))
 })
 
 test('a deferred call that defers to another service fails with a logged reason, and stays', async () => {
   await client.transaction((tx) => tx.after('orders').forward('chained'))
-  await eventually(() => expect(failures).toContainEqual(namesSetting))
-  await eventually(async () =>
+  await vi.waitFor(() => expect(failures).toContainEqual(namesSetting))
+  await vi.waitFor(async () =>
     expect(await waiting()).toMatchObject([{ operation: 'forward', reason: { message: namesSetting } }]),
   )
 })
@@ -184,7 +183,7 @@ test('a received call whose compensation cannot be forwarded stays, with its com
     tx.after('orders', { otherwise: client.call('stock').take('undone') }).decline('undone')
   })
   const stays = { operation: 'decline', otherwise: expect.any(Buffer), reason: { message: namesSetting } }
-  await eventually(async () => expect(await waiting()).toMatchObject([stays]))
+  await vi.waitFor(async () => expect(await waiting()).toMatchObject([stays]))
   expect(failures).toContainEqual(expect.stringContaining('undoing a deferred call'))
 })
 
@@ -195,7 +194,7 @@ test('a call for another service that was stored before the option was set stays
     "update verdict.call set called = 'stock', operation = 'take', due = now(), at = null where participant = 'orders'",
   )
   servingOrders = await serveOrders()
-  await eventually(() => expect(failures).toContainEqual(namesSetting))
+  await vi.waitFor(() => expect(failures).toContainEqual(namesSetting))
   expect([await waiting(), await taken('earlier')]).toMatchObject([[{ called: 'stock' }], 0])
 })
 

@@ -10,26 +10,75 @@ interface Benchmark {
 const transfer = () => import('./transfer/transfer.ts')
 
 /** The benchmarks of `npm run bench -- NAME`. */
-export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(Object.entries<Benchmark>({
-transfer: { what: 'measures a transfer across two services and compares it with a baseline', run: transfer },
-http: { what: "compares the README's order with a saga", run: transfer, flag: '--http' },
-counts: { what: 'counts the work of one transfer, such as its messages and allocations', run: transfer, flag: '--counts' },
-opposite: { what: 'measures transfers in both directions, with more customers than slots', run: transfer, flag: '--opposite' },
-snapshots: { what: 'measures what snapshots cost the transfers beside them', run: transfer, flag: '--snapshots' },
-branches: { what: "measures the leader's cost for 2 to 128 branches and for many in-doubt transactions", run: () => import('./branches/branches.ts') },
-capacity: { what: 'measures the CPU time, memory and disk space that one group needs under load', run: () => import('./capacity/capacity.ts') },
-chain: { what: 'compares a call chain with direct calls, and measures HTTP bodies by size', run: () => import('./chain/chain.ts') },
-coordination: { what: 'measures locks and settings, and how soon a lock is handed over after kill -9', run: () => import('./coordination/coordination.ts') },
-failover: { what: 'measures how soon a new leader is elected after kill -9', run: () => import('./failover/failover.ts') },
-growth: { what: "measures a transaction's cost as branches, in-doubt transactions, journals and values grow, and the outbox beside a backlog", run: () => import('./growth/growth.ts') },
-idle: { what: 'measures the resource use of an idle group', run: () => import('./idle/idle.ts') },
-keys: { what: 'measures what an idempotency key costs', run: () => import('./keys/keys.ts') },
-overload: { what: 'overloads a shop, and reports how many orders still commit', run: () => import('./overload/overload.ts') },
-prisma: { what: 'measures the CPU time and memory of a branch that uses Prisma', run: () => import('./prisma/prisma.ts') },
-raft: { what: 'measures only the consensus log, and compares it with etcd if etcd is on PATH', run: () => import('./raft/raft.ts') },
-requests: { what: 'measures what Verdict adds to a request without a transaction', run: () => import('./requests/requests.ts') },
-start: { what: 'measures what Verdict adds to the start of a service', run: () => import('./start/start.ts') },
-statements: { what: 'measures what a PostgreSQL branch adds to one statement', run: () => import('./statements/statements.ts') },
-telemetry: { what: 'measures the same transfer with and without telemetry', run: () => import('./telemetry/telemetry.ts') },
-waits: { what: 'measures what the wait for earlier commits costs after a lock', run: () => import('./waits/waits.ts') },
-}))
+export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
+  Object.entries<Benchmark>({
+    transfer: { what: 'measures a transfer across two services and compares it with a baseline', run: transfer },
+    http: { what: "compares the README's order with a saga", run: transfer, flag: '--http' },
+    counts: {
+      what: 'counts the work of one transfer, such as its messages and allocations',
+      run: transfer,
+      flag: '--counts',
+    },
+    opposite: {
+      what: 'measures transfers in both directions, with more customers than slots',
+      run: transfer,
+      flag: '--opposite',
+    },
+    snapshots: { what: 'measures what snapshots cost the transfers beside them', run: transfer, flag: '--snapshots' },
+    branches: {
+      what: "measures the leader's cost for 2 to 128 branches and for many in-doubt transactions",
+      run: () => import('./branches/branches.ts'),
+    },
+    capacity: {
+      what: 'measures the CPU time, memory and disk space that one group needs under load',
+      run: () => import('./capacity/capacity.ts'),
+    },
+    chain: {
+      what: 'compares a call chain with direct calls, and measures HTTP bodies by size',
+      run: () => import('./chain/chain.ts'),
+    },
+    coordination: {
+      what: 'measures locks and settings, and how soon a lock is handed over after kill -9',
+      run: () => import('./coordination/coordination.ts'),
+    },
+    failover: {
+      what: 'measures how soon a new leader is elected after kill -9',
+      run: () => import('./failover/failover.ts'),
+    },
+    growth: {
+      what: "measures a transaction's cost as branches, in-doubt transactions, journals and values grow, and the outbox beside a backlog",
+      run: () => import('./growth/growth.ts'),
+    },
+    idle: { what: 'measures the resource use of an idle group', run: () => import('./idle/idle.ts') },
+    keys: { what: 'measures what an idempotency key costs', run: () => import('./keys/keys.ts') },
+    overload: {
+      what: 'overloads a shop, and reports how many orders still commit',
+      run: () => import('./overload/overload.ts'),
+    },
+    prisma: {
+      what: 'measures the CPU time and memory of a branch that uses Prisma',
+      run: () => import('./prisma/prisma.ts'),
+    },
+    raft: {
+      what: 'measures only the consensus log, and compares it with etcd if etcd is on PATH',
+      run: () => import('./raft/raft.ts'),
+    },
+    requests: {
+      what: 'measures what Verdict adds to a request without a transaction',
+      run: () => import('./requests/requests.ts'),
+    },
+    start: { what: 'measures what Verdict adds to the start of a service', run: () => import('./start/start.ts') },
+    statements: {
+      what: 'measures what a PostgreSQL branch adds to one statement',
+      run: () => import('./statements/statements.ts'),
+    },
+    telemetry: {
+      what: 'measures the same transfer with and without telemetry',
+      run: () => import('./telemetry/telemetry.ts'),
+    },
+    waits: {
+      what: 'measures what the wait for earlier commits costs after a lock',
+      run: () => import('./waits/waits.ts'),
+    },
+  }),
+)

@@ -1,7 +1,7 @@
 /** Kills the leader again and again under load, and counts what that cost its clients: `npm run kills -- --help`. */
 import { parseArgs } from 'node:util'
-import { killLeaders } from './leader-kills.ts'
 import { median } from '../bench/common/median.ts'
+import { killLeaders } from './leader-kills.ts'
 
 const usage = `npm run kills -- [--kills 100] [--plain-nats]
 

@@ -1,7 +1,7 @@
 import type { ConsensusName } from '../../../packages/raft/src/core/log/entry.ts'
 import { command, Scene } from '../../../packages/raft/test/scene.ts'
-import { type ComparisonOptions, type Figures, forEach } from './comparison.ts'
 import { median } from '../bench/common/median.ts'
+import { type ComparisonOptions, type Figures, forEach } from './comparison.ts'
 
 /** Writes in flight while the leader dies. */
 const writers = 8

@@ -5,9 +5,9 @@
 import { createHistogram } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
 import { isTransactionAborted } from '@verdict/client'
-import { accounts, type Bank } from '../bench/transfer/bank.ts'
 import { startClient } from '../bench/common/client.ts'
 import type { Measured, Round } from '../bench/common/generator-process.ts'
+import { accounts, type Bank } from '../bench/transfer/bank.ts'
 
 /**
  * Of so many transfers one is refused by a bank, and so aborted; of so many one calls its banks one after the other.

@@ -6,10 +6,11 @@ import { namespace, ownerName, participantName, subjects } from '@verdict/protoc
 import type { ReplicaId } from '@verdict/raft'
 import { connectNats, systemClock, systemRandom } from '@verdict/runtime'
 import { memoryResource } from '@verdict/testing'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
 import { type NatsServer, startNats } from '../../../infra/servers/nats.ts'
 import { until } from '../../../infra/servers/until.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
 // A foreign program sends text on Verdict's subjects.
@@ -46,7 +47,7 @@ async function groupWithEvents(events: CoordinatorEvent[]): Promise<AsyncDisposa
 }
 
 test('the sender of an undecodable message is named by every receiver, and in the resulting abort', async () => {
-  const warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  using warned = collectWarnings()
   const decided: CoordinatorEvent[] = []
   const served: ParticipantEvent[] = []
   await using _group = await groupWithEvents(decided)
@@ -80,5 +81,4 @@ test('the sender of an undecodable message is named by every receiver, and in th
   expect(warned).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/^A reply from payments cannot be used/), {
     code: 'VERDICT_UNUSABLE_ANSWER',
   })
-  warned.mockRestore()
 })

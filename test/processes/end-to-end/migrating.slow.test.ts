@@ -9,6 +9,7 @@ import { expect, test, vi } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { startMemoryReplica } from '../../../packages/testing/test/memory-replica.ts'
 
@@ -69,14 +70,11 @@ test.each(['an asynchronous', 'a synchronous'])('%s migration gets a table that 
     migrating.resolve()
     await sale
   }
-  using warned = vi.spyOn(process, 'emitWarning')
+  using warned = collectWarnings()
   const migrate = () => {
     migrating.resolve()
     // On a slow machine the warning comes before the outcome.
-    const isLate = warned.mock.calls
-      .map(([warning]) => String(warning))
-      .join()
-      .includes('its migration may be waiting')
+    const isLate = warned.messages.join().includes('its migration may be waiting')
     return kind === 'a synchronous' && !isLate ? migrateSync(database.url) : query(database, alterTable)
   }
   resources.use(await payments.serve({ settings: { ...settings, sweepMs: 60_000 }, migrate }))
@@ -90,7 +88,7 @@ test.each(['running', 'down'])('a blocked migration names the prepared branch wh
   const earlier = await testDb.start()
   const note = await testDb.prepared(earlier, 'a1')
   if (state === 'down') await nats.stop()
-  using warned = vi.spyOn(process, 'emitWarning')
+  using warned = collectWarnings()
   const starting = startService({
     name: 'payments',
     servers: nats.url,
@@ -98,9 +96,7 @@ test.each(['running', 'down'])('a blocked migration names the prepared branch wh
     database: postgres({ connectionString: testDb.server.url, strict: true }),
     migrate: () => testDb.sql('alter table account add column name text'),
   })
-  await expect
-    .poll(() => warned.mock.calls.map(([warning]) => String(warning)).join())
-    .toContain(`the prepared transaction ${note.id}`)
+  await expect.poll(() => warned.messages.join()).toContain(`the prepared transaction ${note.id}`)
   await earlier.finish(note, 'aborted')
   await (await starting).stop()
 })

@@ -68,5 +68,5 @@ test('an instance and a client are ready while they are connected', async ({ ski
   await nats.kill()
   await expect.poll(ready).toEqual([false, false])
   await nats.restart()
-  await expect.poll(ready, { timeout: 10_000 }).toEqual([true, true])
+  await expect.poll(ready).toEqual([true, true])
 })

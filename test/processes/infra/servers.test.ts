@@ -59,7 +59,7 @@ test.skipIf(process.platform === 'win32')('no server outlives a process that was
   expect(signal).toBe('SIGKILL')
   const urls: string[] = JSON.parse(stdout.toString())
   expect(urls).toHaveLength(2)
-  for (const url of urls) await vi.waitFor(() => expectRefusal(Number(new URL(url).port)), { timeout: 10_000 })
+  for (const url of urls) await vi.waitFor(() => expectRefusal(Number(new URL(url).port)))
 })
 
 /** Resolves if no server listens on the port, and rejects if one does. */

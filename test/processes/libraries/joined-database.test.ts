@@ -14,6 +14,7 @@ import createSql from 'postgres'
 import { DataTypes, Sequelize, type UniqueConstraintError } from 'sequelize'
 import { DataSource, EntitySchema } from 'typeorm'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { Pooler } from '../../../packages/postgres/test/pooler.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
@@ -227,14 +228,14 @@ test.each(Object.entries(contexts))('%s may use another database, and its own on
 })
 
 test('a write of the transaction callback to a database that takes no part causes a warning, unless it uses outside', async () => {
-  const warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  const warned = collectWarnings()
   const reports = poolTo(urlOf('reports'))
   await client.transaction(async () => {
     await reports.query('select text as title from note')
     await outside(() => reports.query("insert into note values ('meant')"))
     await reports.query("insert into note (text) values ('forgotten')")
   })
-  const messages = warned.mock.calls.map(([text]) => String(text))
+  const { messages } = warned
   warned.mockRestore()
   expect(messages).toEqual([
     expect.stringMatching(/insert into note \(text\).*That database is not part of the transaction/s),
@@ -438,7 +439,7 @@ test('TypeORM still requires a transaction for a lock outside of branches, and s
 })
 
 test('a query after a transaction that committed without any work causes a warning, unlike one after other transactions', async () => {
-  using warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  using warnings = collectWarnings()
   async function saveAfter(work: () => unknown, text: string): Promise<void> {
     const committed = Promise.withResolvers<void>()
     let late: Promise<unknown> | undefined

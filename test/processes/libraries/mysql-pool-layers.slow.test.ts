@@ -6,8 +6,9 @@ import { defineParticipant, outside } from '@verdict/participant'
 import { type InProcess, startInProcess } from '@verdict/testing'
 import { Connection, createPool, type Pool, type PoolConnection, type PoolOptions } from 'mysql2'
 import type { Pool as PromisePool, RowDataPacket } from 'mysql2/promise'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { proxies } from './proxies.ts'
 
 // Code that a service has put above its pool of mysql2 gives the same result in a transaction as outside, and an abort
@@ -47,7 +48,7 @@ async function start(pool: Pool | PromisePool): Promise<void> {
 
 /** Hides the expected warning about changed internals, because the runs with other versions of mysql2 fail on it. */
 async function startUnknownPool(pool: Pool): Promise<void> {
-  using _warnings = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  using _warnings = collectWarnings()
   await start(pool)
 }
 

@@ -9,9 +9,10 @@ import createKnex from 'knex'
 import { createConnection, createPool, type Pool, type PoolOptions, type RowDataPacket } from 'mysql2/promise'
 import { Sequelize } from 'sequelize'
 import { DataSource } from 'typeorm'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type MysqlServer, mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { type Certificates, makeCertificates } from '../../../infra/servers/nats-keys.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { MysqlScratch } from '../../../packages/cli/src/trial/mysql.ts'
 import { remoteHost } from './remote-host.ts'
 
@@ -110,15 +111,17 @@ const libraries: Readonly<Record<string, (url: string) => Promise<Resource<Mysql
   },
 }
 
-const warnings: string[] = []
+let warnings: readonly string[]
 
-beforeEach(() => {
-  vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)))
+beforeAll(() => {
+  warnings = collectWarnings().messages
   vi.spyOn(console, 'error').mockImplementation(() => undefined) // mysql2 reports each parameter that it ignores
 })
 
+afterAll(() => vi.restoreAllMocks())
+
 afterEach(() => {
-  vi.restoreAllMocks()
+  vi.clearAllMocks()
   vi.unstubAllEnvs()
 })
 

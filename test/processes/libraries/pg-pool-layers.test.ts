@@ -7,8 +7,9 @@ import { markAsOfService } from '@verdict/participant/internal'
 import { postgres } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
-import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { copyOf } from '../../../packages/postgres/test/copies.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { type Places, places, startPlaces } from './five-places.ts'
@@ -406,7 +407,7 @@ describe('a pool of pg with custom code', () => {
     })
 
     test('only warns if the reset came before all settings of the branch', async () => {
-      using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+      using warn = collectWarnings()
       const pool = resetting('reset all', 'select')
       const run = await start(pool)
       expect((await run('operation', () => follow(pool, 'NTTTNN'))).outcome).toBe('committed')

@@ -18,6 +18,7 @@ import { DataSource } from 'typeorm'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { makeCertificates } from '../../../infra/servers/nats-keys.ts'
 import { postgresPrograms, unprivilegedAccount } from '../../../infra/servers/postgres.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { examineDatabase } from '../../../packages/cli/src/requests/database.ts'
 import { openDumpSource } from '../../../packages/cli/src/snapshots/dump-source.ts'
 import { libpqEnvironment } from '../../../packages/cli/src/snapshots/libpq-environment.ts'
@@ -30,7 +31,7 @@ const folder = mkdtempSync(join(tmpdir(), 'verdict-tls-'))
 const { ca, server } = makeCertificates(folder, 'IP:127.0.0.1')
 const otherCa = makeCertificates(mkdtempSync(join(folder, 'other-')), 'IP:127.0.0.1').ca
 const trusted = tls.getCACertificates()
-const warnings: string[] = []
+let warnings: readonly string[]
 let testDb: TestDatabase
 
 beforeAll(async () => {
@@ -42,7 +43,7 @@ beforeAll(async () => {
   const settings = { ssl: 'on', ssl_cert_file: server.cert, ssl_key_file: server.key, hba_file: hba }
   testDb = await TestDatabase.make({ settings })
   await testDb.sql(`create role shop superuser login password 'hunter2'; create schema shop`)
-  vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)))
+  warnings = collectWarnings().messages
 })
 afterAll(async () => {
   vi.restoreAllMocks()

@@ -11,7 +11,8 @@ import { lmdb } from '@verdict/lmdb'
 import { type CallContext, currentSession, defineParticipant, type Resource, refuse } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import express, { type Response } from 'express'
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { type Database, isAvailable, startServer } from '../differential/database.ts'
 import { type Library, librariesOf, type Session } from '../differential/libraries.ts'
 import { TenantHooks } from '../differential/tenant-hooks.ts'
@@ -108,7 +109,7 @@ async function holdLocks(code: () => unknown) {
 function watchDifferences(): string[] {
   const problems: string[] = []
   const listener = (difference: unknown): void => void problems.push(Object(difference).problem)
-  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  const warnings = collectWarnings()
   subscribe('verdict:pool-difference', listener)
   onTestFinished(() => {
     unsubscribe('verdict:pool-difference', listener)

@@ -5,9 +5,10 @@ import { memoryResource, startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { type RunningService, startService } from 'verdict'
 import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 const stack = new AsyncDisposableStack()
 afterAll(() => stack.disposeAsync())
@@ -83,7 +84,7 @@ test.for(['reference', 'deep-hash'] as const)(
     const running = clients.map((client) => client.transaction(work, { budgetMs: 30_000 }))
     const closing = app.close()
     const refusalOf = (client: RunningService) => client.transaction(() => undefined).catch((error) => error.code)
-    await expect.poll(() => Promise.all(clients.map(refusalOf)), { timeout: 20_000 }).toEqual(['closed', 'closed'])
+    await expect.poll(() => Promise.all(clients.map(refusalOf))).toEqual(['closed', 'closed'])
     closed.resolve()
     await Promise.all([...running, closing])
     expect(await balances(...banks)).toEqual([12, 12])
@@ -114,7 +115,7 @@ test.for<{ name: string }[]>([[], [{ name: 'gateway' }]])(
 )
 
 test('a transaction in onModuleInit runs with a warning if the factory of another import fails so early', async () => {
-  using emitWarning = vi.spyOn(process, 'emitWarning')
+  using emitWarning = collectWarnings()
   const east = await createBank()
   let isReady = false
   const useFactory = () => {

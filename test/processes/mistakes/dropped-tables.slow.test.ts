@@ -69,7 +69,7 @@ async function startGroup(): Promise<World> {
   const world: World = { clock: systemClock, random: systemRandom, bus: new MemoryBus() }
   const coordinator = await startMemoryReplica(world)
   onTestFinished(() => coordinator.stop())
-  await expect.poll(() => coordinator.status().format, { timeout: 10_000 }).toBeGreaterThanOrEqual(2)
+  await expect.poll(() => coordinator.status().format).toBeGreaterThanOrEqual(2)
   return world
 }
 

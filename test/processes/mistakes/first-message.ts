@@ -1,4 +1,4 @@
-import { vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 /** The first problem that is reported to a program, as an error or as a process warning. */
 export interface ReportedProblem {
@@ -9,7 +9,7 @@ export interface ReportedProblem {
 
 /** Runs code that goes wrong, and returns the first error or warning. */
 export async function firstMessageOf(run: () => unknown): Promise<ReportedProblem> {
-  using warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  using warned = collectWarnings()
   try {
     await run()
   } catch (error) {

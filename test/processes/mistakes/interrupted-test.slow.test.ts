@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import { startService } from 'verdict'
-import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { ended } from '../../../infra/servers/process.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 // A test run is interrupted while it has a prepared transaction, and the next run uses the same database.
 
@@ -67,11 +68,9 @@ test('startService rolls back the branch of a killed test, and leaves those of a
 test('startService waits with a warning for a test whose process it cannot see', async () => {
   using otherMachine = mkdtempDisposableSync(join(tmpdir(), 'verdict-elsewhere-'))
   await (await startOtherTest({ TMPDIR: otherMachine.path }))()
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  using warn = collectWarnings()
   const running = nextRun()
-  await expect
-    .poll(() => warn.mock.calls.map(([warning]) => String(warning)).join())
-    .toContain('A test in another container')
+  await expect.poll(() => warn.messages.join()).toContain('A test in another container')
   await admin.query(`commit prepared '${(await prepared()).join()}'`)
   expect(await running).toEqual([])
 })

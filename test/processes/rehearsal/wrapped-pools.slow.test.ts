@@ -8,9 +8,10 @@ import { drizzle } from 'drizzle-orm/node-postgres'
 import { createPool } from 'mysql2/promise'
 import pLimit from 'p-limit-3'
 import pg from 'pg'
-import { afterAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import { mariaDbPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 type Query = (text: string) => Promise<unknown>
 type Wrapper = (query: Query) => Query
@@ -75,7 +76,7 @@ interface Program extends Partial<Rehearsal> {
 
 async function rehearseOrders(open: Open, wrapper: Wrapper, program: Program = {}): Promise<RehearsalReport> {
   const { statements = [take, read], wrapsAfterStart, checksThroughPool, warns = false, ...options } = program
-  using warn = vi.spyOn(process, 'emitWarning')
+  using warn = collectWarnings()
   await using service = new AsyncDisposableStack()
   const [pool, join] = service.adopt(open(), ([opened]) => opened.end())
   await pool.query('create table if not exists item as select 100 as free')

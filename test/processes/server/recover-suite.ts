@@ -11,6 +11,7 @@ import { Cluster } from '../../../infra/servers/cluster.ts'
 import { pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { verdict } from '../../../infra/servers/verdict.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { runProgram } from '../../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../../packages/cli/src/requests/connection.ts'
 import { processTerminal } from '../../../packages/cli/src/terminal/terminal.ts'
@@ -265,13 +266,11 @@ export function describeRecover<S extends Server>(
     const { url, serving, prepare } = await stuckService('altered')
     const vote = await prepare(1)
     await serving.stop()
-    using warned = vi.spyOn(process, 'emitWarning')
+    using warned = collectWarnings()
     const migrate = vi.fn(() => sql(url, 'alter table item add column name text'))
     const next = defineParticipant({ name: 'altered', resource: resourceAt(url), operations: { ping() {} } })
     const starting = next.serve({ servers: token('altered'), migrate })
-    await expect
-      .poll(() => warned.mock.calls.map(([warning]) => String(warning)).join())
-      .toContain('its migration may be waiting')
+    await expect.poll(() => warned.messages.join()).toContain('its migration may be waiting')
     await expect.poll(() => migrate).toHaveBeenCalled()
     vote.resolve()
     await (await starting).stop()

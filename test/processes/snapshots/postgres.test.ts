@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { z } from 'zod'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { until } from '../../../packages/postgres/test/test-database.ts'
+import { until } from '../../../infra/servers/until.ts'
 
 // Snapshots of two PostgreSQL databases. `north` joins through TypeORM. `south` has a connection string, and shares its
 // database with `ledger`, which cannot prepare transactions.
@@ -129,7 +129,7 @@ test('sums are right during transfers of every kind, and include each transfer t
         banks,
         async (s) => {
           const [first, seen] = [await totalOf(s, 'north'), acknowledged]
-          await until(async () => acknowledged > seen, 'a transfer commits between the two reads')
+          await until(async () => acknowledged > seen) // a transfer commits between the two reads
           return { first, second: await totalOf(s, 'south') }
         },
         options,
@@ -159,7 +159,7 @@ test.each(['south', 'ledger'])(
       .transaction(async (tx) => tx.on<Bank>(name).add({ id: 0, cents: await totalOf(tx, 'north') }), options)
       .finally(() => (isDone = true))
     const waiting = `select from pg_locks where locktype = 'advisory' and not granted`
-    await until(async () => isDone || (await admins.south.query(waiting)).rowCount !== 0, 'the copy is done or waits')
+    await until(async () => isDone || (await admins.south.query(waiting)).rowCount !== 0) // the copy is done or waits
     mayPin.resolve()
     const [{ value }] = await Promise.all([reading, copying])
     expect(value.effect).toBeLessThanOrEqual(value.cause)

@@ -1,5 +1,6 @@
 import { isLeaseLost, type Lease, LeaseUnavailable, type TransactionOptions, type Verdict } from '@verdict/client'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import type { Client } from './client.ts'
 import type { ServiceContract } from './service.ts'
 import { Stage } from './stage.ts'
@@ -295,7 +296,7 @@ test.each([false, true])('a one-shot has its values also from the next leader (u
 })
 
 test('a client that reruns an idempotency key under the next lease gets no warning about different calls', async () => {
-  const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  using warned = collectWarnings()
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   for (let run = 0; run < 2; run += 1) {
@@ -308,5 +309,5 @@ test('a client that reruns an idempotency key under the next lease gets no warni
     const released = stage.client.begin(() => lease.release())
     await stage.until(() => released.done)
   }
-  expect(warned.mock.calls.map(([message]) => String(message))).toEqual([])
+  expect(warned.messages).toEqual([])
 })

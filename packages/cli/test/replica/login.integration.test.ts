@@ -101,7 +101,7 @@ test.runIf(process.platform === 'linux')('the command line hides its login from 
   const child = spawn(process.execPath, [...startOptions, program, ...args], { stdio: 'ignore' })
   try {
     const shown = (): string => readFileSync(`/proc/${child.pid}/cmdline`, 'utf8')
-    await vi.waitFor(() => expect(shown().replaceAll('\0', '')).toBe('verdict'), { timeout: 20_000, interval: 20 })
+    await vi.waitFor(() => expect(shown().replaceAll('\0', '')).toBe('verdict'), { interval: 20 })
   } finally {
     child.kill('SIGKILL')
   }

@@ -6,8 +6,8 @@ import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import type { ParticipantName } from '@verdict/protocol'
-import { BenchGroup } from './bench-group.ts'
 import { median } from '../common/median.ts'
+import { BenchGroup } from './bench-group.ts'
 import { participantsNamed } from './voters.ts'
 
 const usage = `npm run bench -- branches [--unsettled 200000] [--transactions 200] [--manner silent]

@@ -12,14 +12,14 @@ import { isTransactionAborted, type Transaction, type Verdict } from '@verdict/c
 import { offerMs } from '@verdict/protocol/internal'
 import { z } from 'zod'
 import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
-import { accounts, openingCents } from '../transfer/bank.ts'
-import { postgresStore } from '../transfer/bank-store.ts'
-import type { Link } from './chain-service.ts'
 import { startClient } from '../common/client.ts'
 import { measure } from '../common/closed-loop.ts'
 import { startCoordinators } from '../common/coordinators.ts'
 import { CpuTimes } from '../common/machine.ts'
 import { median, spreadOf, textOf } from '../common/median.ts'
+import { accounts, openingCents } from '../transfer/bank.ts'
+import { postgresStore } from '../transfer/bank-store.ts'
+import type { Link } from './chain-service.ts'
 
 const usage = `npm run bench -- chain [--short] [--only latency|choice|bodies|bursts] [--rounds 7] [--transactions 200] [--warm-up 1000] [--seconds 5] [--bursts 1,4] [--plain-nats]
 

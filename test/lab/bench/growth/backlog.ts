@@ -7,8 +7,8 @@ import type { Resource } from '@verdict/participant'
 import { startInProcess } from '@verdict/testing'
 import { type ServiceOptions, startService } from 'verdict'
 import { z } from 'zod'
-import { type BacklogStore, backlogStores } from './backlog-stores.ts'
 import { median, spreadOf, textOf } from '../common/median.ts'
+import { type BacklogStore, backlogStores } from './backlog-stores.ts'
 
 export interface BacklogOptions {
   /** Names in `backlogStores`. */

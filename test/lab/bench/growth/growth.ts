@@ -10,13 +10,13 @@ import pg from 'pg'
 import { type ServiceOptions, startService } from 'verdict'
 import { z } from 'zod'
 import { startPostgres } from '../../../../infra/servers/postgres.ts'
+import { BenchGroup } from '../branches/bench-group.ts'
+import { participantsNamed } from '../branches/voters.ts'
+import { median } from '../common/median.ts'
+import { fillJournal } from '../transfer/journal.ts'
 import { measureBacklogs } from './backlog.ts'
 import { backlogStores } from './backlog-stores.ts'
-import { BenchGroup } from '../branches/bench-group.ts'
 import { type Curve, chartOf } from './growth-chart.ts'
-import { fillJournal } from '../transfer/journal.ts'
-import { median } from '../common/median.ts'
-import { participantsNamed } from '../branches/voters.ts'
 
 const usage = `npm run bench -- growth [--only transactions|outbox] [--svg FILE] [--rows 10000000] [--unsettled 200000]
   [--store postgres|mysql|mariadb|lmdb] [--backlog 100000] [--jobs 300] [--rounds 5]

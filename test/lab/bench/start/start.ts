@@ -9,9 +9,9 @@ import { type Environment, Process } from '../../../../infra/servers/process.ts'
 import { newProject, packAll } from '../../../processes/install/new-project.ts'
 import { estimate, formatEstimate } from '../common/confidence.ts'
 import { startMeasured } from '../common/coordinators.ts'
-import { shopStore } from '../http/shop-store.ts'
 import { median } from '../common/median.ts'
 import { parseCount, UsageError } from '../common/options.ts'
+import { shopStore } from '../http/shop-store.ts'
 
 const help = `npm run bench -- start [--before FILE] [--packed FILE] [--rounds 4]
 

@@ -14,12 +14,12 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type NatsServer, startNats } from '../../../../infra/servers/nats.ts'
 import { Collector } from '../../../processes/end-to-end/collector.ts'
-import { summarise, type Turn, tableOf, turnOf } from './comparison.ts'
 import { usesServers } from '../common/coordinators.ts'
+import { System, type SystemOptions } from '../transfer/system.ts'
+import { summarise, type Turn, tableOf, turnOf } from './comparison.ts'
 import { noOpSpanMicroseconds } from './no-op.ts'
 import { telemetryShare } from './profile.ts'
 import { Sink } from './sink-process.ts'
-import { System, type SystemOptions } from '../transfer/system.ts'
 
 const usage = `npm run bench -- telemetry [--json] [--in-flight 32] [--warm-up 15] [--seconds 15] [--rounds 4] [--before FOLDER] [--profile] [--plain-nats]
 

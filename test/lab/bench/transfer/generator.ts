@@ -7,11 +7,11 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ClientError, type Transaction } from '@verdict/client'
 import { createLog, startTelemetry } from '@verdict/telemetry'
-import { accounts as allAccounts, type Bank, type BankName, banks, openingCents } from './bank.ts'
-import { BaselineClient } from './baseline.ts'
 import { startClient } from '../common/client.ts'
 import type { Measured, Round, SnapshotCost, Work } from '../common/generator-process.ts'
 import { measureShortTurn } from '../http/short-turn.ts'
+import { accounts as allAccounts, type Bank, type BankName, banks, openingCents } from './bank.ts'
+import { BaselineClient } from './baseline.ts'
 
 /** Resolves to whether it was committed, or to what is measured instead of its milliseconds. */
 type Transfer = (

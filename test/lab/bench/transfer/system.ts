@@ -2,12 +2,12 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Leader } from '../../../../infra/servers/cluster.ts'
 import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
-import { banks, callsMade } from './bank.ts'
-import { type BankDatabase, type BankStore, postgresStore } from './bank-store.ts'
 import { programIn, root } from '../common/checkout.ts'
 import { type Coordinators, type NatsAddress, startMeasured } from '../common/coordinators.ts'
 import { Generator, type Measured, type Round } from '../common/generator-process.ts'
 import { CpuTimes, flushProbeUs } from '../common/machine.ts'
+import { banks, callsMade } from './bank.ts'
+import { type BankDatabase, type BankStore, postgresStore } from './bank-store.ts'
 
 /** V8 has compiled most of what is hot once so many have gone through: before, a transfer costs up to twice the CPU. */
 export const warmUpTransfers = 10_000

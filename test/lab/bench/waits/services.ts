@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import pg from 'pg'
 import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
 import { until } from '../../../../infra/servers/until.ts'
-import { accounts, openingCents } from '../transfer/bank.ts'
-import { postgresStore } from '../transfer/bank-store.ts'
 import type { Link } from '../chain/chain-service.ts'
 import { startClient } from '../common/client.ts'
 import { startCoordinators } from '../common/coordinators.ts'
+import { accounts, openingCents } from '../transfer/bank.ts'
+import { postgresStore } from '../transfer/bank-store.ts'
 
 export type Variant = 'default' | 'never'
 

@@ -5,6 +5,7 @@ import pg from 'pg'
 import { type Contract, outside, type RunningService, startService, type Verdict } from 'verdict'
 import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { collectWarnings } from '../../../../infra/test-runner/warnings.ts'
 import { clientOn, declined, installed, useBank } from './bank.ts'
 import { add, find, loadPrisma8, type Prisma8 } from './prisma-8-client.ts'
 import { testPrisma8 } from './prisma-8-hazards.ts'
@@ -169,7 +170,7 @@ test('a client of Prisma 7 on the same pool is refused, because it would merge q
 })
 
 test("a pool in the client's place causes a warning", async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  using warn = collectWarnings()
   const pool = newPool()
   await using _service = await start(pool)
   await add(kit.client({ pg: pool }), 'a')

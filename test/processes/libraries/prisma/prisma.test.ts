@@ -8,7 +8,8 @@ import { type Contract, defineParticipant, startService, type Verdict } from 've
 import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
 import { postgres } from 'verdict/postgres'
 import { rehearse } from 'verdict/testing'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { collectWarnings } from '../../../../infra/test-runner/warnings.ts'
 import { clientOn, create, declined, installed, type Prisma, useBank } from './bank.ts'
 import { testHazards } from './hazards.ts'
 import { testStart } from './start.ts'
@@ -67,7 +68,7 @@ test('a deferred call writes through the client, and a failed attempt leaves not
     await create(prisma, 'a')
     tx.after<typeof service>('bank').open('b')
   })
-  await expect.poll(bank.ids, { timeout: 15_000 }).toBe('a,b2')
+  await expect.poll(bank.ids).toBe('a,b2')
 })
 
 test('a snapshot does not see a later commit, although a plain request reads it in the same tick', async () => {
@@ -145,7 +146,7 @@ test('a connected PrismaService of NestJS joins, even in a transaction of onModu
 })
 
 test("without startService, a pool in Prisma's place only causes a warning", async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  const warn = collectWarnings()
   const pool = new installed.Pool({ connectionString: bank.url() })
   onTestFinished(() => pool.end().finally(() => warn.mockRestore()))
   await using _serving = await defineParticipant({ name: 'parts', resource: postgres(pool, { strict: true }) }).serve()

@@ -1,5 +1,6 @@
 import { outside, startService } from 'verdict'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { collectWarnings } from '../../../../infra/test-runner/warnings.ts'
 import { type Servers, staleCents } from './servers.ts'
 
 /** The database object of a library whose reads go to a replica. */
@@ -77,16 +78,6 @@ export const mikroOrm: Library = async ({ primary, replica }, load) => {
   }
 }
 
-/** Collects the messages of `VERDICT_OUTSIDE_BRANCH` until the end of the test. */
-export function collectWarnings(): readonly string[] {
-  const messages: string[] = []
-  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((message, options) => {
-    if (Object(options).code === 'VERDICT_OUTSIDE_BRANCH') messages.push(String(message))
-  })
-  onTestFinished(() => spy.mockRestore())
-  return messages
-}
-
 /** Defines a test of each library's feature for read replicas. */
 export function testReplicas(
   libraries: Readonly<Record<string, Library>>,
@@ -96,7 +87,7 @@ export function testReplicas(
   test.each(Object.entries(libraries))(
     '%s reads from the branch in a transaction, and from a replica elsewhere',
     async (_, open) => {
-      const warnings = collectWarnings()
+      using warnings = collectWarnings('VERDICT_OUTSIDE_BRANCH')
       await servers().sql('update account set cents = 100')
       const { database, read, write, end } = await open(servers(), load)
       onTestFinished(async () => void (await end()))
@@ -113,7 +104,7 @@ export function testReplicas(
       await service.transaction((tx) => tx.on<typeof service>('bank').take(20))
       await expect.poll(() => servers().sql(selectCents)).toEqual([{ cents: 50 }])
       expect(await balance()).toBe(staleCents)
-      expect(warnings).toEqual([])
+      expect(warnings.messages).toEqual([])
     },
   )
 }

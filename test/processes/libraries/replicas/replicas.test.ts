@@ -8,17 +8,9 @@ import createSql from 'postgres'
 import { outside, startService } from 'verdict'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { mariaDbPrograms } from '../../../../infra/servers/mysql.ts'
+import { collectWarnings } from '../../../../infra/test-runner/warnings.ts'
 import { clientOn, installed, type Prisma } from '../prisma/bank.ts'
-import {
-  collectWarnings,
-  drizzle,
-  mikroOrm,
-  type Replicated,
-  selectCents,
-  sequelize,
-  testReplicas,
-  typeOrm,
-} from './libraries.ts'
+import { drizzle, mikroOrm, type Replicated, selectCents, sequelize, testReplicas, typeOrm } from './libraries.ts'
 import { type Servers, useMariaDbReplica, usePostgresStandby } from './servers.ts'
 
 // test/compatibility/dependencies/replicas.test.ts runs older versions of the libraries.
@@ -54,13 +46,13 @@ async function prisma({ primary, replica }: Servers): Promise<Replicated> {
  * Sends a statement in `outside`, which must cause no warning, and then twice in an operation. Returns the warnings.
  */
 async function warningsOf(database: object, statement: () => PromiseLike<unknown>): Promise<readonly string[]> {
-  const warnings = collectWarnings()
+  using warnings = collectWarnings('VERDICT_OUTSIDE_BRANCH')
   const send = async (): Promise<void> => void (await statement())
   await using service = await startService({ name: 'bank', database, operations: { send }, signals: [] })
   await service.transaction(() => outside(send))
-  expect(warnings).toEqual([])
+  expect(warnings.messages).toEqual([])
   for (let n = 0; n < 2; n += 1) await service.transaction((tx) => tx.on<typeof service>('bank').send())
-  return warnings
+  return warnings.messages
 }
 
 const readerWarning: unknown = expect.stringMatching(/sends «select .* a replica of it.* outside\(/i)
@@ -78,12 +70,12 @@ describe('PostgreSQL', () => {
   })
 
   test('a replica of Prisma with another adapter causes a warning at the start', async () => {
-    const warnings = collectWarnings()
+    using warnings = collectWarnings('VERDICT_OUTSIDE_BRANCH')
     const replica = prismaOn(servers().replica)
     Reflect.get(replica, '_engineConfig').adapter.adapterName = '@prisma/adapter-neon'
     const database = withReplicas(prismaOn(servers().primary), [replica])
     await using _service = await startService({ name: 'bank', database, signals: [] })
-    expect(warnings).toEqual([expect.stringMatching(/read replica .* cannot join.*adapter-neon/)])
+    expect(warnings.messages).toEqual([expect.stringMatching(/read replica .* cannot join.*adapter-neon/)])
   })
 
   describe('a separate pool', () => {
@@ -119,14 +111,14 @@ describe('PostgreSQL', () => {
     })
 
     test('causes one warning for different reads of a callback', async () => {
-      const warnings = collectWarnings()
+      using warnings = collectWarnings('VERDICT_OUTSIDE_BRANCH')
       const [database, reader] = [poolOn(at(servers().primary, 'callback')), poolOn(at(servers().replica, 'callback'))]
       await using service = await startService({ name: 'bank', database, signals: [] })
       await service.transaction(async () => {
         await reader.query(selectCents)
         await reader.query('with a as (table account) table a')
       })
-      expect(warnings).toEqual([readerWarning])
+      expect(warnings.messages).toEqual([readerWarning])
     })
 
     test.each([
