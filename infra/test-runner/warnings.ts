@@ -9,12 +9,12 @@ export type Warnings = MockInstance<typeof process.emitWarning> & {
 /**
  * Collects the warnings of this process instead of printing them, until the spy is restored. In a test, declare the
  * result with `using`.
- * @param code limits `messages` to the warnings with this code
+ * @param codes if any are given, `messages` has only the warnings with these codes
  */
-export function collectWarnings(code?: string): Warnings {
+export function collectWarnings(...codes: readonly string[]): Warnings {
   const messages: string[] = []
   const spy = vi.spyOn(process, 'emitWarning').mockImplementation((warning, options) => {
-    if (code === undefined || options?.code === code) messages.push(String(warning))
+    if (codes.length === 0 || codes.includes(options?.code ?? '')) messages.push(String(warning))
   })
   return Object.assign(spy, { messages })
 }

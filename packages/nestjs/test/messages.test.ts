@@ -15,8 +15,9 @@ import { afterCommit, type Contract, outside, type Verdict } from '@verdict/clie
 import '@verdict/http'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { firstValueFrom } from 'rxjs'
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { VerdictModule } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
@@ -30,7 +31,7 @@ let address: TcpClientOptions
 let client: ClientProxy
 let verdict: Verdict<Services>
 let stockUrl: string
-let warnings: string[]
+let warnings: readonly string[]
 let events: number
 
 /** Sends a request and an event. */
@@ -84,12 +85,9 @@ beforeAll(async () => {
 afterAll(() => running.disposeAsync())
 
 beforeEach(() => {
-  warnings = []
   events = 0
-  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((message, options) => {
-    if (options?.code === 'VERDICT_MESSAGE' || options?.code === 'VERDICT_OBSERVABLE_RETURNED')
-      warnings.push(String(message))
-  })
+  const spy = collectWarnings('VERDICT_MESSAGE', 'VERDICT_OBSERVABLE_RETURNED')
+  warnings = spy.messages
   return () => spy.mockRestore()
 })
 

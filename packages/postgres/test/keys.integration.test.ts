@@ -5,11 +5,13 @@ import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { pgBouncerProgram, startPgBouncer } from '../../../infra/servers/pgbouncer.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { poolOf } from '../src/branch/branch-pool.ts'
 import type { BranchSession } from '../src/branch/session.ts'
 import { type PostgresSession, schemaSql } from '../src/index.ts'
 import { KeyTable } from '../src/keys/key-table.ts'
-import { debit, makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { debit, makeNote, opened, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
 
 const program = pgBouncerProgram()
@@ -116,8 +118,8 @@ test.each(['lock table verdict.idempotency_key in share mode', 'reindex index ve
 test('R13: a key is replayed only once the synchronous standby has it', async () => {
   const [key, lost] = [newKey(), newKey()]
   for (const one of [key, lost]) await store(one)
-  const hasRows = (count: number, from: string): Promise<void> =>
-    until(async () => (await testDb.sql(`select ${from}`)).length === count, `${count} rows ${from}`)
+  const hasRows = (count: number, from: string): Promise<true> =>
+    until(async () => (await testDb.sql(`select ${from}`)).length === count)
   const setStandby = async (name: string): Promise<void> => {
     await testDb.sql(`alter system set synchronous_standby_names = '${name}'`)
     await testDb.sql('select pg_reload_conf()')
@@ -133,7 +135,7 @@ test('R13: a key is replayed only once the synchronous standby has it', async ()
   // This key vanishes while its repeat waits for a session, as it would in a failover.
   const confirm = vi.spyOn(KeyTable.prototype, 'confirm')
   const queued = stateOf(lost)
-  await until(async () => confirm.mock.calls.length > 0, 'the repeat has read its key')
+  await until(async () => confirm.mock.calls.length > 0) // the repeat has read its key
   await testDb.sql(`set synchronous_commit = local; delete from verdict.idempotency_key where hash = '\\x${lost.hash}'`)
   await testDb.sql(`select pg_cancel_backend(pid) ${waiters}`)
   expect(await Promise.all([...cancelled, queued])).toEqual(['busy', 'busy', 'busy'])
@@ -186,7 +188,7 @@ test('K2: a SERIALIZABLE session sees a key that is committed just before it get
   await holder.session.sql.query('lock table verdict.idempotency_key')
   const repeat = await serializable.open({ lockTimeoutMs: 10_000 })
   const claim = repeat.claimKey?.(key.hash)
-  await until(async () => (await testDb.sql('select from pg_locks where not granted')).length > 0, 'the claim waits')
+  await until(async () => (await testDb.sql('select from pg_locks where not granted')).length > 0) // the claim waits
   await holder.commit(noteOf(key))
   expect(await claim).toMatchObject({ kind: 'stored' })
   await repeat.rollback()
@@ -238,7 +240,7 @@ test.skipIf(program === undefined)('a claim behind PgBouncer ends with its branc
   await proxied.finish(note, 'aborted')
   await claimed(note.idempotencyKey, proxied)
   await proxied.stop()
-  await until(async () => (await stateOf(note.idempotencyKey)) === 'claimed', 'the key is free')
+  await until(async () => (await stateOf(note.idempotencyKey)) === 'claimed', 10_000) // the key is free
 })
 
 test('a pool that is read-only by default stores keys, but a read-only database does not', async () => {
@@ -266,7 +268,7 @@ test('K7: the clean-up deletes only expired keys, in batches, and skips locked o
 })
 
 test('instances create the table at their first claims, beside a prepared branch, and warn of a publication', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  using warn = collectWarnings()
   const connectionString = await newDatabase('published')
   const start = (): Promise<Resource<PostgresSession>> => testDb.start({ connectionString })
   const instances = await Promise.all([start(), start(), start()])
@@ -281,7 +283,7 @@ test('instances create the table at their first claims, beside a prepared branch
 })
 
 test('a table that was dropped is created again, with a warning', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  using warn = collectWarnings()
   await store(newKey())
   await testDb.sql('drop table verdict.idempotency_key')
   const note = noteOf(newKey())

@@ -3,11 +3,13 @@ import type { DeferredCallStore } from '@verdict/participant'
 import { encodePayload, groupOf } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { until } from '../../../infra/servers/until.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { Connection } from '../src/connection/connection.ts'
 import { schemaSql } from '../src/index.ts'
 import type { PostgresOptions } from '../src/options.ts'
 import { createQueueIndexConcurrently } from '../src/outbox/queue-index.ts'
-import { makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { makeNote, opened, TestDatabase } from './test-database.ts'
 
 const clock = vi.hoisted(() => ({ aheadMs: 0 }))
 vi.mock(import('@verdict/runtime'), async (original) => {
@@ -51,7 +53,7 @@ async function indexState(): Promise<'valid' | 'invalid' | 'missing'> {
   return found === undefined ? 'missing' : found.indisvalid ? 'valid' : 'invalid'
 }
 
-const untilIndexIs = (state: string) => until(async () => (await indexState()) === state, `the index is ${state}`)
+const untilIndexIs = (state: string) => until(async () => (await indexState()) === state)
 
 const waitingSessions = async () => (await testDb.sql('select from pg_locks where not granted')).length
 
@@ -94,10 +96,10 @@ test('instances start and run jobs while a prepared branch delays the index, whi
 })
 
 test('an interrupted build is logged, and a later poll replaces its invalid index', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  using warn = collectWarnings()
   await prepareJob()
   const { calls } = await start()
-  await until(async () => (await waitingSessions()) === 1, 'the build waits')
+  await until(async () => (await waitingSessions()) === 1) // the build waits
   await testDb.sql('select pg_cancel_backend(pid) from pg_locks where not granted')
   await vi.waitFor(
     () =>
@@ -129,7 +131,7 @@ test('an index that an administrator is building is not dropped', async () => {
 })
 
 test('a role that may not create the index runs jobs, and gets a warning with the SQL that its owner must run', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  using warn = collectWarnings()
   await testDb.sql(`create role clerk login; ${schemaSql({ from: 3, role: 'clerk' })} drop index verdict.call_queue`)
   const instance = await start({ connectionString: testDb.server.url.replace('postgres@', 'clerk@') })
   await expectJobsToRun(instance)

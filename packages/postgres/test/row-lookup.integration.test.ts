@@ -1,6 +1,7 @@
 import { encodePayload, groupOf, parseId, participantName } from '@verdict/protocol'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { makeNote, opened, TestDatabase, until } from './test-database.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { makeNote, opened, TestDatabase } from './test-database.ts'
 
 let testDb: TestDatabase
 
@@ -80,18 +81,18 @@ test('a row is reported only once the synchronous standby has it', async () => {
   await testDb.sql('select pg_reload_conf()')
   // A session that begins with the setting shows that all earlier sessions have been signalled to reload it.
   const setting = 'select 1 from pg_settings where name = $$synchronous_standby_names$$ and setting = $$absent$$'
-  await until(async () => (await testDb.sql(setting)).length === 1, 'the server has read its settings again')
+  await until(async () => (await testDb.sql(setting)).length === 1) // the server has read its settings again
   const waiters = "from pg_stat_activity where wait_event = 'SyncRep'"
   const lastNote = makeNote()
   const answers = [resource.look(notes[0].id), resource.look(notes[1].id), branch.prepare(lastNote)] as const
-  await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 3, 'all three wait for the standby')
+  await until(async () => (await testDb.sql(`select 1 ${waiters}`)).length === 3) // all three wait for the standby
   expect(await testDb.gids()).toHaveLength(2) // it is listed before the standby has it
   // The wait is cancelled, so it is unknown whether the standby has it.
   await testDb.sql(`select pg_cancel_backend(pid) ${waiters}`)
   expect(await Promise.all(answers)).toEqual([{ state: 'underway' }, { state: 'underway' }, { kind: 'busy' }])
   await testDb.sql('alter system reset synchronous_standby_names')
   await testDb.sql('select pg_reload_conf()')
-  await until(async () => (await resource.look(lastNote.id)).state === 'prepared', 'the branch is seen')
+  await until(async () => (await resource.look(lastNote.id)).state === 'prepared') // the branch is seen
 })
 
 test('a sweep lists a committed row only once the synchronous standby has it', async () => {
@@ -104,12 +105,12 @@ test('a sweep lists a committed row only once the synchronous standby has it', a
   await testDb.sql("alter system set synchronous_standby_names = 'absent'")
   await testDb.sql('select pg_reload_conf()')
   const isSet = "select where current_setting('synchronous_standby_names') = 'absent'"
-  await until(async () => (await testDb.sql(isSet)).length === 1, 'the server has read its settings again')
+  await until(async () => (await testDb.sql(isSet)).length === 1) // the server has read its settings again
   await testDb.sql('checkpoint') // commits wait only after the checkpointer has read the setting
   const cancel = "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'"
   await Promise.all([
     expect(resource.collect(group, 100)).rejects.toThrow('synchronous standby'),
-    until(async () => (await testDb.sql(cancel)).length > 0, 'the sweep waits for the standby'),
+    until(async () => (await testDb.sql(cancel)).length > 0),
   ])
   await testDb.sql('alter system reset synchronous_standby_names')
   await testDb.sql('select pg_reload_conf()')

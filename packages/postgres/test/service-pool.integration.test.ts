@@ -5,6 +5,7 @@ import { decodePayload, encodePayload, groupOf } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { internalTypes } from '../src/connection/type-parsers.ts'
 import { type PostgresSession, postgres } from '../src/resource.ts'
 import { copyOf } from './copies.ts'
@@ -148,7 +149,7 @@ test('an address replaces only that of the pool', async () => {
     application_name: 'orders',
   })
   pool.on('connect', (client) => void client.query("set app.service = 'orders'"))
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  const warn = collectWarnings()
   await testDb.start({ pool })
   expect(warn.mock.calls.map(([warning]) => String(warning)).join()).toContain('add sslmode=disable')
   warn.mockRestore()

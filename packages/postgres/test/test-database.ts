@@ -95,12 +95,3 @@ export async function debit({ session }: OpenBranch<PostgresSession>, id: string
 export async function opened(resource: Resource<PostgresSession>): Promise<OpenBranch<PostgresSession>> {
   return resource.open({ lockTimeoutMs })
 }
-
-/** Waits until `check` returns true. */
-export async function until(check: () => Promise<boolean>, what: string, longestMs = 10_000): Promise<void> {
-  const end = Date.now() + longestMs
-  while (!(await check())) {
-    if (Date.now() > end) throw new Error(`waited too long until ${what}`)
-    await new Promise((resolve) => setTimeout(resolve, 10))
-  }
-}

@@ -10,6 +10,7 @@ import {
 } from '@verdict/participant'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { memoryDatabase, memoryResource, startInProcess } from '../src/index.ts'
 
 type Handlers = Record<string, (input: number, context: DeferredCallContext) => unknown>
@@ -110,8 +111,7 @@ describe('the option outbox', () => {
   })
 
   test('is named in a warning if one of its options is put beside the run of an operation', async () => {
-    const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-    onTestFinished(() => warned.mockRestore())
+    using warned = collectWarnings()
     const pay = { input: z.number(), attempts: 1, run() {} }
     defineParticipant({ name: 'cards', resource: memoryResource(), operations: { pay } })
     expect(warned.mock.calls[0]?.[0]).toContain('outbox: { pay: { attempts } }')

@@ -62,7 +62,7 @@ export async function isExpired(
   return floor !== undefined && parseId(id).epoch <= floor
 }
 
-/** It does not see the rows of prepared branches. */
+/** Deletes one page of expired journal rows. It skips the rows of prepared branches, which are not committed. */
 export const deletePage: DeletePage<Connection> = async (connection, participant, { after, before }, limit) => {
   const text = `select id, digest, token, state = 'committed' and mode = 'logged' as isLogged from verdict_branch
       where participant = ? and id > ? and id < ? order by id limit ?`
@@ -79,12 +79,12 @@ export const deletePage: DeletePage<Connection> = async (connection, participant
   return rows.map((row) => ({ ...row, isLogged: row.isLogged === 1 }))
 }
 
-/** Deletes rows of which their groups have no record any more. */
+/** Deletes the journal rows of transactions that their coordinator group has forgotten. */
 export const forgetRows: StoreRequest<Connection, 'forget'> = async (connection, participant, ids) => {
   const floors = await readFloors(connection, participant)
   const old = ids.filter((id) => parseId(id).epoch <= (floors.get(groupOf(id)) ?? -1))
   if (old.length === 0) return
-  // Only rows that are committed: a deletion would wait for that of a prepared branch.
+  // Select the committed rows first, because a DELETE would wait for the row of a prepared branch.
   const text = `select id from verdict_branch where participant = ? and id in (?) and state = 'committed' and mode = 'logged'`
   const rows = await connection.query<{ id: TransactionId }>(text, [participant, old])
   const committed = rows.map(({ id }) => id)
