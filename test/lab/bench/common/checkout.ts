@@ -7,8 +7,8 @@ import { type Spread, spreadOf } from './median.ts'
 export const root: string = join(import.meta.dirname, '..', '..', '..', '..')
 
 /**
- * Finds the path of a program in a checkout. Up to 0.8.0, most benchmarks had no folder. In 0.1.0, the contents of `lab`
- * and `processes` were directly in `test`.
+ * Finds the path of a program in a checkout. Up to 0.8.0, most benchmarks had no folder. In 0.1.0, the contents of
+ * `lab` and `processes` were directly in `test`.
  */
 export function programIn(checkout: string, path: string): string {
   const flat = path.replace(/\/bench\/\w+\//, '/bench/')
