@@ -59,6 +59,10 @@ const orders = `${head}
       return {}
     })
     app.post('/broken', () => pool.query('select from secret_table'))
+    app.post('/status', async ({ body }, reply) => {
+      if (body.reply) reply.code(body.reply)
+      throw Object.assign(new Error('Sold out.'), body)
+    })
     await app.ready()
     return (request, response) => app.routing(request, response)
   })(Fastify()))
@@ -200,4 +204,10 @@ test("Fastify's handler hides an error without an answer, and keeps a failed val
   const body = { code: 'internal', message: 'Internal server error.' }
   expect(await running().post('orders', '/fastify/broken')).toEqual({ status: 500, body })
   expect(await running().post('orders', '/fastify/retry')).toMatchObject({ status: 400 })
+})
+
+test.each(['reply', 'status', 'statusCode'])("Fastify's handler keeps a status that is set on %s", async (place) => {
+  const post = (status: number): Promise<Reply> => running().post('orders', '/fastify/status', { [place]: status })
+  expect(await post(409)).toMatchObject({ status: 409, body: { message: 'Sold out.' } })
+  expect(await post(503)).toMatchObject({ status: 503, body: { message: 'Internal server error.' } })
 })

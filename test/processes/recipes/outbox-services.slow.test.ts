@@ -29,6 +29,10 @@ const cancelAndRestock = (order) => verdict.join(async (tx) => {
 const verdict = await startService({ name: 'orders', database: pool, operations: {
   cancel,
   place: async (cents) => (await pool.query('insert into orders (cents) values ($1) returning id', [cents])).rows[0].id,
+  async expireAll(orders, context) {
+    for (const order of orders) await expire(order, context)
+    if (context.attempt === 1) throw new Error('The attempt fails after its transactions have committed.')
+  },
   async expire({ order, index }, context) {
     await expire(order, context)
     if (context.attempt === 1) throw new Error('The attempt fails after its transaction has committed.')
@@ -42,6 +46,7 @@ const handlers = {
     await verdict.transaction((tx) => tx.after('orders').expire({ order, index }))
     await waiting[index].promise
   },
+  expireAll: ({ orders }) => verdict.transaction((tx) => tx.after('orders').expireAll(orders)),
   charge: (payment) => verdict.transaction(async (tx) => {
     await pool.query('insert into orders (id, cents) values ($1, $2)', [payment.order, payment.cents])
     tx.after('cards').charge(payment)
@@ -101,6 +106,13 @@ const running = testRecipes(
   },
   [charging, expiring],
 )
+
+test('a deferred call that loops over orders commits one transaction for each', async () => {
+  await running().post('orders', '/expireAll', { orders: [-2, -1] })
+  await awaitCalls(running(), 'orders')
+  const returns = await running().database('cards').query('select id from returns where id < 0 order by 1')
+  expect(returns).toEqual([{ id: -2 }, { id: -1 }])
+})
 
 test('a redirect of the provider does not count as a payment', () =>
   runRecipe(running(), charging, {
