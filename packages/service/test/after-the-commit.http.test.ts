@@ -33,7 +33,7 @@ const store = Object.assign(new AmbientStore(), { isStrict: true })
 const stock = cleanup.use(await startService({ ...common, name: 'stock', database: store.resource }))
 type Services = Record<'stock' | 'orders' | 'absent', typeof stock>
 const orders = cleanup.use(
-  await startService<Services>({ ...common, name: 'orders', database: memoryResource(), calls: { stock: stockUrl } }),
+  await startService({ ...common, name: 'orders', database: memoryResource(), calls: { stock: stockUrl } }),
 )
 const checkout = cleanup.use(await startService<Services>({ name: 'checkout' }))
 
@@ -103,7 +103,7 @@ describe('a transaction in a deferred call', () => {
     const retried = Promise.withResolvers<void>()
     const release = step(() => store.add('released'))
     const expire = step(async ({ key, attempt }) => {
-      await outside(() => orders.join((tx) => tx.on('stock').run(release), { idempotencyKey: key, wait: 'applied' }))
+      await outside(() => orders.join((tx) => tx.on<typeof stock>('stock').run(release), { idempotencyKey: key, wait: 'applied' }))
       if (attempt === 1) throw new Error('The attempt fails after its transaction.')
       retried.resolve()
     })
