@@ -260,10 +260,10 @@ export const chainMutants: readonly Mutant[] = [
     caughtBy: caught('join', 'is refused in a deferred call, with a remedy that works'),
   },
   {
-    fault: 'join takes an idempotency key that it cannot honour',
+    fault: 'join takes a kept id that it cannot honour',
     package: 'client',
     code: "if ('id' in Object(options) || 'under' in Object(options))",
     replacement: 'if (false)',
-    caughtBy: caught('join', 'refuses an idempotency key, a lease, and anything but a function'),
+    caughtBy: caught('join', 'refuses a kept id, a lease, and anything but a function'),
   },
 ]

@@ -6,7 +6,8 @@ const hiddenWrite = test(
   'a read-only database refuses a write that a function hides, and closes the sessions of branches',
 )
 
-const recovery = (name: string) => ({ kind: 'test', file: 'test/processes/server/recover-postgres.slow.test.ts', name }) as const
+const recovery = (name: string) =>
+  ({ kind: 'test', file: 'test/processes/server/recover-postgres.slow.test.ts', name }) as const
 
 /** The rules for a database that becomes read-only, and for an address that moves. */
 export const changedStoreMutants: readonly Mutant[] = [

@@ -12,12 +12,7 @@ const withId = 'never reports a refused transaction with an id as aborted, and r
 
 /** The rules of the client's queue. */
 export const queueMutants: readonly Mutant[] = [
-  mutant(
-    'reports a transaction with an id as aborted',
-    'const error = plan.hasIdempotencyKey',
-    'const error = false',
-    withId,
-  ),
+  mutant('reports a transaction with an id as aborted', 'const error = plan.hasKeptId', 'const error = false', withId),
   mutant(
     'aborts a transaction with an id at its first call',
     'if (ticket.refusal !== undefined) throw ticket.error()',

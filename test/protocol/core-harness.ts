@@ -54,7 +54,7 @@ export class CoreHarness {
         for (const word of words) this.#open(word)
       },
       lead: () => this.#lead(actor),
-      'idempotency-key': () => {
+      'kept-id': () => {
         this.#mark = 'kept'
       },
       call: () => this.#begin(actor, rest, { calls: 1, isOneShot: false }),

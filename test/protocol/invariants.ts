@@ -222,7 +222,7 @@ function boundTwice(runs: readonly Run[]): string | undefined {
 /** The final result that a caller received is true. */
 function violationFor(
   { number, finalResult, sealed }: Run,
-  hasIdempotencyKey: boolean,
+  hasKeptId: boolean,
   record: DecisionRecord | undefined,
   participants: readonly Participant[],
 ): string | undefined {
@@ -237,9 +237,9 @@ function violationFor(
       return record?.outcome === 'committed' ? undefined : wrong()
     case 'aborted':
       if (record === undefined) return wrong()
-      return record.outcome === 'committed' && (hasIdempotencyKey || isOwn) ? wrong() : undefined
+      return record.outcome === 'committed' && (hasKeptId || isOwn) ? wrong() : undefined
     case 'gave up':
-      return !hasIdempotencyKey && record?.outcome === 'committed' ? wrong() : undefined
+      return !hasKeptId && record?.outcome === 'committed' ? wrong() : undefined
     case 'read-only': {
       const wrote = participants.find(({ resource: { row } }) => 'digest' in row && row.digest === sealed?.digest)
       return wrote === undefined ? undefined : `run ${number} returned "read-only", and ${wrote.name} has written`

@@ -15,7 +15,7 @@ import {
   type TransactionId,
 } from '@verdict/protocol'
 
-/** The id of the only transaction, with or without an idempotency key. */
+/** The id of the only transaction, with or without a kept id. */
 export function idOf(mark: IdKind): TransactionId {
   const group = groupName('group')
   const incarnation = makeIncarnation(new Uint8Array(8))

@@ -379,7 +379,7 @@ class InstanceShell {
     return history && new ChainOperation(branch, history, behavior.delegations, apply, end)
   }
 
-  /** With an idempotency key, another run may have prepared the branch here (rule R17). */
+  /** With a kept id, another run may have prepared the branch here (rule R17). */
   #opened(branch: Branch): BranchEvent {
     const isRerun = branch.nonce !== undefined && parseId(branch.id).mark === 'kept'
     return isRerun && this.#look().state !== 'nothing' ? { kind: 'journal-row-found' } : { kind: 'opened' }

@@ -314,7 +314,7 @@ class Leader {
         this.#propose(deciding(bare(effect.decision), commit.sealed?.logOperations))
         this.#leading.results = commit.branches.map(({ results }) => results)
         // The rest of its state is in the proposal. From now on it only waits for the result of applying that entry.
-        this.#leading.commit = { ...newCommit(commit.id, commit.hasIdempotencyKey), stage: commit.stage }
+        this.#leading.commit = { ...newCommit(commit.id, commit.hasKeptId), stage: commit.stage }
         return
       case 'readOnly': {
         const waiters = this.#leave()

@@ -186,7 +186,7 @@ class ClientShell {
   happened(event: RunEvent): void {
     switch (event.kind) {
       case 'began':
-        if (this.#hasIdempotencyKey) this.#look('looking before')
+        if (this.#hasKeptId) this.#look('looking before')
         else this.#begin()
         return
       case 'received':
@@ -487,7 +487,7 @@ class ClientShell {
         this.#end('aborted')
         return
       case 'conflict':
-        if (this.#hasIdempotencyKey) this.#look('looking at conflict')
+        if (this.#hasKeptId) this.#look('looking at conflict')
         else this.#end('aborted')
         return
       case 'hazards':
@@ -533,7 +533,7 @@ class ClientShell {
   }
 
   /**
-   * Giving up before the commit request releases the branches (rule R3). With an idempotency key, another run may have
+   * Giving up before the commit request releases the branches (rule R3). With a kept id, another run may have
    * an outcome.
    */
   #giveUp(): void {
@@ -544,7 +544,7 @@ class ClientShell {
       const message = { type: 'release', id: this.#id, token: opening.token } as const
       this.#send({ to: 'participant', participant, instance: opening.instance, run: number, message })
     }
-    if (this.#hasIdempotencyKey) this.#look('looking after')
+    if (this.#hasKeptId) this.#look('looking after')
     else this.#end('gave up')
   }
 
@@ -572,7 +572,7 @@ class ClientShell {
     return { name: this.#plan.operation, args: nothing }
   }
 
-  get #hasIdempotencyKey(): boolean {
+  get #hasKeptId(): boolean {
     return parseId(this.#id).mark === 'kept'
   }
 }

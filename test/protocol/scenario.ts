@@ -25,7 +25,7 @@ export interface Scenario {
   readonly reaches: readonly string[]
   readonly mark: IdKind
   readonly participants: readonly (Behavior & { readonly name: ParticipantName; readonly instances: number })[]
-  /** The runs of the one transaction: several with an idempotency key. */
+  /** The runs of the one transaction: several with a kept id. */
   readonly runs: readonly Plan[]
   readonly faults: Faults
   /** Begins when every call was answered and the commit is about to be requested. */

@@ -196,7 +196,7 @@ export const shortPaths: readonly Scenario[] = [
   {
     ...plain,
     name: 'asked twice',
-    shows: 'two runs of one idempotency key send their seals to the same participant',
+    shows: 'two runs of one kept id send their seals to the same participant',
     reaches: ['committed, settled', 'returned committed', 'returned replayed'],
     mark: 'kept',
     participants: [twiceAtP],
@@ -368,7 +368,7 @@ export const overlapping: readonly Scenario[] = [
   {
     ...plain,
     name: 'two lists, two leaders',
-    shows: 'two lists of one idempotency key at the same participant, and another leader',
+    shows: 'two lists of one kept id at the same participant, and another leader',
     reaches: ['aborted, settled', 'committed, settled', 'returned replayed'],
     mark: 'kept',
     participants: [twiceAtP],
@@ -382,7 +382,7 @@ export const overlapping: readonly Scenario[] = [
   {
     ...plain,
     name: 'reruns',
-    shows: 'two runs of one idempotency key overlap, and may be given up: paid once (rule R17)',
+    shows: 'two runs of one kept id overlap, and may be given up: paid once (rule R17)',
     reaches: ['committed, settled', 'returned committed', 'returned replayed', 'returned in doubt'],
     mark: 'kept',
     participants: [twiceAtP],
@@ -602,7 +602,7 @@ export const largeScenarios: readonly Scenario[] = [
   {
     ...plain,
     name: 'two lists, one branch shared',
-    shows: 'two lists of one idempotency key, one branch shared, and another leader',
+    shows: 'two lists of one kept id, one branch shared, and another leader',
     mark: 'kept',
     participants: [twiceAtP, atQ],
     runs: [oneShot, { ...oneShot, participants: [p], operation: 'other work' }],
@@ -612,7 +612,7 @@ export const largeScenarios: readonly Scenario[] = [
   {
     ...plain,
     name: 'reruns, two participants',
-    shows: 'two runs of one idempotency key overlap at two participants',
+    shows: 'two runs of one kept id overlap at two participants',
     mark: 'kept',
     participants: [twiceAtP, { ...atQ, openings: 2 }],
     runs: [interactive, interactive],

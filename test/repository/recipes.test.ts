@@ -31,5 +31,8 @@ test('each code block of the README and the guides runs under faults, or is list
     blocksOf(path).map((code) => `${path}\n${code}`),
   )
   expect(all.length).toBeGreaterThan(0)
-  expect(all.filter((each) => !known.has(each)), 'see test/processes/recipes/README.md').toEqual([])
+  expect(
+    all.filter((each) => !known.has(each)),
+    'see test/processes/recipes/README.md',
+  ).toEqual([])
 })

@@ -68,22 +68,22 @@ export interface Workload {
   readonly announcements: number
   /** Share of moves by operations that return before their statements are sent (rule R5). */
   readonly unseen: number
-  /** Share of runs under an idempotency key, which the client repeats until it has a result. */
+  /** Share of runs under a kept id, which the client repeats until it has a result. */
   readonly kept: number
-  /** How often a client runs a transaction under an idempotency key of another client, perhaps at the same time. */
+  /** How often a client runs a transaction under a kept id of another client, perhaps at the same time. */
   readonly overlapping: number
   /** Share of interactive transactions whose clients ignore a failed call (rule R5). */
   readonly careless: number
   /** Share of one-shot transactions whose calls run one after another, and of serializable transactions (rule R7). */
   readonly ordered: number
   readonly serializable: number
-  /** How often a run under an idempotency key has other calls than the runs before it. Only one of them may commit. */
+  /** How often a run under a kept id has other calls than the runs before it. Only one of them may commit. */
   readonly fickle: number
   /** Share of transactions whose clients wait until every branch has applied the commit. */
   readonly applied: number
-  /** Share of idempotency keys that are first used when the group is about to delete the records of their epoch. */
+  /** Share of kept ids that are first used when the group is about to delete the records of their epoch. */
   readonly late: number
-  /** Share of runs under an idempotency key that make no call. */
+  /** Share of runs under a kept id that make no call. */
   readonly idle: number
   /** How often a client requests the outcome of one transaction with the branch list of another one. */
   readonly mixed: number
@@ -111,7 +111,7 @@ interface Leg {
   readonly unseen: boolean
 }
 
-/** The calls of a transfer. An idempotency key always has the same ones. */
+/** The calls of a transfer. A kept id always has the same ones. */
 interface Transfer {
   /** Amounts whose sum is 0. */
   readonly legs: readonly Leg[]
@@ -124,7 +124,7 @@ interface Transfer {
 
 /** What all clients of a history share. */
 export interface SharedNotes {
-  /** Transfers under idempotency keys whose outcome no client has yet. */
+  /** Transfers under kept ids whose outcome no client has yet. */
   readonly openKeys: Map<TransactionId, Transfer>
   /** Transactions that were in doubt. */
   readonly doubts: Doubt[]
@@ -141,7 +141,7 @@ type Run = () => Promise<{
   }
 }>
 
-/** Longest time for which a client leaves an idempotency key unused, however slowly the epochs move. */
+/** Longest time for which a client leaves a kept id unused, however slowly the epochs move. */
 const maxQueuedMs = 8_000
 /** How often it checks whether that time is over. */
 const queuePauseMs = 20
@@ -153,13 +153,13 @@ const lockTimeoutMs = 4_000
 class WaitAborted extends Error {}
 
 /**
- * A client process: it runs transactions one after another. After a crash it repeats those whose idempotency keys are
+ * A client process: it runs transactions one after another. After a crash it repeats those whose kept ids are
  * on its disk.
  */
 export class Client {
   readonly process: SimulatedProcess
   readonly results: ClientResult[] = []
-  /** Set when the client has run all its transactions and knows the outcome of every idempotency key. */
+  /** Set when the client has run all its transactions and knows the outcome of every kept id. */
   isDone = false
   readonly #banks: readonly Bank[]
   readonly #workload: Workload
@@ -216,7 +216,7 @@ export class Client {
       return
     }
     const id = verdict.newId()
-    // The client stores the idempotency key before it uses it: all runs under one key must have one outcome.
+    // The client stores the kept id before it uses it: all runs under one key must have one outcome.
     await disk.commit(new Map([[`kept/${id}`, textEncoder.encode(JSON.stringify(transfer))]]))
     this.#notes.openKeys.set(id, transfer)
     if (random.chance(this.#workload.late)) await this.#untilItIsLate(world, id)
@@ -307,7 +307,7 @@ export class Client {
   }
 
   /**
-   * Repeats the transfer under its idempotency key until there is a final result: an outcome, or a refusal that a retry
+   * Repeats the transfer under its kept id until there is a final result: an outcome, or a refusal that a retry
    * would not change.
    */
   async #repeat(verdict: Verdict, world: SimulatedWorld, id: TransactionId, transfer: Transfer): Promise<void> {
@@ -480,7 +480,7 @@ export class Client {
         return error.expired
       }
       if (!(error instanceof TransactionAborted)) throw error
-      // If nothing is recorded under an idempotency key, the client runs it again when a retry can help.
+      // If nothing is recorded under a kept id, the client runs it again when a retry can help.
       if (idempotencyKey !== undefined && !error.recorded && error.retryable) return false
       this.#record(error.id, error.recorded ? 'aborted' : 'refused', { startedAtMs })
       return true

@@ -161,7 +161,7 @@ export const rareStates: Readonly<Record<string, string>> = {
   'R8 hazard committed-met-aborted': 'as R8 aborted × committed',
   'R8 ignored aborted': 'two lists of one id',
   'R8 ignored discard': 'an answer about another list arrives late',
-  'R9 answered conflict': 'attacks/lone.test.ts: clients send only one list unless they have an idempotency key',
+  'R9 answered conflict': 'attacks/lone.test.ts: clients send only one list unless they have a kept id',
   'R15 add × leader': 'a command to add a replica is replayed once that replica leads',
   'R15 lead × learner': 'only for a voter that was removed and added again since the command',
   'R15 change refused: silent': 'a replica that was added is promoted before it is started',

@@ -10,7 +10,7 @@ import type { ClientContext, Group } from './requests/group.ts'
 import { runWithRetries } from './retry.ts'
 
 /** Options of a transaction, checked before anything is sent. */
-export type CheckedOptions = Omit<Plan, 'id' | 'hasIdempotencyKey' | 'route' | 'lane'> & {
+export type CheckedOptions = Omit<Plan, 'id' | 'hasKeptId' | 'route' | 'lane'> & {
   readonly keptId: TransactionId | undefined
 }
 
@@ -45,7 +45,7 @@ export class Admission {
   async #refuse(arrival: Arrival, target: Target): Promise<never> {
     const { keptId, about, route } = arrival
     await this.#lifetime.nextTurn()
-    const plan = { id: keptId ?? this.#group.newId('once'), hasIdempotencyKey: keptId !== undefined }
+    const plan = { id: keptId ?? this.#group.newId('once'), hasKeptId: keptId !== undefined }
     const error = refusalError(plan, refusalReason(target, arrival))
     reportOverload(this.#context, route)
     this.#context.instrumentation.metrics.threw(error)
@@ -57,9 +57,9 @@ export class Admission {
   async #plan({ keptId, ...checked }: Arrival): Promise<Plan> {
     const turn = this.#context.queue.pace(this.#lifetime.runningCount)
     if (turn !== undefined) await turn
-    if (keptId !== undefined) return { ...checked, id: keptId, hasIdempotencyKey: true, called: new Set() }
+    if (keptId !== undefined) return { ...checked, id: keptId, hasKeptId: true, called: new Set() }
     await this.#group.refreshEpoch()
-    return { ...checked, id: this.#group.newId('once'), hasIdempotencyKey: false, called: new Set() }
+    return { ...checked, id: this.#group.newId('once'), hasKeptId: false, called: new Set() }
   }
 
   /**
@@ -67,8 +67,8 @@ export class Admission {
    * budget.
    */
   async #attempt<T extends { readonly receipt: Receipt }>(plan: Plan, run: (plan: Plan) => Promise<T>): Promise<T> {
-    const { retry: policy, begunAtMs, budgetMs, signal, hasIdempotencyKey, about, route } = plan
-    const attempts = { policy, endsAtMs: begunAtMs + budgetMs, signal, hasIdempotencyKey }
+    const { retry: policy, begunAtMs, budgetMs, signal, hasKeptId, about, route } = plan
+    const attempts = { policy, endsAtMs: begunAtMs + budgetMs, signal, hasKeptId }
     const { world, activity, instrumentation } = this.#context
     try {
       const done = await runWithRetries(world, attempts, async (attemptsMade, hasDeadlocked) => {

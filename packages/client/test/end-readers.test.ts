@@ -148,11 +148,7 @@ test.each<[string, (tx: Transaction) => void]>([
 
 describe('a receipt of the log says why no participant decided', () => {
   test.each<[string, string, (verdict: Verdict) => Promise<{ readonly receipt: Receipt }>]>([
-    [
-      'an idempotency key',
-      'its id is an idempotency key',
-      (verdict) => verdict.transaction(callBoth, { id: verdict.newId() }),
-    ],
+    ['a kept id', 'its id is an idempotency key', (verdict) => verdict.transaction(callBoth, { id: verdict.newId() })],
     [
       'an id that the callback has read',
       'its callback read tx.id',
@@ -209,7 +205,7 @@ describe('the branches that end before the commit', () => {
     const names = (mark: IdKind, used: Partial<typeof use> = {}): readonly string[] =>
       branchesToEnd(idOf(mark), branches(written), { ...use, ...used }).map(({ participant }) => participant)
     expect(names('once')).toEqual(expected)
-    // The log decides in any case under an idempotency key, with leases or settings, and if the callback knew the id.
+    // The log decides in any case under a kept id, with leases or settings, and if the callback knew the id.
     expect([names('kept'), names('once', { hasLogOperations: true }), names('once', { hasReadId: true })]).toEqual([
       [],
       [],

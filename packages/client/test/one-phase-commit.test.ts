@@ -66,7 +66,7 @@ describe('a transaction of one branch', () => {
     expect(error).toMatchObject({ reason: { ...insufficient, participant: 'payments' }, recorded: true })
   })
 
-  test('with an idempotency key is logged', async () => {
+  test('with a kept id is logged', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     const { receipt } = await peers.run((verdict) => pay(verdict, { id: verdict.newId() }))
@@ -220,7 +220,7 @@ describe('a deferred call of a participant that takes part alone', () => {
     expect(peers.alones[0]?.alone).not.toHaveProperty('lastCall')
   })
 
-  test('is sent before the commit under an idempotency key, which the group decides', async () => {
+  test('is sent before the commit under a kept id, which the group decides', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', knowing)
     await peers.run((verdict) => payLater(verdict, { id: verdict.newId() }))

@@ -139,7 +139,7 @@ describe('a transaction with a policy', () => {
     expect(new Set(peers.calls.map(({ call }) => call.id)).size).toBe(1)
   })
 
-  test('is refused with an idempotency key, which has one attempt (R17)', async () => {
+  test('is refused with a kept id, which has one attempt (R17)', async () => {
     const peers = new ScriptedPeers()
     const options = { retry: 'contention' } as object
     const failure = await peers.run((verdict) =>

@@ -146,7 +146,7 @@ test('committed names every branch of the list that its digest binds', () => {
   )
 })
 
-test('every proposal is well formed, and a reply for an idempotency key always has a record', () => {
+test('every proposal is well formed, and a reply for a kept id always has a record', () => {
   fc.assert(
     fc.property(histories, (history) => {
       const { proposals, answeredReadOnly } = run(history)

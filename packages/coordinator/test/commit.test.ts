@@ -48,8 +48,8 @@ class CommitHarness {
   readonly commit: Commit
   private nowMs = 0
 
-  constructor(hasIdempotencyKey = false) {
-    this.commit = newCommit(id(1), hasIdempotencyKey)
+  constructor(hasKeptId = false) {
+    this.commit = newCommit(id(1), hasKeptId)
   }
 
   at(nowMs: number): this {
@@ -591,7 +591,7 @@ describe('R10, R17: read-only transactions', () => {
     expect(proposed(harness.vote(q, readOnly(q)))).toMatchObject({ outcome: 'committed' })
   })
 
-  test('a transaction with an idempotency key is always recorded', () => {
+  test('a transaction with a kept id is always recorded', () => {
     const harness = requested(new CommitHarness(true))
     harness.vote(p, readOnly(p))
     expect(proposed(harness.vote(q, readOnly(q)))).toMatchObject({ outcome: 'committed' })

@@ -229,7 +229,7 @@ describe('a commit', () => {
     expect(harness.leader.commits.size).toBe(0)
   })
 
-  test('is recorded even if it only read, when it has an idempotency key (R17)', async () => {
+  test('is recorded even if it only read, when it has a kept id (R17)', async () => {
     const harness = LeaderHarness.leading()
     const idempotencyKey = id(1, { mark: 'kept' })
     const request = harness.request(commit(idempotencyKey))

@@ -77,7 +77,7 @@ describe('R17: a run without calls', () => {
     branches: [],
   })
 
-  test('is recorded as committed under an idempotency key, and settled at once', () => {
+  test('is recorded as committed under a kept id, and settled at once', () => {
     expect(new Log().decide(idle('kept'))).toMatchObject({ kind: 'recorded', record: { settled: true } })
   })
 
@@ -100,7 +100,7 @@ describe('settling', () => {
     expect(recordOf(log.space, id(1))).toMatchObject({ outcome: 'committed', settled: true })
   })
 
-  test('a decision with one branch is malformed from any proposer, except under an idempotency key (R9)', () => {
+  test('a decision with one branch is malformed from any proposer, except under a kept id (R9)', () => {
     const log = new Log()
     for (const outcome of ['committed', 'aborted'] as const) {
       expect(log.decide(decision(id(1), outcome, calledList(p)))).toMatchObject({ kind: 'malformed' })

@@ -70,7 +70,7 @@ describe('R16: a forced abort', () => {
     expect(harness.proposals('decide')).toEqual([])
   })
 
-  test('of an idempotency key whose commit was not requested prevents any later commit', async () => {
+  test('of a kept id whose commit was not requested prevents any later commit', async () => {
     const harness = LeaderHarness.leading()
     const idempotencyKey = id(1, { mark: 'kept' })
     const ordered = harness.order(idempotencyKey, abort)

@@ -34,7 +34,7 @@ describe('R16: decisions of operators', () => {
     expect(log.decide(decision(idempotencyKey, 'committed'))).toEqual(applied)
   })
 
-  test('an abort without branches needs an idempotency key, because any other id may be decided without the group', () => {
+  test('an abort without branches needs a kept id, because any other id may be decided without the group', () => {
     expect(new Log().decide(abortOfAll(id(1)))).toMatchObject({ kind: 'malformed' })
   })
 

@@ -41,7 +41,7 @@ export function idOf(n: number, of: typeof owner = owner): TransactionId {
   return makeId({ group: groupName('main'), incarnation, epoch: 7 as never, owner: of, mark: 'once' }, bytes(n))
 }
 
-/** The n-th idempotency key of `owner`. */
+/** The n-th kept id of `owner`. */
 export function idempotencyKeyOf(n: number): TransactionId {
   return makeId({ group: groupName('main'), incarnation, epoch: 7 as never, owner, mark: 'kept' }, bytes(n))
 }

@@ -379,7 +379,7 @@ describe('one-phase and logged commits never mix', () => {
     expect(env.store.prepared.size).toBe(1)
   })
 
-  test('neither a prepare of one branch, nor an idempotency key, nor two branches are accepted for it', async () => {
+  test('neither a prepare of one branch, nor a kept id, nor two branches are accepted for it', async () => {
     const env = await TestEnvironment.set()
     const token = await env.opened('a')
     env.prepare(loneList(env.instance(), token, 1), { to: env.instance() })

@@ -57,7 +57,7 @@ export const ids: fc.Arbitrary<TransactionId> = fc
   .tuple(groups, incarnations, epochs, owners, fc.constantFrom('kept' as const, 'once' as const), bytes(12))
   .map(([group, incarnation, epoch, owner, mark, random]) => makeId({ group, incarnation, epoch, owner, mark }, random))
 
-/** Ids that are no idempotency keys: with one branch they are committed in one phase. */
+/** Ids that are no kept ids: with one branch they are committed in one phase. */
 export const onceIds: fc.Arbitrary<TransactionId> = ids.filter((id) => parseId(id).mark === 'once')
 
 export const payloads: fc.Arbitrary<Payload> = fc

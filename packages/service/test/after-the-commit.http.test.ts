@@ -103,7 +103,9 @@ describe('a transaction in a deferred call', () => {
     const retried = Promise.withResolvers<void>()
     const release = step(() => store.add('released'))
     const expire = step(async ({ key, attempt }) => {
-      await outside(() => orders.join((tx) => tx.on<typeof stock>('stock').run(release), { idempotencyKey: key, wait: 'applied' }))
+      await outside(() =>
+        orders.join((tx) => tx.on<typeof stock>('stock').run(release), { idempotencyKey: key, wait: 'applied' }),
+      )
       if (attempt === 1) throw new Error('The attempt fails after its transaction.')
       retried.resolve()
     })

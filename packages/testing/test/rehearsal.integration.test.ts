@@ -76,7 +76,7 @@ const forms: Readonly<Record<string, (started: Started) => Rehearsal>> = {
     rehearsal(['left', 'right'], (n) => client.submit([client.call('left').add(n), client.call('right').add(n)])),
   'a one-shot transaction of one service': ({ rehearsal, client }) =>
     rehearsal(['left'], (n) => client.submit([client.call('left').add(n)])),
-  'a transaction with an idempotency key': ({ rehearsal, client }) =>
+  'a transaction with a kept id': ({ rehearsal, client }) =>
     rehearsal(['left'], (n) => client.transaction((tx) => tx.on('left').add(n), { id: client.newId() })),
   'a transaction with a retry policy': ({ rehearsal, addBoth }) =>
     rehearsal(['left', 'right'], (n) => addBoth(n, { retry: 'retryable' })),

@@ -121,7 +121,7 @@ test('the service runs its own deferred calls, compensations and scheduled calls
 
 test.each<[string, (id: string) => Promise<unknown>]>([
   ['a second writer', (id) => client.transaction((tx) => Promise.all([place(id), tx.on('stock').take(id)]))],
-  ['an idempotency key', (id) => client.transaction(() => place(id), { id: client.newId() })],
+  ['a kept id', (id) => client.transaction(() => place(id), { id: client.newId() })],
   [
     'a setting',
     (id) => client.transaction((tx) => Promise.all([place(id), tx.set(client.setting<string>('last'), id)])),

@@ -22,7 +22,7 @@ export const confirmed: readonly string[] = ['--by', 'alice', '--because', 'of a
 export interface RecordedShop {
   /** The numbers that all four services had stored. */
   readonly transfers: readonly number[]
-  /** The idempotency key of the first transfer. */
+  /** The kept id of the first transfer. */
   readonly id: string
   /** The transfer whose deferred call was waiting in `orders`. */
   readonly unmailed: number

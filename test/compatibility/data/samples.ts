@@ -61,7 +61,7 @@ export const commands: { readonly [K in Command['kind']]: readonly Extract<Comma
     { kind: 'decide', decision: decision(id(1), 'committed') },
     { kind: 'decide', decision: { ...decision(id(2), 'committed', three), trace } },
     ...unsettled.map((number) => ({ kind: 'decide', decision: decision(id(number), 'committed') }) as const),
-    // With an idempotency key and one branch.
+    // With a kept id and one branch.
     { kind: 'decide', decision: decision(id(7, { mark: 'kept' }), 'committed', calledList(p)) },
     {
       kind: 'decide',

@@ -19,7 +19,7 @@ export interface RecordedServers {
   readonly group: string
   /** The ids of the replicas, in the order of `serverNames`. */
   readonly replicas: readonly string[]
-  /** The idempotency key of the only transfer. */
+  /** The kept id of the only transfer. */
   readonly id: string
   /** The value of the setting `rate`. */
   readonly rate: number

@@ -82,7 +82,7 @@ const forgettingAndRecords: readonly Command[] = [
   decide(abortWithoutVotes(id(2, { epoch: 3 }))),
   ...repeated({ kind: 'advance', keptEpochs }, 4),
   { kind: 'release', id: id(1), participant: p, resolution },
-  // With idempotency keys: with one branch and decided late, without any branch, and aborted by an operator before the
+  // With kept ids: with one branch and decided late, without any branch, and aborted by an operator before the
   // first request.
   decide(decision(id(3, { epoch: 6, mark: 'kept' }), 'committed', calledList(p))),
   decide(decision(id(4, { epoch: now, mark: 'kept' }), 'committed', noBranches)),

@@ -80,11 +80,11 @@ async function work(lane: number): Promise<void> {
 function newTransfer(lane: number): Begun {
   made += 1
   const [from, to] = ownAccounts ? laneAccounts(lane) : [randomAccount(), randomAccount()]
-  const hasIdempotencyKey = keepEvery === 0 || made % keepEvery !== 0
+  const hasKeptId = keepEvery === 0 || made % keepEvery !== 0
   return {
     kind: 'begun',
     transfer: `${name}-${made}`,
-    ...(hasIdempotencyKey ? { id: verdict.newId() } : {}),
+    ...(hasKeptId ? { id: verdict.newId() } : {}),
     bankAccounts: sameAccount(from, to) ? [from, { ...to, account: (to.account + 1) % accounts }] : [from, to],
     cents: ownAccounts ? 1 : 1 + Math.floor(Math.random() * 500),
     way: Math.random() < oneShots ? 'one-shot' : 'interactive',

@@ -4,7 +4,7 @@ import { closeSync, existsSync, fdatasync, openSync, readFileSync, readSync, sta
 export interface Begun {
   readonly kind: 'begun'
   readonly transfer: string
-  /** The idempotency key under which it is run again, if it has one. */
+  /** The kept id under which it is run again, if it has one. */
   readonly id?: string
   readonly bankAccounts: readonly [BankAccount, BankAccount]
   readonly cents: number

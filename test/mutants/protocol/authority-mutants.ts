@@ -358,10 +358,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     code: `throw foreignIdError(id, \`it belongs to group \${group}_\${incarnation}, not to \${this.id}\`)`,
     replacement: 'return id',
     caughtBy: [
-      test(
-        'client/idempotency-key',
-        'of another group, another owner or for one run only is refused before anything is sent',
-      ),
+      test('client/kept-id', 'of another group, another owner or for one run only is refused before anything is sent'),
     ],
   },
   {

@@ -92,7 +92,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       attack(
         'forgetting',
-        'R11, R17: a running transaction is aborted before its idempotency key expires, so its client is not left in doubt',
+        'R11, R17: a running transaction is aborted before its kept id expires, so its client is not left in doubt',
       ),
     ],
   },
@@ -114,7 +114,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
       test('coordinator/retention', 'however old its id is'),
       attack(
         'forgetting',
-        'R11, R17: an idempotency key that is run just before the horizon passes it is decided, and its outcome is available for the whole retention',
+        'R11, R17: a kept id that is run just before the horizon passes it is decided, and its outcome is available for the whole retention',
       ),
     ],
   },

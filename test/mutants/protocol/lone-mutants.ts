@@ -139,7 +139,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/decisions',
-        'a decision with one branch is malformed from any proposer, except under an idempotency key (R9)',
+        'a decision with one branch is malformed from any proposer, except under a kept id (R9)',
       ),
     ],
   },
@@ -152,31 +152,26 @@ export const loneMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'protocol/codec',
-        'has two or more branches or an idempotency key if it is for a group, and one branch if it is for a participant',
+        'has two or more branches or a kept id if it is for a group, and one branch if it is for a participant',
       ),
     ],
   },
   {
     rule: 'R17',
-    fault: 'one branch under an idempotency key is decided by its participant',
+    fault: 'one branch under a kept id is decided by its participant',
     package: 'protocol',
     code: `!isLogBranch(only) && parseId(id).mark === 'once'`,
     replacement: '!isLogBranch(only) && parseId(id).epoch > 0',
-    caughtBy: [
-      attack('lone', 'R9, R17: under an idempotency key a single branch is logged, and no participant decides it'),
-    ],
+    caughtBy: [attack('lone', 'R9, R17: under a kept id a single branch is logged, and no participant decides it')],
   },
   {
     rule: 'R17',
-    fault: 'reads under an idempotency key are not logged',
+    fault: 'reads under a kept id are not logged',
     package: 'coordinator',
-    code: 'if (!onlyRead || commit.hasIdempotencyKey) return',
+    code: 'if (!onlyRead || commit.hasKeptId) return',
     replacement: 'if (!onlyRead) return',
     caughtBy: [
-      attack(
-        'reruns',
-        'R10, R17: reads under an idempotency key are logged, so that a later run of the key is not executed',
-      ),
+      attack('reruns', 'R10, R17: reads under a kept id are logged, so that a later run of the id is not executed'),
     ],
   },
   {
@@ -193,7 +188,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     package: 'client',
     code: 'if (before?.replayed) return replayed(before)',
     replacement: '',
-    caughtBy: [test('client/idempotency-key', 'that was committed before returns that, and runs nothing')],
+    caughtBy: [test('client/kept-id', 'that was committed before returns that, and runs nothing')],
   },
   {
     rule: 'R17',
@@ -202,10 +197,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     code: 'if (!busy) throw failure',
     replacement: 'if (!found.replayed) throw failure',
     caughtBy: [
-      test(
-        'client/idempotency-key',
-        'whose call finds another run that stays undecided is in doubt, and never aborted',
-      ),
+      test('client/kept-id', 'whose call finds another run that stays undecided is in doubt, and never aborted'),
     ],
   },
   {
@@ -257,7 +249,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     rule: 'R17',
     fault: 'a run without calls is not recorded',
     package: 'client',
-    code: 'if (called.length === 0 && logOperations.length === 0 && !hasIdempotencyKey) {',
+    code: 'if (called.length === 0 && logOperations.length === 0 && !hasKeptId) {',
     replacement: 'if (called.length === 0 && logOperations.length === 0) {',
     caughtBy: [
       attack('reruns', 'R17: a run without calls gets committed, and so does every later run, but none of them pays'),
@@ -284,7 +276,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     replacement: 'if (signal?.aborted) throw failure',
     caughtBy: [
       test(
-        'client/idempotency-key',
+        'client/kept-id',
         'whose caller cancels during another run is in doubt: under a new id it could take effect twice',
       ),
     ],
@@ -446,7 +438,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
     replacement: `case 'expired':
       return { kind: 'run' }
 `,
-    caughtBy: [test('client/idempotency-key', 'whose record is deleted is in doubt for good')],
+    caughtBy: [test('client/kept-id', 'whose record is deleted is in doubt for good')],
   },
   {
     rule: 'R17',

@@ -125,13 +125,11 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R17',
-    fault: 'one writer decides under an idempotency key',
+    fault: 'one writer decides under a kept id',
     package: 'client',
     code: `if (parseId(id).mark === 'kept') return 'its id is an idempotency key'`,
     replacement: `parseId(id)`,
-    caughtBy: [
-      attack('one-writer', 'R9, R17: under an idempotency key the log decides, and a second run does not pay again'),
-    ],
+    caughtBy: [attack('one-writer', 'R9, R17: under a kept id the log decides, and a second run does not pay again')],
   },
   {
     rule: 'R9',

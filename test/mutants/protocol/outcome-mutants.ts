@@ -193,8 +193,8 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     rule: 'R10',
     fault: 'what only read is written to the log',
     package: 'coordinator',
-    code: 'if (!onlyRead || commit.hasIdempotencyKey) return',
-    replacement: 'if (!onlyRead || commit.hasIdempotencyKey || commit.branches.length > 1) return',
+    code: 'if (!onlyRead || commit.hasKeptId) return',
+    replacement: 'if (!onlyRead || commit.hasKeptId || commit.branches.length > 1) return',
     caughtBy: [test('coordinator/commit', 'nothing is proposed when every called branch only read')],
   },
   {

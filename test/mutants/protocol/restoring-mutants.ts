@@ -241,7 +241,7 @@ export const restoringMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R13',
-    fault: 'reconcile does not warn that another run of an idempotency key may have committed',
+    fault: 'reconcile does not warn that another run of a kept id may have committed',
     package: 'coordinator',
     code: ' || mayHaveForgottenOtherRun(space, id)',
     replacement: '',

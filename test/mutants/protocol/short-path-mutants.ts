@@ -52,11 +52,11 @@ export const shortPathMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R35',
-    fault: 'an instance offers a seal for an idempotency key that will soon expire',
+    fault: 'an instance offers a seal for a kept id that will soon expire',
     package: 'participant',
     code: 'return !isOld && this.isDecidable(id)',
     replacement: 'return this.isDecidable(id)',
-    caughtBy: [attack('short-path', 'the leader asks for the votes of an idempotency key that will soon expire')],
+    caughtBy: [attack('short-path', 'the leader asks for the votes of a kept id that will soon expire')],
   },
   {
     rule: 'R35',

@@ -62,7 +62,7 @@ test('a thousand transactions create the same series as a hundred', { timeout },
   await using verdict = await startInProcess()
   await using _bank = await defineBank().serve(verdict)
   await using client = await connect({ world: verdict.world, owner: 'test' })
-  // The bank decides half of them in one phase, and the group decides those with an idempotency key.
+  // The bank decides half of them in one phase, and the group decides those with a kept id.
   const run = (n: number): Promise<unknown> => {
     const withKey = n % 16 < 8 ? { ...options, id: client.newId() } : undefined
     if (n % 8 < 4) return client.submit([client.call<Bank>('bank').move({ n })], withKey ?? options)

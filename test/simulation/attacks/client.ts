@@ -88,7 +88,7 @@ export interface TransferOptions {
   readonly id?: string
 }
 
-/** The overloads of `transaction` use the type of the options to distinguish an idempotency key from none. */
+/** The overloads of `transaction` use the type of the options to distinguish a kept id from none. */
 function withId(options: Omit<TransferOptions, 'key' | 'amount'>): { readonly id: string } {
   return options as { readonly id: string }
 }

@@ -295,7 +295,7 @@ test.each([false, true])('a one-shot has its values also from the next leader (u
   expect([submitted.result, submitted.value?.values]).toEqual(['committed', [90, 110]])
 })
 
-test('a client that reruns an idempotency key under the next lease gets no warning about different calls', async () => {
+test('a client that reruns a kept id under the next lease gets no warning about different calls', async () => {
   using warned = collectWarnings()
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()

@@ -147,7 +147,7 @@ test('R12, R16: a participant detects in its sweep that it has committed by hand
   expect(stage.wire.has('sweep from alpha')).toBe(true)
 })
 
-test('R11, R17: an idempotency key that is run just before the horizon passes it is decided, and its outcome is available for the whole retention', async () => {
+test('R11, R17: a kept id that is run just before the horizon passes it is decided, and its outcome is available for the whole retention', async () => {
   const stage = await Stage.set({ retention: { keptEpochs: 6, epochMs: 10_000 } })
   await stage.until(() => stage.group.status().horizon > 1)
   const id = stage.client.verdict.newId()
@@ -252,7 +252,7 @@ test('R11: a client whose clock stands still uses an old epoch once, gets expire
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test('R11, R17: an idempotency key that was stored for too long is permanently in doubt, whether it was committed or never run', async () => {
+test('R11, R17: a kept id that was stored for too long is permanently in doubt, whether it was committed or never run', async () => {
   const stage = await short()
   const [unused, paid] = [stage.client.verdict.newId(), stage.client.verdict.newId()]
   const first = stage.client.transfer('alpha', 'beta', { id: paid })
@@ -360,7 +360,7 @@ test('R11, R13: a participant that was down for longer than the retention rolls 
   await stage.until(() => stage.group.record(run.id) === undefined)
 })
 
-test('R11, R17: a running transaction is aborted before its idempotency key expires, so its client is not left in doubt', async () => {
+test('R11, R17: a running transaction is aborted before its kept id expires, so its client is not left in doubt', async () => {
   const stage = await Stage.set({ retention: { keptEpochs: 30, epochMs: 1_000 } })
   const id = stage.client.verdict.newId() as TransactionId
   const before = stage.client.submit('alpha', 'beta', { key: 'b' })
@@ -407,7 +407,7 @@ async function runUntilExpired(stage: Stage, then: 'call' | 'commit') {
 }
 
 test.each(['call', 'commit'] as const)(
-  'R11, R17: a run whose idempotency key expires before its %s gets aborted, because nothing was recorded before or since it began',
+  'R11, R17: a run whose kept id expires before its %s gets aborted, because nothing was recorded before or since it began',
   async (then) => {
     const stage = await Stage.set({ retention: { keptEpochs: 30, epochMs: 1_000 } })
     const run = await runUntilExpired(stage, then)

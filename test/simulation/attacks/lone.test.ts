@@ -204,7 +204,7 @@ test('R4, R9: one-phase and logged commits never mix, so a group accepts no comm
   expect(stage.balances()).toEqual({ alpha: 90, beta: 100 })
 })
 
-test('R9, R17: under an idempotency key a single branch is logged, and no participant decides it', async () => {
+test('R9, R17: under a kept id a single branch is logged, and no participant decides it', async () => {
   const stage = await Stage.set()
   const run = stage.client.begin((verdict) =>
     verdict.transaction((tx) => tx.on<ServiceContract>('alpha').add({ key: 'a', amount: -10 }), {

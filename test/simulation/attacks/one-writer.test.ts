@@ -115,9 +115,9 @@ test('R5, R9: no other instance replies for a reader whose instance is gone', as
 })
 
 // The client dies after the commit, and another process runs the stored id again. It looks for a record first. If the
-// writer had decided by itself, there would be none, and the payment would be made twice. So the log decides under an
-// idempotency key.
-test('R9, R17: under an idempotency key the log decides, and a second run does not pay again', async () => {
+// writer had decided by itself, there would be none, and the payment would be made twice. So the log decides under a
+// kept id.
+test('R9, R17: under a kept id the log decides, and a second run does not pay again', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   const first = stage.client.begin((verdict) => verdict.transaction(readThenWrite, { id }))

@@ -95,7 +95,7 @@ test("R1, R16: a deposed leader does not send an operator's abort, and its succe
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
-test("R16: an operator's abort of an unused idempotency key prevents it from taking effect at any client or participant", async () => {
+test("R16: an operator's abort of an unused kept id prevents it from taking effect at any client or participant", async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId() as TransactionId
   const commit = stage.wire.hold('commit from client')
@@ -115,7 +115,7 @@ test("R16: an operator's abort of an unused idempotency key prevents it from tak
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
 })
 
-test("R16: an operator's abort of an idempotency key ends the branches that a dead leader had prepared, even on another timeline", async () => {
+test("R16: an operator's abort of a kept id ends the branches that a dead leader had prepared, even on another timeline", async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId() as TransactionId
   stage.wire.lose('vote')

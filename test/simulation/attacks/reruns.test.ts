@@ -4,7 +4,7 @@ import type { Client, Run } from './client.ts'
 import type { ServiceContract } from './service.ts'
 import { gate, Stage } from './stage.ts'
 
-/** Runs an idempotency key again and again, as a caller does, until there is a definite outcome. */
+/** Runs a kept id again and again, as a caller does, until there is a definite outcome. */
 async function insist(stage: Stage, client: Client, id: TransactionId): Promise<Run<unknown>> {
   for (let tries = 1; tries <= 20; tries += 1) {
     const run = client.transfer('alpha', 'beta', { id })
@@ -33,7 +33,7 @@ async function expectBalancesToMatch(stage: Stage, runs: readonly Run<unknown>[]
   }
 }
 
-test('R17: overlapping runs under one idempotency key pay once, whenever the second one begins', async () => {
+test('R17: overlapping runs under one kept id pay once, whenever the second one begins', async () => {
   for (let delayMs = 0; delayMs <= 24; delayMs += 1) {
     const stage = await Stage.set({ seed: 100 + delayMs })
     const other = await stage.anotherClient('other')
@@ -100,7 +100,7 @@ test('R17: three runs that overlap pay once, though the first client, its leader
   }
 })
 
-test('R17: overlapping one-shots under one idempotency key pay once', async () => {
+test('R17: overlapping one-shots under one kept id pay once', async () => {
   for (let delayMs = 0; delayMs <= 12; delayMs += 1) {
     const stage = await Stage.set({ seed: 300 + delayMs })
     const other = await stage.anotherClient('other')
@@ -205,7 +205,7 @@ test('R4, R17: a run whose list lost against that of another run gets the outcom
   ]).toContainEqual([alpha, beta, gamma, delta])
 })
 
-test('R10, R17: reads under an idempotency key are logged, so that a later run of the key is not executed', async () => {
+test('R10, R17: reads under a kept id are logged, so that a later run of the id is not executed', async () => {
   const stage = await Stage.set()
   const id = stage.client.verdict.newId()
   const read = () =>

@@ -14,7 +14,7 @@ const paidOnce = { alpha: 90, beta: 110, gamma: 100, delta: 100 }
 const signature = ['--by', 'alice', '--because', 'the group was restored', '--yes']
 
 /**
- * Two clients use one idempotency key for different calls. The first run, from gamma to delta, is prepared at `holders`
+ * Two clients use one kept id for different calls. The first run, from gamma to delta, is prepared at `holders`
  * when these, its client and its leader crash. The second run, from alpha to beta, commits. Then the group is lost, and
  * is restored from a backup that has this commit.
  */

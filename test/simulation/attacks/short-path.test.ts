@@ -194,7 +194,7 @@ describe('R35: the owner asks for the votes', () => {
     expect(stage.wire.has('vote')).toBe(false)
   })
 
-  test('the leader asks for the votes of an idempotency key that will soon expire', async () => {
+  test('the leader asks for the votes of a kept id that will soon expire', async () => {
     const stage = await setStage()
     const id = stage.client.verdict.newId()
     const { epoch } = parseId(id)

@@ -69,7 +69,7 @@ async function show(context: CommandContext, id: string, options: RequestOptions
   if (shown.recorded) return
   if (report === undefined) throw new CommandError('notFound', describeNothing(shown, view))
   const ended = `ended as ${report.outcome.replace('-', ' ')} (reported by the client).`
-  // With an idempotency key, another attempt may still commit.
+  // With a kept id, another attempt may still commit.
   const isFinal = report.outcome !== 'in-doubt' && parseId(txnId).mark === 'once'
   const summary = isFinal
     ? `${txnId} ${ended} The group did not have to decide it, so nothing is recorded.`
@@ -224,7 +224,7 @@ const nothingRecorded = {
     "Check the participants' own data.",
 } as const
 
-/** Explains why there is no record, and what to do. An idempotency key can be run again without harm. */
+/** Explains why there is no record, and what to do. A kept id can be run again without harm. */
 export function describeNothing(
   { id, found }: UnrecordedTransaction,
   { held, awaited }: Partial<TransactionView> = {},

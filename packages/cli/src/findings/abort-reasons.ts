@@ -23,7 +23,7 @@ export function listReported(
   const { transactions = [], examples = [] } = activity ?? {}
   const aborts = examples.map((example) => ({ ...example, outcome: 'aborted' as const, atMs: atMs - example.ageMs }))
   const rows = [...transactions]
-  // With an idempotency key, one attempt may abort and a later one commit.
+  // With a kept id, one attempt may abort and a later one commit.
   for (const other of [...aborts, ...decided])
     if (!rows.some(({ id, outcome }) => id === other.id && outcome === other.outcome))
       rows.push({ ...other, participants: [] })

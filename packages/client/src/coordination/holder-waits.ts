@@ -34,7 +34,7 @@ export async function waitBeforeSubmit(context: ClientContext, plan: Plan, list:
     const message = `Transaction ${commit.id} under the same lease is not applied everywhere yet, so this one could overwrite it. Retry it, and run \`verdict status\` if this repeats.`
     const cause = new TransactionAborted(plan.id, { code: reasonCodes.lockTimeout, message, retryable: true }, false)
     const why = 'it did not run while an earlier commit under its lease was unapplied, but another attempt may have'
-    throw plan.hasIdempotencyKey ? new InDoubt(plan.id, why, { cause }) : cause
+    throw plan.hasKeptId ? new InDoubt(plan.id, why, { cause }) : cause
   }
 }
 

@@ -29,7 +29,7 @@ export interface TransactionUse {
  * one.
  *
  * A transaction with a single participant commits in one phase even if the id was read, because the log records a list
- * of one branch only for an idempotency key.
+ * of one branch only for a kept id.
  */
 export function whyLogged(
   id: TransactionId,
@@ -48,7 +48,7 @@ export function whyLogged(
  * R20).
  */
 export function whyAlwaysLogged(id: TransactionId, hasLogOperations: boolean): string | undefined {
-  if (parseId(id).mark === 'kept') return 'its id is an idempotency key'
+  if (parseId(id).mark === 'kept') return 'its id is an idempotency key' // a released value of `receipt.why`
   return hasLogOperations ? 'it depends on leases or settings' : undefined
 }
 

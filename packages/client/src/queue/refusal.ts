@@ -24,14 +24,11 @@ export function refusalReason({ kind, name, limits }: Target, plan: Pick<Plan, '
  * Returns the error for a refusal. With the caller's own id it is no abort, because another attempt may have committed.
  * It has no stack, which would double the cost of a refusal.
  */
-export function refusalError(
-  plan: Pick<Plan, 'id' | 'hasIdempotencyKey'>,
-  reason: Reason,
-): TransactionAborted | InDoubt {
+export function refusalError(plan: Pick<Plan, 'id' | 'hasKeptId'>, reason: Reason): TransactionAborted | InDoubt {
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 0
   const cause = new TransactionAborted(plan.id, reason, false)
-  const error = plan.hasIdempotencyKey
+  const error = plan.hasKeptId
     ? new InDoubt(plan.id, 'this service is overloaded and did not run it, but another attempt may have', { cause })
     : cause
   Object.assign(error, { status: cause.status })

@@ -99,7 +99,7 @@ export class OperatorCommands {
     if (recovering !== undefined) recovering.then(decided, unanswered)
     else if (kind === 'commit') this.#replyNothingDone(replyTo, id)
     else if (!this.#commits.force(id, actor, reason, decided)) {
-      // No commit is pending, so an abort can be recorded only for an idempotency key. Any other id may be decided by
+      // No commit is pending, so an abort can be recorded only for a kept id. Any other id may be decided by
       // its participant alone, in a one-phase commit.
       const { epoch, mark } = parseId(id)
       if (mark !== 'kept' || epoch > epochOf(space)) {

@@ -34,7 +34,7 @@ export class GroupEpochs {
   }
 
   /**
-   * Whether to offer the owner that it may send `seal`. An idempotency key in the older half of the retention could
+   * Whether to offer the owner that it may send `seal`. A kept id in the older half of the retention could
    * expire while its `seal` is on the way. The group could then record no outcome, and the prepared branch would wait
    * for an operator.
    */

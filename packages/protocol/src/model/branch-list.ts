@@ -12,7 +12,7 @@ import { label, listOf, matching, objectOf, wholeNumber } from './schema.ts'
 export type ListedBranch = CalledBranch | OneShotBranch
 
 /**
- * The list of a transaction without calls. Its group commits it under an idempotency key, so that a repeated run finds
+ * The list of a transaction without calls. Its group commits it under a kept id, so that a repeated run finds
  * the outcome (rule R17). Under any other id it is not recorded.
  */
 export const noBranches = [] as readonly ListedBranch[] as BranchList

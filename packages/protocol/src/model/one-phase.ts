@@ -4,7 +4,7 @@ import type { ParticipantName } from './names.ts'
 
 /**
  * Whether a transaction with these branches is committed in one phase (*lone*): it has one branch, and its id is no
- * idempotency key. Its participant decides it alone, by its own row (rule R9). The group decides all others, so no
+ * kept id. Its participant decides it alone, by its own row (rule R9). The group decides all others, so no
  * transaction is decided by both.
  */
 export function isOnePhase(id: TransactionId, branches: readonly { readonly participant: ParticipantName }[]): boolean {
@@ -20,7 +20,7 @@ export const maxSearchMs = 1_000
 
 /**
  * Returns the field of a `look` that requests a search of the participants' journals, for a caller that waits
- * `timeoutMs` for the reply. An idempotency key needs no search, because the group decides it.
+ * `timeoutMs` for the reply. A kept id needs no search, because the group decides it.
  */
 export function searchFor(id: TransactionId, timeoutMs: number): { readonly searchMs?: number } {
   const searchMs = Math.floor(Math.min(maxSearchMs, timeoutMs / 2))

@@ -49,7 +49,7 @@ describe('join outside of a transaction', () => {
     expect(await reasonOf(joined)).toMatchObject({ code: 'sold-out' })
   })
 
-  test('refuses an idempotency key, a lease, and anything but a function', async () => {
+  test('refuses a kept id, a lease, and anything but a function', async () => {
     const { client } = await start({})
     const work = vi.fn<() => void>()
     for (const options of [{ id: client.newId() }, { under: [] }])

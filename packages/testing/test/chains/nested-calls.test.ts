@@ -113,7 +113,7 @@ describe('a chain of calls', () => {
     expect(committed).toHaveBeenCalledOnce()
   })
 
-  test('takes effect once with an idempotency key', async () => {
+  test('takes effect once with a kept id', async () => {
     const { client, rows } = await start(three)
     const id = client.newId()
     const place = () => client.transaction((tx) => call(tx, 'orders', writeThen('stock', write)), { id })

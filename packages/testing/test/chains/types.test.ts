@@ -95,7 +95,7 @@ test('a call, a hook or a join that does not fit the types does not compile', ()
     void verdict.join((tx) => tx.on('ordres').place(1))
     // @ts-expect-error: only the owner's callback has the id
     void verdict.join((tx) => tx.id)
-    // @ts-expect-error: an idempotency key needs transaction
+    // @ts-expect-error: a kept id needs transaction
     void verdict.join(() => 1, { id: verdict.newId() })
     // @ts-expect-error: tx.local calls other services with tx.on
     void verdict.transaction((tx) => tx.local(orders, ({ on }) => on))

@@ -23,23 +23,23 @@ type Run = (verdict: Verdict, transfer: Transfer) => Promise<unknown>
 const move = ({ name, account }: Transfer, cents: number) => ({ transfer: name, account, cents })
 
 const interactive =
-  (to: string, hasIdempotencyKey: boolean): Run =>
+  (to: string, hasKeptId: boolean): Run =>
   (verdict, transfer) => {
     const work = async (tx: Transaction): Promise<void> => {
       await tx.on<Bank>('north').move(move(transfer, -1))
       await pause(Math.random() * thoughtMs)
       await tx.on<Bank>(to).move(move(transfer, 1))
     }
-    return hasIdempotencyKey ? verdict.transaction(work, { id: verdict.newId() }) : verdict.transaction(work)
+    return hasKeptId ? verdict.transaction(work, { id: verdict.newId() }) : verdict.transaction(work)
   }
 
 const oneShot =
-  (to: string, hasIdempotencyKey: boolean): Run =>
+  (to: string, hasKeptId: boolean): Run =>
   async (verdict, transfer) => {
     await pause(Math.random() * oneShotPauseMs)
     return await verdict.submit(
       [verdict.call<Bank>('north').move(move(transfer, -1)), verdict.call<Bank>(to).move(move(transfer, 1))],
-      hasIdempotencyKey ? { id: verdict.newId() } : {},
+      hasKeptId ? { id: verdict.newId() } : {},
     )
   }
 
@@ -49,10 +49,10 @@ const oneShot =
  */
 const kinds: Readonly<Record<string, { readonly run: Run; readonly callers: number }>> = {
   interactive: { run: interactive('south', false), callers: 2 },
-  'interactive, idempotency key': { run: interactive('south', true), callers: 2 },
+  'interactive, kept id': { run: interactive('south', true), callers: 2 },
   'interactive, lone': { run: interactive('north', false), callers: 2 },
   'one-shot': { run: oneShot('south', false), callers: 1 },
-  'one-shot, idempotency key': { run: oneShot('south', true), callers: 1 },
+  'one-shot, kept id': { run: oneShot('south', true), callers: 1 },
   'one-shot, lone': { run: oneShot('north', false), callers: 1 },
 }
 

@@ -32,7 +32,11 @@ export function faultsOf(writes: readonly string[], isOnePhase: boolean): Fault[
   return [
     noFault,
     { kind: 'concurrency', title: 'with two concurrent requests', run: (_, send) => sendTogether(send, 1, 2) },
-    { kind: 'repeat', title: 'with a repeated delivery', run: (_, send) => sendTogether(send, 1, 1).then(() => send(1)) },
+    {
+      kind: 'repeat',
+      title: 'with a repeated delivery',
+      run: (_, send) => sendTogether(send, 1, 1).then(() => send(1)),
+    },
     abort(last, isOnePhase ? onePhaseCommit : prepare),
     ...writes.map(lateCommit),
     ...writes.map((name) => restart(name, isOnePhase ? onePhaseCommit : commitPrepared)),

@@ -40,7 +40,7 @@ await using _serving = await payments.serve({ world: verdict.world })
 await using client = await connect({ world: verdict.world, owner: 'checkout' })
 for (const account of ['a1', 'a2']) {
   exporter.reset() // the second one finds its connections made
-  // With an idempotency key the transaction goes through the log, so that all of Verdict's statements run.
+  // With a kept id the transaction goes through the log, so that all of Verdict's statements run.
   const options = { id: client.newId(), wait: 'applied' } as const
   await client.transaction((tx) => tx.on<typeof payments>('payments').charge({ account }), options)
 }

@@ -66,7 +66,7 @@ const order: Parameters<typeof client.transaction>[0] = async (tx) => {
   tx.after('payments').remind('private@example.com')
 }
 await client.transaction(order)
-await client.transaction(order, { id: client.newId() }) // an idempotency key makes it a two-phase commit
+await client.transaction(order, { id: client.newId() }) // a kept id makes it a two-phase commit
 const aborted = client.transaction(async (tx) => {
   await tx.on('payments').charge()
   throw new Error('declined')

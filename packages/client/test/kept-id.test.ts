@@ -11,12 +11,12 @@ const reason: Reason = {
   participant: 'payments',
 }
 
-/** Runs a payment with a new idempotency key. */
+/** Runs a payment with a new kept id. */
 function payWithKey(verdict: Parameters<Parameters<ScriptedPeers['run']>[0]>[0], options = {}) {
   return verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { id: verdict.newId(), ...options })
 }
 
-describe('a run with an idempotency key', () => {
+describe('a run with a kept id', () => {
   test('reads the record first, and runs if there is none', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')

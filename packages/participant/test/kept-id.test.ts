@@ -18,7 +18,7 @@ async function call(env: TestEnvironment, of: TransactionId): Promise<void> {
   await env.advance()
 }
 
-describe('a first call with an idempotency key (rule R17)', () => {
+describe('a first call with a kept id (rule R17)', () => {
   test('opens a branch when the resource has no row of the id', async () => {
     const env = await TestEnvironment.set()
     await call(env, id)
@@ -71,7 +71,7 @@ describe('a first call with an idempotency key (rule R17)', () => {
   })
 })
 
-test('a first call without an idempotency key does not read the journal first', async () => {
+test('a first call without a kept id does not read the journal first', async () => {
   const env = await TestEnvironment.set()
   leavePrepared(env, idOf(1))
   await call(env, idOf(1))
