@@ -4,7 +4,7 @@ import { advice, block, blocksOf, file } from '../processes/recipes/harness/manu
 import { sources } from './sources.ts'
 
 const quotation = /\b(block|advice)\(\s*'([^']+)',\s*(['"])((?:\\.|(?!\3).)*)\3/g
-const quotations = sources('test/processes/recipes/**/*.ts').flatMap(({ text }) =>
+const quotations = sources('test/processes/{recipes/**/*,install/test-runners.slow.test}.ts').flatMap(({ text }) =>
   [...text.matchAll(quotation)].map(([, kind, page = '', , literal = '']) => ({
     kind,
     page,

@@ -350,6 +350,16 @@ test.for<[string, (order: Keyed) => Promise<unknown>, string?]>([
   ['finds a lost class', (order) => order(new Price()), 'another result'],
   ['finds a replay that throws', async (order) => (await order(new Price())).value.format(), 'another result'],
   ['finds another body', async (order) => Response.json((await order(1)).replayed), 'another result'],
+  [
+    "reads Hapi's payload",
+    async (order) => ({ statusCode: 200, headers: {}, payload: `${(await order(1)).replayed}` }),
+    'another result',
+  ],
+  [
+    "reads undici's body",
+    async (order) => ({ statusCode: 200, headers: {}, body: new Blob([(await order(1)).replayed ? 'a' : 'b']) }),
+    'another result',
+  ],
 ])('the option repeat %s', async ([, run, fault]) => {
   const { rehearsal, services } = await start()
   await using left = await connect({ owner: 'left' })

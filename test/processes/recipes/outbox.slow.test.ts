@@ -21,7 +21,7 @@ const [service = '', transaction = ''] = block('docs/guides/outbox.md', '// orde
 
 const operations = `operations: {
   notify, notifyOnce: notify, publish, produce,
-  ...{ ${block('docs/guides/outbox.md', 'remind: sendReminder')} }.operations,
+  ...({ ${block('docs/guides/outbox.md', 'remind: sendReminder')} }).operations,
   async emit(order) { ${advice('docs/guides/nestjs.md', "await lastValueFrom(client.emit('placed', order))")} },
   async step({ order, step }, { after }) {
     await pool.query('insert into steps (order_id, step, tenant) values ($1, $2, $3)', [order, step, tenant.getStore()])

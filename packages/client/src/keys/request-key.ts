@@ -61,6 +61,9 @@ export function readKey(owner: OwnerName, options: Partial<KeyOptions> & { reado
   }
 }
 
+/** The use of a private field, also as TypeScript and esbuild compile it for older targets. */
+const privateField = /this\.#\w+\b(?!\()|__classPrivateFieldSet|__privateSet/
+
 /** Describes an object whose data is not in its fields, or can be read only once. */
 function describeUnreadable(part: object): string | undefined {
   const has = (method: string | symbol): boolean => typeof Reflect.get(part, method) === 'function'
@@ -68,7 +71,7 @@ function describeUnreadable(part: object): string | undefined {
   if (has('then')) return 'a promise'
   if (has(Symbol.asyncIterator) || has('pipe')) return 'a stream'
   const hidesData = (prototype: object): boolean =>
-    hasMembers(prototype) && (Object.keys(part).length === 0 || String(prototype.constructor).includes('this.#'))
+    hasMembers(prototype) && (Object.keys(part).length === 0 || privateField.test(String(prototype.constructor)))
   return has('arrayBuffer') || prototypesOf(part).some(hidesData)
     ? `${describeClass(part)} with private data`
     : undefined

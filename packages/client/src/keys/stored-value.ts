@@ -73,7 +73,7 @@ function warnOfLosses(value: unknown, owner?: object): undefined {
 
 function warnOfLoss(instance: object, loss: string): undefined {
   warnOnce(
-    `A transaction with an idempotencyKey returned ${describeClass(instance)}. A repeated request gets a plain copy, which loses ${loss}. Convert the value inside the callback, for example with instanceToPlain() or toJSON(), or return only the fields that you need.`,
+    `A transaction with an idempotencyKey returned ${describeClass(instance)}. A repeated request gets a plain copy, which loses ${loss}. Convert the value inside the callback, for example with instanceToPlain() or toJSON(), or return only the fields that you need, or nothing.`,
     { code: 'VERDICT_REPLAY_DIFFERS' },
   )
 }
