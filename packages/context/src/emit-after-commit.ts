@@ -8,6 +8,8 @@ import { outside } from './transaction-scope.ts'
 /** The emitter's own events, which must not be lost in an abort. */
 const immediateEvents: ReadonlySet<unknown> = new Set(['error', errorMonitor, 'newListener', 'removeListener'])
 
+let emitters = 0
+
 /**
  * Changes an event emitter so that the events of a transaction wait for its commit, and are dropped if it aborts. Call
  * it once at startup, with an `EventEmitter` of Node or an `EventEmitter2`, which NestJS uses. It returns the emitter.
@@ -29,7 +31,7 @@ export function emitAfterCommit<Emitter extends { emit(...args: never): unknown 
     if (!callbacks.learnsOutcome || runsInSnapshot()) return outside(emit)
     const { kind, phase, operation, transaction } = currentContext()
     const unit = (kind === 'operation' ? operation : transaction)?.unit
-    if (unit?.isLost || phase === 'detached') warnOfDroppedEvent(args[0])
+    if (unit?.isLost || phase === 'detached') warnOfDroppedEvent(number, args[0])
     // In rare cases, a branch that is in doubt still learns of its commit.
     if (unit?.outcome !== 'aborted') afterCommit(emit)
     return true
@@ -38,9 +40,9 @@ export function emitAfterCommit<Emitter extends { emit(...args: never): unknown 
 }
 
 /** The event may be that of another request, because Node keeps the context in which a queue or a socket started. */
-function warnOfDroppedEvent(name: unknown): void {
+function warnOfDroppedEvent(emitter: number, name: unknown): void {
   warnOnce(
     `emitAfterCommit dropped the event "${String(name)}", because it was emitted by code whose transaction had already aborted, or ended with an unknown outcome. If several requests share that code, as with a queue or a connection, their events are lost too. Use the queue, or open the connection, in afterCommit or in outside(() => …).`,
-    { code: 'VERDICT_EVENT_DROPPED' },
+    { code: 'VERDICT_EVENT_DROPPED', about: `${emitter} ${String(name)}` },
   )
 }

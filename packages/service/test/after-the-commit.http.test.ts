@@ -74,6 +74,8 @@ describe.each(['a callback', 'an operation'])('emitAfterCommit in code that %s h
     for (const order of [1, 2]) inQueue(() => events.emit(place, order))
     expect(warnings).toEqual([expect.stringMatching(`^VERDICT_EVENT_DROPPED: .*"${place}"`)])
     expect(listener).not.toHaveBeenCalled()
+    inQueue(() => emitAfterCommit(new EventEmitter()).emit(place))
+    expect(warnings).toHaveLength(2)
   })
 
   test('lets a listener call a service after a commit', async () => {
@@ -96,6 +98,11 @@ async function deferred(work: () => Promise<unknown>): Promise<unknown> {
 describe('a transaction in a deferred call', () => {
   test.each(['transaction', 'join'] as const)('is refused by %s, which names the form that works', async (method) => {
     const error = await deferred(async () => await orders[method](() => undefined))
+    expect(String(error)).toContain('outside(() => verdict.join(…, { idempotencyKey: key }))')
+  })
+
+  test('gets the same advice if it has a key, but lacks outside', async () => {
+    const error = await deferred(async ({ key }) => await orders.join(() => undefined, { idempotencyKey: key }))
     expect(String(error)).toContain('outside(() => verdict.join(…, { idempotencyKey: key }))')
   })
 
