@@ -20,6 +20,7 @@ let emitters = 0
  * @since 0.8
  */
 export function emitAfterCommit<Emitter extends { emit(...args: never): unknown }>(emitter: Emitter): Emitter {
+  const number = ++emitters
   const original: unknown = Object(emitter).emit
   if (typeof original !== 'function')
     throw new TypeError(`emitAfterCommit was given ${kindOf(emitter)}: expected an event emitter with a method emit.`)

@@ -102,7 +102,7 @@ describe('a transaction in a deferred call', () => {
   })
 
   test('gets the same advice if it has a key, but lacks outside', async () => {
-    const error = await deferred(async ({ key }) => await orders.join(() => undefined, { idempotencyKey: key }))
+    const error = await deferred(async () => await orders.join(() => undefined, { idempotencyKey: 'k' }))
     expect(String(error)).toContain('outside(() => verdict.join(…, { idempotencyKey: key }))')
   })
 
