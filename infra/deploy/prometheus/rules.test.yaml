@@ -517,3 +517,47 @@ tests:
       - eval_time: 28m
         alertname: VerdictBackupFailing
         exp_alerts: []
+  - name: one occurrence before the first scrape, and another after 90 minutes
+    interval: 1m
+    input_series:
+      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_LOST_CALL"}'
+        values: "1x89 2x10"
+      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_REQUEST"}'
+        values: "0x100"
+      - series: 'verdict_participant_stopped_waits_total{job="orders", verdict_participant="orders"}'
+        values: "1x89 2x10"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: VerdictDataAtRisk
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_LOST_CALL }
+            exp_annotations:
+              summary: "orders has caused the warning VERDICT_LOST_CALL, which can mean wrong data or lost work."
+              runbook_url: docs/operate/runbooks/data-at-risk.md
+      - eval_time: 70m
+        alertname: VerdictDataAtRisk
+        exp_alerts: []
+      - eval_time: 95m
+        alertname: VerdictDataAtRisk
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_LOST_CALL }
+            exp_annotations:
+              summary: "orders has caused the warning VERDICT_LOST_CALL, which can mean wrong data or lost work."
+              runbook_url: docs/operate/runbooks/data-at-risk.md
+      - eval_time: 5m
+        alertname: VerdictOldDataRead
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orders, verdict_participant: orders }
+            exp_annotations:
+              summary: "Work in orders has continued without an earlier commit, and may have read old data."
+              runbook_url: docs/operate/runbooks/data-at-risk.md
+      - eval_time: 70m
+        alertname: VerdictOldDataRead
+        exp_alerts: []
+      - eval_time: 95m
+        alertname: VerdictOldDataRead
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orders, verdict_participant: orders }
+            exp_annotations:
+              summary: "Work in orders has continued without an earlier commit, and may have read old data."
+              runbook_url: docs/operate/runbooks/data-at-risk.md

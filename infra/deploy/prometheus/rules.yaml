@@ -208,6 +208,25 @@ groups:
           summary: "{{ $labels.job }} reports a transaction that throws an error every time it is processed. The error is in the log."
           runbook_url: docs/operate/runbooks/poisoned.md
 
+      # The second part of these two rules finds what happened before the first scrape of a series.
+      - alert: VerdictDataAtRisk
+        expr: >-
+          sum by (job, verdict_warning) (increase(verdict_warnings_total[1h]) > 0
+          or (verdict_warnings_total unless last_over_time(verdict_warnings_total[1h] offset 1h))) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has caused the warning {{ $labels.verdict_warning }}, which can mean wrong data or lost work."
+          runbook_url: docs/operate/runbooks/data-at-risk.md
+
+      - alert: VerdictOldDataRead
+        expr: >-
+          sum by (job, verdict_participant) (increase(verdict_participant_stopped_waits_total[1h]) > 0
+          or (verdict_participant_stopped_waits_total unless last_over_time(verdict_participant_stopped_waits_total[1h] offset 1h))) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Work in {{ $labels.verdict_participant }} has continued without an earlier commit, and may have read old data."
+          runbook_url: docs/operate/runbooks/data-at-risk.md
+
       - alert: VerdictLimitMet
         expr: sum by (job, verdict_limit) (rate(verdict_limit_refusals_total[5m])) > 0
         for: 10m

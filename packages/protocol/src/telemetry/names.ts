@@ -102,6 +102,8 @@ export const labels = {
   route: 'verdict.route',
   /** What has stopped waiting for a commit: `transaction` or `deferred call`. */
   waiter: 'verdict.waiter',
+  /** The code of a warning, such as `VERDICT_OUTSIDE_BRANCH`. */
+  warning: 'verdict.warning',
   /** Name of the replica. */
   replica: 'verdict.replica',
   /** Name of a server in `--peers`. */
@@ -340,6 +342,11 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     'verdict.client.unapplied',
     '{transaction}',
     'Commits and replays that returned with `applied: false`, although the caller had waited for them to be applied.',
+  ),
+  warnings: amount(
+    'verdict.warnings',
+    '{occurrence}',
+    'Occurrences of the warnings that can mean wrong data or lost work, including the repeats that are not logged.',
   ),
   clientOverloads: amount(
     'verdict.client.overloads',
