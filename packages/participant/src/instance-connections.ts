@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { markKnownSocket } from '@verdict/context'
 import { sharedValue } from '@verdict/protocol/internal'
 
 type KeepAlive = (isNeeded: boolean) => void
@@ -23,6 +24,7 @@ export function trackConnection(keepAlive: KeepAlive): () => void {
 /** Registers the socket of a database connection until it closes. A custom stream may lack `ref` and `unref`. */
 export function trackSocket(socket: Duplex & Partial<Pick<Socket, 'ref' | 'unref'>>): void {
   if (socket.destroyed) return
+  markKnownSocket(socket)
   const untrack = trackConnection((isNeeded) => void socket[isNeeded ? 'ref' : 'unref']?.())
   socket.once('close', untrack)
 }

@@ -51,3 +51,11 @@ export function certificateEndsMs(connection: NatsConnection): number | undefine
   )
   return ends.length === 0 ? undefined : Math.min(...ends)
 }
+
+const knownSocket = Symbol.for('verdict.known-socket')
+
+/** Hides the present socket, which each reconnection replaces, from the checks for escapes in the package context. */
+export function markSocket(connection: NatsConnection): void {
+  const socket = (connection as Handles).protocol?.transport?.socket
+  if (socket) Reflect.set(socket, knownSocket, true)
+}

@@ -194,7 +194,14 @@ export const serverVariables = {
 } as const
 
 /** Variables that only services or other commands use. A replica ignores them. */
-const ofOthers = ['VERDICT_ALLOW', 'VERDICT_OWNER', 'VERDICT_SECRET', ...Object.values(serverVariables)]
+const ofOthers = [
+  'VERDICT_ALLOW',
+  'VERDICT_ESCAPES',
+  'VERDICT_ESCAPES_IGNORE',
+  'VERDICT_OWNER',
+  'VERDICT_SECRET',
+  ...Object.values(serverVariables),
+]
 
 /** Settings that may begin and end with any character. */
 const secrets: ReadonlySet<string> = new Set<keyof Configuration>(['natsPassword', 'natsToken'])

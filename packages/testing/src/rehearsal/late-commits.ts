@@ -5,7 +5,7 @@ import { Gate, maxTotalLatenessMs } from './gate.ts'
 import { SceneFailure, type Stage } from './stage.ts'
 
 /** The default time limit of a test in Jest and Vitest. */
-const testTimeoutMs = 5_000
+export const testTimeoutMs = 5_000
 
 /** The part of that limit which is left for the rest of the test. */
 const reserveMs = 1_000

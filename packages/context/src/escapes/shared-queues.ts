@@ -1,0 +1,92 @@
+// A shared queue runs the job of one transaction in the context of another, or of none:
+//   await queue.add(() => pool.query('insert …'))
+// The query looks normal, but the code that follows it settles a promise which another transaction has created. A mutex
+// does that too when it wakes the next caller, but that caller then runs its job itself.
+import { executionAsyncResource } from 'node:async_hooks'
+import { currentUnit } from '../current.ts'
+import type { UnitOfWork } from '../unit-of-work.ts'
+import { callSiteOf, knowsPackages, wasRunBy } from './call-sites.ts'
+import { checkAtEnd, reportEscape } from './report.ts'
+import { currentTrail, maxLength, type Trail, trails } from './trails.ts'
+
+/** A query or a request that joins the transaction of its context. */
+interface Step {
+  readonly trail: Trail
+  readonly unit: UnitOfWork | undefined
+  /** The step that the same code has made before. */
+  readonly before: Step | undefined
+  readonly length: number
+  lines?: string
+}
+
+/** For each promise or timer, the latest step that has led to it. */
+const latest = new WeakMap<object, Step>()
+/** The promise that each unsettled promise waits for. */
+const parents = new WeakMap<object, object>()
+const creators = new WeakMap<object, UnitOfWork>()
+const stepsOf = new WeakMap<UnitOfWork, Step[]>()
+
+function currentStep(): Step | undefined {
+  const running = executionAsyncResource()
+  const [own, awaited] = [latest.get(running), latest.get(parents.get(running) ?? running)]
+  return (awaited?.trail.time ?? 0) > (own?.trail.time ?? 0) ? awaited : own
+}
+
+/** Records a step of the running code, unless that code has left its transaction on purpose. */
+export function noteStep(isOutside: boolean): void {
+  const [unit, found] = [currentUnit(), currentStep()]
+  const steps = (unit && stepsOf.get(unit)) ?? []
+  if (!knowsPackages || (isOutside && unit === undefined) || steps.length >= maxLength) return
+  const before = found && found.length < maxLength ? found : undefined
+  const step = { trail: currentTrail(), unit, before, length: (before?.length ?? 0) + 1 }
+  steps.push(step)
+  if (unit) stepsOf.set(unit, steps)
+  latest.set(executionAsyncResource(), step)
+}
+
+/** Passes the latest step on to a new promise or timer. */
+export function inheritStep(resource: object): void {
+  const step = currentStep()
+  if (step) latest.set(resource, step)
+}
+
+/** Records what a new promise waits for, or else who has created it. */
+export function notePromise(promise: object, parent: object | undefined): void {
+  const unit = currentUnit()
+  if (parent) parents.set(promise, parent)
+  else if (unit) creators.set(promise, unit)
+}
+
+/** Notices that a step, made while another transaction was waiting, has ended that wait. */
+export function noteSettled(promise: object): void {
+  const step = currentStep()
+  parents.delete(promise)
+  if (step === undefined || step.unit !== currentUnit()) return
+  latest.set(promise, step)
+  const [unit, wait] = [creators.get(promise), trails.get(promise)]
+  if (unit && wait && unit !== step.unit && unit.outcome === undefined && step.trail.time > wait.time)
+    checkAtEnd(unit, () => checkWait(wait, step, stepsOf.get(unit) ?? []))
+}
+
+function checkWait(wait: Trail, step: Step, ownSteps: readonly Step[]): void {
+  const { lines, packages } = callSiteOf(wait)
+  if (lines === '' || packages.some((name) => /^verdict$|mutex|sema/.test(name))) return
+  const queue = packages.at(-1) ?? 'a queue'
+  const isOwnJob = (own: Step): boolean =>
+    linesOf(own) === linesOf(step) ||
+    (own.trail.time > wait.time && (leadsTo(own, step) || wasRunBy(queue, own.trail, step.trail.time)))
+  if (ownSteps.length >= maxLength || ownSteps.some(isOwnJob)) return
+  reportEscape(
+    `A transaction waited for ${queue} at ${lines}, but the query or request at ${linesOf(step)} ran ${step.unit ? 'in another transaction' : 'outside any transaction'}. Wrap the job in AsyncResource.bind, or create the queue or loader for each request. If the work is shared on purpose, wrap it in outside(() => …).`,
+    packages,
+  )
+}
+
+function leadsTo(own: Step, step: Step | undefined): boolean {
+  return step !== undefined && (linesOf(step) === linesOf(own) || leadsTo(own, step.before))
+}
+
+function linesOf(step: Step): string {
+  step.lines ??= callSiteOf(step.trail).lines || 'an unknown line'
+  return step.lines
+}

@@ -1,0 +1,68 @@
+// Turns the checks for escapes on and off. While they are off, no other file of this folder is loaded.
+import { describeError } from '@verdict/protocol'
+import { emitWarning, sharedValue } from '@verdict/protocol/internal'
+
+/** What the rest of Verdict calls while the checks are on. No check throws. */
+export interface EscapeChecks {
+  /** Notes that the running code uses a joined pool or a declared service. */
+  noteStep(): void
+  /** Runs the callback of `outside`. */
+  leave<T>(work: () => T): T
+  /** Call it where a joined request begins, and call its result with the response. */
+  watchResponse(participant: string): ((request: Buffer, response: Uint8Array) => void) | undefined
+  /** Returns the lines of the application that have led to the running code. */
+  lines(): string | undefined
+  remove(): void
+}
+
+/** Keeps the checks on for a client, a participant or a rehearsal. */
+export interface EscapeWatch {
+  /** Resolves when the checks are on, or could not be loaded. */
+  readonly ready: Promise<void>
+  readonly onCost: ((spentMs: number) => void) | undefined
+  stop(): void
+}
+
+/** `checks` is undefined while they are off. */
+export const escapes: { checks?: EscapeChecks | undefined; readonly watches: Set<EscapeWatch> } = sharedValue(
+  'checks for escapes',
+  () => ({ watches: new Set<EscapeWatch>() }),
+)
+
+/**
+ * Turns the checks on until the last watch stops, if `VERDICT_ESCAPES` or else `byDefault` is `warn`.
+ * @param onCost is called with each further stretch of time that the checks have taken
+ */
+export function watchEscapes(byDefault?: 'warn', onCost?: (spentMs: number) => void): EscapeWatch | undefined {
+  if ((process.env['VERDICT_ESCAPES'] || byDefault) !== 'warn') return undefined
+  // The build turns this into `require`, which Jest and bundlers support.
+  const ready = import('./install-checks.ts')
+    .then(({ installChecks }) => {
+      if (escapes.watches.size > 0) escapes.checks ??= installChecks()
+    })
+    .catch((error: unknown) =>
+      emitWarning(`The checks for escapes could not start: ${describeError(error)}`, { code: 'VERDICT_ESCAPE' }),
+    )
+  const stop = (): void => {
+    if (!escapes.watches.delete(watch) || escapes.watches.size > 0) return
+    escapes.checks?.remove()
+    escapes.checks = undefined
+  }
+  const watch: EscapeWatch = { ready, onCost, stop }
+  escapes.watches.add(watch)
+  return watch
+}
+
+/** Adds the application's line to a message about the running code, if the checks are on. */
+export function withLine(message: string): string {
+  const lines = escapes.checks?.lines()
+  return lines ? `${message} The call is at ${lines}.` : message
+}
+
+/** The package runtime, which imports no other, sets the same key on its connections to NATS. */
+export const knownSocket: symbol = Symbol.for('verdict.known-socket')
+
+/** Hides a socket from the checks, because it is Verdict's own or another guard watches its client. */
+export function markKnownSocket(socket: unknown): void {
+  Reflect.set(Object(socket), knownSocket, true)
+}

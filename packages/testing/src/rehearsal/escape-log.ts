@@ -1,0 +1,31 @@
+import { type EscapeWatch, watchEscapes, watchMistakes } from '@verdict/context'
+import { timers } from '@verdict/runtime'
+import { testTimeoutMs } from './late-commits.ts'
+
+/** The checks stop once they have taken this share of the time that a test has left. */
+const maxShareOfTimeLeft = 0.1
+
+/** Keeps the checks for escapes on during one rehearsal, and collects their reports. */
+export class EscapeLog {
+  readonly found: Set<string> = new Set()
+  readonly watch: EscapeWatch | undefined
+  /** Whether the checks were stopped early, so that they do not push a test over its time limit. */
+  isCutShort = false
+  readonly #stopListening = watchMistakes(({ kind, what }) => kind === 'escape' && this.found.add(what))
+
+  constructor(hasOwnTimeout: boolean) {
+    const endMs = timers.nowMs() + testTimeoutMs
+    let totalMs = 0
+    const onCost = (spentMs: number): void => {
+      totalMs += spentMs
+      this.isCutShort = totalMs > (endMs - timers.nowMs()) * maxShareOfTimeLeft
+      if (this.isCutShort) this.watch?.stop()
+    }
+    this.watch = watchEscapes('warn', hasOwnTimeout || process.env['VERDICT_ESCAPES'] ? undefined : onCost)
+  }
+
+  stop(): void {
+    this.watch?.stop()
+    this.#stopListening()
+  }
+}
