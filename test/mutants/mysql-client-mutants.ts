@@ -25,6 +25,12 @@ function skipped(what: string, code: string, replacement: string, name: string):
  * of a branch on MySQL.
  */
 export const mysqlClientMutants: readonly Mutant[] = [
+  mutant(
+    'overlapping clients share a MySQL variable silently',
+    'this.#shared.doubtSettings()',
+    'void 0',
+    'a variable of an overlapping client causes one warning',
+  ),
   {
     fault: 'a MySQL branch outlives its budget while the server sends a result',
     package: 'mysql',

@@ -17,6 +17,50 @@ function customCallRule(fault: string, code: string, replacement: string, name: 
 /** The rules for code that asks a PostgreSQL branch for more than one transaction can give. */
 export const postgresSessionMutants: readonly Mutant[] = [
   {
+    fault: 'overlapping clients share a setting silently',
+    package: 'postgres',
+    code: 'this.#shared.doubtSettings()',
+    replacement: 'void 0',
+    caughtBy: [test('postgres/session-state', 'a setting of an overlapping client is reported and counted once')],
+  },
+  {
+    fault: 'overlapping clients share the setting of a function silently',
+    package: 'postgres',
+    code: 'this.#scopes.note(statement, source)',
+    replacement: 'void 0',
+    caughtBy: [test('postgres/session-state', 'a function of an overlapping client is reported and counted once')],
+  },
+  {
+    fault: 'overlapping clients get two warnings for one mistake',
+    package: 'sql',
+    code: ' && !this.#hasWarnedOfSettings',
+    replacement: '',
+    caughtBy: [test('postgres/session-state', 'a repeated query is reported and counted once')],
+  },
+  {
+    fault: 'the changes of overlapping clients fill the memory',
+    package: 'sql',
+    code: 'changes.seen.length <= maxChanges',
+    replacement: 'true',
+    caughtBy: [test('sql/own-settings', 'the memory for changes is bounded, and a foreign change is not forgotten')],
+  },
+  {
+    fault: 'reserved connections do not count as overlapping clients',
+    package: 'sql',
+    code: 'this.#reservations.add(release)',
+    replacement: '',
+    caughtBy: [
+      { kind: 'test', file: 'test/processes/libraries/postgres-js.test.ts', name: 'a query before the release' },
+    ],
+  },
+  {
+    fault: 'a lasting setting follows a local one silently',
+    package: 'postgres',
+    code: 'this.#shared.doubtSettings(lastingAfterLocal)',
+    replacement: 'void 0',
+    caughtBy: [test('postgres/session-state', 'a lasting setting after a local one is reported and counted once')],
+  },
+  {
     fault: 'PostgreSQL keeps a silent branch for longer, because its timeout is rounded up',
     package: 'postgres',
     code: 'mostMs - (mostMs %',

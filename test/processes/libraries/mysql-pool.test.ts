@@ -113,7 +113,7 @@ describe.each([
 
     test('cannot use another pool of the same database, with its error ignored', async () => {
       const half = run(() => Promise.allSettled([pool.query(add, ['a']), other.query(add, ['b'])]))
-      await expect(half).rejects.toMatchObject(aborted(/through another connection, so the statement was not run/))
+      await expect(half).rejects.toMatchObject(aborted(/at mysql-pool\.test\.ts:\d+ .* so the statement was not run/))
       expect(await notes()).toBe('')
     })
 

@@ -192,12 +192,17 @@ test.each(['Ann', 'Ann (sales)', 'Ann from sales', 'from', "O'Neil; --", 'set lo
   },
 )
 
-test('a reserved connection causes a warning once it changes its session', async () => {
+test.each([
+  ['before', [expect.stringContaining('Two clients were in use')]],
+  ['after', []],
+])('a query %s the release of a reserved connection with a setting', async (when, expected) => {
   const warnings = collectDifferences()
   const reserved = await sql.reserve()
-  for (const text of ['begin', "set local app.tenant = 'ann'", 'commit']) await reserved.unsafe(text)
-  expect(warnings).toEqual([])
-  await reserved`set app.tenant = 'ann'`
+  for (const text of ["set app.tenant = 'ann'", 'select 2']) await reserved.unsafe(text)
+  if (when === 'before') await sql`select 3`
+  await reserved`reset app.tenant`
   reserved.release()
-  expect(warnings).toEqual([expect.stringContaining('sql.reserve()')])
+  await sql`select 4`
+  expect(await branch.commit({ ...makeNote(), rowAlways: true })).toMatchObject({ kind: 'committed' })
+  expect(warnings).toEqual(expected)
 })

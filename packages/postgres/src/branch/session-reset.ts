@@ -1,4 +1,4 @@
-import { type PoolDifference, type SharedSession, warnOfDifference } from '@verdict/sql'
+import type { PoolDifference, SharedSession } from '@verdict/sql'
 import { quoted } from '../server/roles.ts'
 import type { SettingChanges } from './setting-changes.ts'
 import { writesOrLocks } from './statement.ts'
@@ -28,6 +28,7 @@ const inheritedAfterReset: PoolDifference = {
   problem:
     'A client has reset its session, but got a setting of another client, such as a tenant. Both were checked out at the same time, and in a Verdict transaction they use one connection. At worst, a query reads or changes the rows of another tenant.',
   remedy: 'Release one client before you take the next.',
+  coversSettings: true,
 }
 
 /**
@@ -68,7 +69,7 @@ export class SessionReset {
     if (!writesOrLocks(text) && !/\bfrom\b/i.test(text)) return
     // The setting may be harmless, and 0.6.0 accepted a reset that came before all settings.
     if (request.wasNeeded) shared.check(inheritedAfterReset)
-    else warnOfDifference(inheritedAfterReset, undefined)
+    else shared.warn(inheritedAfterReset)
   }
 
   /** Records what a statement or a function changes. Without a client, the operation has sent the statement. */

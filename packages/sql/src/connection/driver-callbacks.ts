@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks'
 import { loadedModules } from '../libraries/loaded-modules.ts'
+import { keepingStack } from './application-line.ts'
 
 type Callback = (this: unknown, ...args: readonly unknown[]) => unknown
 
@@ -33,7 +34,7 @@ const replaced = new WeakMap<object, Set<string>>()
 export function bindDriverCallbacks(imported: Partial<Record<keyof typeof methodsWithCallbacks, DriverClass>>): void {
   for (const [file, names] of Object.entries(methodsWithCallbacks)) {
     for (const copy of [Reflect.get(imported, file) as DriverClass | undefined, ...loadedModules<DriverClass>(file)])
-      for (const name of names) bindMethod(copy?.prototype, name)
+      for (const name of names) bindMethod(copy?.prototype, name, file.includes('pool'))
   }
 }
 
@@ -43,14 +44,15 @@ export function findDefiningPrototype(object: object | null | undefined, method:
   return Object.hasOwn(object, method) ? object : findDefiningPrototype(Object.getPrototypeOf(object), method)
 }
 
-function bindMethod(start: object | undefined, name: string): void {
+function bindMethod(start: object | undefined, name: string, isOfPool: boolean): void {
   const prototype = findDefiningPrototype(start, name)
   if (!prototype) return
   const names = replaced.get(prototype) ?? new Set()
   if (names.has(name)) return
   replaced.set(prototype, names.add(name))
   const method = Reflect.get(prototype, name) as Callback
-  Reflect.set(prototype, name, function (this: object, ...args: readonly unknown[]): unknown {
+  Reflect.set(prototype, name, function (this: object, ...given: readonly unknown[]): unknown {
+    const args = isOfPool ? wrapCallback(given, keepingStack) : given
     return Reflect.apply(method, this, wrapCallback(args, inCallersContext))
   })
 }

@@ -7,6 +7,7 @@ import pg from 'pg'
 import createSql from 'postgres'
 import { outside, startService } from 'verdict'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { warningCounts } from '../../../../packages/protocol/src/warning.ts'
 import { mariaDbPrograms } from '../../../../infra/servers/mysql.ts'
 import { collectWarnings } from '../../../../infra/test-runner/warnings.ts'
 import { clientOn, installed, type Prisma } from '../prisma/bank.ts'
@@ -55,6 +56,8 @@ async function warningsOf(database: object, statement: () => PromiseLike<unknown
   return warnings.messages
 }
 
+const occurrences = (): number => warningCounts.get('VERDICT_OUTSIDE_BRANCH') ?? 0
+const writerWarning: unknown = expect.stringMatching(/» at replicas\.test\.ts:\d+ .* is not part of the transaction/)
 const readerWarning: unknown = expect.stringMatching(/sends «select .* a replica of it.* outside\(/i)
 
 describe('PostgreSQL', () => {
@@ -124,13 +127,23 @@ describe('PostgreSQL', () => {
     test.each([
       ['development', selectCents, 0],
       ['development', "set timezone = 'UTC'", 0],
-      ['production', 'delete from account', 0],
+      ['production', 'with a as (table account) table a', 0],
+      ['production', 'delete from account where true', 1],
       ['development', 'delete from account', 1],
     ])('of another database: in %s, «%s» in an operation causes %i warnings', async (mode, text, count) => {
       vi.stubEnv('NODE_ENV', mode)
       const audit = poolOn(at(servers().primary, 'audit'))
+      const before = occurrences()
       const warnings = await warningsOf(poolOn(servers().primary), () => audit.query(text))
-      expect(warnings).toEqual(Array(count).fill(expect.stringContaining('is not part of the transaction')))
+      expect(warnings).toEqual(Array(count).fill(writerWarning))
+      expect(occurrences() - before).toBe(2 * count)
+    })
+
+    test('of postgres.js that writes to another database causes a warning in production', async () => {
+      vi.stubEnv('NODE_ENV', 'production')
+      const audit = closedAfterTest(createSql(at(servers().primary, 'audit')))
+      const warnings = await warningsOf(poolOn(servers().primary), () => audit`delete from account where false`)
+      expect(warnings).toEqual([expect.stringContaining('is not part of the transaction')])
     })
   })
 })
@@ -148,6 +161,15 @@ describe.runIf(programs)('MariaDB', () => {
     cluster.add('replica', { uri: servers().replica })
     const database = closedAfterTest(createPool(servers().primary))
     expect(await warningsOf(database, () => cluster.of('replica').query(selectCents))).toEqual([readerWarning])
+  })
+
+  test('a write to another database is logged once in production, and counted each time', async () => {
+    vi.stubEnv('NODE_ENV', 'production')
+    const database = closedAfterTest(createPool(servers().primary))
+    const other = closedAfterTest(createPool(new URL('/mysql', servers().primary).href))
+    const before = occurrences()
+    expect(await warningsOf(database, () => other.execute('delete from func where false'))).toEqual([writerWarning])
+    expect(occurrences() - before).toBe(2)
   })
 
   test('a PoolCluster is refused as the database', async () => {
