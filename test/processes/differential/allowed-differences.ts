@@ -274,10 +274,15 @@ export function mayWaitForItself(program: Program, traits: Traits): boolean {
   return sitesIn(program).some((site) => usesPoolUnseen(site, traits) && contains(site.step.steps, ['transaction']))
 }
 
-/** Whether this is the warning that any session setting after `sql.reserve()` gets. It excuses no difference. */
-export function isReservationWarning(warning: string, { strands }: Program): boolean {
+/**
+ * Whether this is the warning that a setting of the session gets if clients overlap. It excuses no difference, because
+ * no generated program reads the setting of another client without a more exact warning.
+ */
+export function isOverlapWarning(warning: string, { strands, hasHooks }: Program): boolean {
   const steps = strands.flat()
-  return warning.includes('sql.reserve()') && contains(steps, ['client']) && contains(steps, ['variable'])
+  const mayOverlap = strands.length > 1 || contains(steps, ['pool', 'spawn'])
+  const changesSession = contains(steps, ['variable', 'set']) || (hasHooks && contains(steps, ['stranger']))
+  return warning.startsWith('Two clients were in use') && mayOverlap && changesSession
 }
 
 /** Whether the program writes or locks in a read-only transaction or session, which fails on a pool. */

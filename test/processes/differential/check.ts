@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { TransactionAborted } from '@verdict/client'
 import { reasonCodes } from '@verdict/protocol'
-import { allowedDifference, isReservationWarning, mayWaitForItself } from './allowed-differences.ts'
+import { allowedDifference, isOverlapWarning, mayWaitForItself } from './allowed-differences.ts'
 import { lockTimeoutMs, type Unit } from './interpreter.ts'
+import { mayCommitWrongly } from './known-cases.ts'
 import { cellKinds, contains, everyStep, isRace, type Program } from './programs.ts'
 import type { BranchRun, Ending, Observation, RaceRun, Subject } from './subject.ts'
 
@@ -25,6 +26,8 @@ export interface CheckResult {
   readonly finding: Finding
   /** What a reader needs to understand the finding. */
   readonly detail?: string
+  /** The warnings that `checkResultOnly` has ignored. */
+  readonly warnings?: readonly string[]
 }
 
 /** How often a program is run if the machine may have been too slow for it. */
@@ -35,8 +38,8 @@ const shortBudgetMs = 1_000
 /**
  * Runs a program in a branch, and checks the result.
  *
- * - A committed program must have the results and effects of some serial run on a plain pool. In the default mode it
- *   may differ if Verdict has warned.
+ * - A committed program must have the results and effects of some serial run on a plain pool. It may differ only if
+ *   Verdict has warned, and in strict mode only in the cases of `known-cases.ts`.
  * - An aborted or refused program must leave nothing but what it wrote `outside`.
  * - Of two racing withdrawals, exactly one must take the money if any transaction commits.
  * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
@@ -46,7 +49,7 @@ export async function checkProgram(subject: Subject, program: Program): Promise<
   for (let attempt = 1; ; attempt += 1) {
     const startMs = performance.now()
     const seen = await (isRace(program) ? subject.raceInBranches(program) : subject.runInBranch(program, budgetMs))
-    const run = { ...seen, warnings: seen.warnings.filter((warning) => !isReservationWarning(warning, program)) }
+    const run = { ...seen, warnings: seen.warnings.filter((warning) => !isOverlapWarning(warning, program)) }
     // On a busy machine any statement can take as long as the lock timeout, which Verdict may then report.
     const wasSlow = performance.now() - startMs > lockTimeoutMs / 2
     const checkResult = await ('endings' in run ? checkRace(subject, program, run) : checkRun(subject, program, run))
@@ -66,15 +69,16 @@ export async function checkResultOnly(subject: Subject, program: Program): Promi
     const loser = run.endings.find(({ outcome }) => outcome !== 'committed')
     return result.finding === 'equal' && loser
       ? { finding: 'conflict', detail: String(loser.error) }
-      : unexcused(result)
+      : unexcused(result, run.warnings)
   }
   const run = await subject.runInBranch(program, budgetOf(subject, program))
   const runOnPool: Subject['runOnPool'] = async (...call) => ({ ...(await subject.runOnPool(...call)), layerCalls: [] })
-  return unexcused(await checkRun({ ...subject, runOnPool }, program, { ...run, warnings: [], layerCalls: [] }))
+  const result = await checkRun({ ...subject, runOnPool }, program, { ...run, warnings: [], layerCalls: [] })
+  return unexcused(result, run.warnings)
 }
 
-function unexcused(result: CheckResult): CheckResult {
-  return result.finding === 'needless refusal' ? { ...result, finding: 'refused' } : result
+function unexcused(result: CheckResult, warnings: readonly string[]): CheckResult {
+  return { ...result, warnings, finding: result.finding === 'needless refusal' ? 'refused' : result.finding }
 }
 
 function budgetOf({ mode, traits }: Subject, program: Program): number | undefined {
@@ -94,7 +98,7 @@ async function checkRun(subject: Subject, program: Program, run: BranchRun): Pro
       }
   } else if (program.aborts) {
     return { finding: 'wrong result', detail: 'The transaction was committed although the program aborts it.' }
-  } else if (subject.mode === 'strict' || warnings.length === 0) {
+  } else if (!mayCommitWrongly(program, warnings, subject.mode === 'strict')) {
     const detail = await compareWithPool(subject, program, run)
     if (detail !== undefined) return { finding: 'wrong result', detail }
   }
@@ -115,7 +119,7 @@ async function checkRace(subject: Subject, program: Program, run: RaceRun): Prom
   if (debits.some((debit) => !possible.includes(debit)) || (possible.length === 0 && effects.length > 0))
     return { finding: 'trace after an abort', detail }
   if (debits.length === 0 && possible.length > 0) return { finding: 'wrong result', detail }
-  if (debits.length > 1 && (subject.mode === 'strict' || warnings.length === 0)) {
+  if (debits.length > 1 && !mayCommitWrongly(program, warnings, subject.mode === 'strict')) {
     // The shrinker may have removed the guard.
     const isUnguarded = debitsIn(await subject.raceOnPool(program)).length > 1
     return { finding: isUnguarded ? 'overdraft on the pool too' : 'overdraft', detail }

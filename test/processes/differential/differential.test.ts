@@ -88,7 +88,7 @@ describe.each(serverNames)('on %s', (name) => {
 
     if (name === 'postgres')
       test('programs that an earlier release got wrong silently cause a warning', async () => {
-        const range = { mode: 'default', from: 1, seeds: 0, programs: postgresWarnings } as const
+        const range = { mode: 'strict', from: 1, seeds: 0, programs: postgresWarnings } as const
         const report = await runCampaign({ server, library: 'pg', examples: 1, ...range })
         expect(report).toEqual({ counts: { warned: postgresWarnings.length }, failures: [] })
       })

@@ -31,11 +31,9 @@ export const postgresFaults: readonly string[] = [
   'local, pool at read-committed: client(lookup pool(transaction(setLocal.statement(lookup pool(lookup)))))',
 ]
 
-/**
- * Verdict only warns about these programs, even in strict mode. They run in the default mode, because only there may a
- * result differ after a warning.
- */
+/** Verdict only warns about these programs, even in strict mode. `known-cases.ts` has their shapes. */
 export const postgresWarnings: readonly string[] = [
+  'local, pool at serializable, branch at read-committed: note client(defaults.serializable(own(withdraw.statement)))',
   'local, pool at serializable, branch at repeatable-read: note client(defaults.serializable(own(withdraw.statement)))',
   'local, pool at read-committed, branch at repeatable-read: client(defaults.read-committed(own(level)))',
   'local, pool at read-committed: transaction(setLocal.statement(lookup pool(lookup)))',

@@ -2,6 +2,7 @@ import { writesWhileReadOnly } from '../allowed-differences.ts'
 import type { Campaign } from '../campaign.ts'
 import type { CheckResult } from '../check.ts'
 import { setupOf } from '../generator.ts'
+import { isCausedByWrapper, mayCommitWrongly } from '../known-cases.ts'
 import { parse, show } from '../notation.ts'
 import { levelsIn, type Traits } from '../programs.ts'
 import type { Start } from '../subject.ts'
@@ -19,14 +20,17 @@ export interface Comparison extends Omit<Campaign, 'server' | 'mode' | 'hasLayer
 }
 
 export interface ComparisonReport {
-  readonly counts: Partial<Record<Diagnosis | 'regressed', number>>
+  readonly counts: Partial<Record<Diagnosis | 'regressed' | 'wrong commit', number>>
   /** Descriptions of regressions, with their seeds and shrunk programs. */
   readonly failures: readonly string[]
 }
 
 const control = parse('local, pool at read-committed, two-phase: add0')
 
-/** Generates programs, and reports those that were right on a release but are not right on the candidate. */
+/**
+ * Generates programs, and reports those that were right on a release but are not right on the candidate. The sources
+ * must also keep the promise of `mayCommitWrongly`, whatever the releases did.
+ */
 export async function compareWithReleases(comparison: Comparison): Promise<ComparisonReport> {
   const { library, start, from, seeds, programs = [], examples, onProgram } = comparison
   /** What each version first made of the current program. */
@@ -61,7 +65,11 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
     const compared = releases.filter(({ version }) => !misleads || version !== '0.4.0')
     const result = await diagnose(program, candidate, compared)
     const found = typeof result !== 'string' && isDocumented(result, start) ? 'documented' : result
-    const diagnosis = typeof found === 'string' ? found : 'regressed'
+    const now = firstResults.get('sources')
+    const isBroken = now && isWrongCommit(now) && !mayCommitWrongly(program, now.warnings ?? [], start === 'service')
+    if (isBroken) failures.push(`${now.finding}, and no known case, ${name}: ${show(program)}\n    ${now.detail}`)
+    const comparedAs = typeof found === 'string' ? found : 'regressed'
+    const diagnosis = isBroken ? 'wrong commit' : comparedAs
     counts[diagnosis] = (counts[diagnosis] ?? 0) + 1
     const details = [...firstResults].map(([version, { finding, detail = '' }]) => `${version}: ${finding} ${detail}`)
     onProgram?.([`${name}, ${diagnosis}: ${show(program)}`, ...details].join('\n    '))
@@ -79,11 +87,17 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
 const onlyLoweredLevel =
   /^only on the pool: \[(?:step \d+ gives "repeatable read",? ?)+\], only in the branch: \[(?:step \d+ gives "read committed",? ?)+\]$/
 
-/**
- * The cases in docs/operate/upgrading.md#compatibility, where 0.5.0 and 0.6.0 need opposite things. Wrong data is never
- * accepted.
- */
-function isDocumented({ release, finding, detail = '', program }: Regression, start: Start): boolean {
+function isWrongCommit({ finding }: CheckResult): boolean {
+  return finding === 'wrong result' || finding === 'overdraft'
+}
+
+/** The cases in docs/operate/upgrading.md#compatibility. Wrong data is never accepted under `startService`. */
+function isDocumented(regression: Regression, start: Start): boolean {
+  const { release, finding, detail = '', warnings = [], program } = regression
+  if (release.version === '0.4.0' || release.version === '0.5.0') {
+    if (finding === 'refused' && isCausedByWrapper(program, [detail])) return true
+    if (start !== 'service' && isWrongCommit(regression) && isCausedByWrapper(program, warnings)) return true
+  }
   if (release.version === '0.4.0' || release.version === '0.6.0')
     return start === 'strict' && levelsIn(program).includes('read committed') && onlyLoweredLevel.test(detail)
   if (release.version !== '0.5.0') return false

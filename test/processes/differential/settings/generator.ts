@@ -10,8 +10,6 @@ export interface Step {
 export interface Program {
   readonly library: 'pg' | 'postgres.js'
   readonly steps: readonly Step[]
-  /** Whether a client leaves settings behind while another is checked out, which the manual lists as not noticed. */
-  readonly leavesSettings: boolean
 }
 
 export const tenants = ['a', 'b', 'c'] as const
@@ -85,5 +83,5 @@ export function generate(seed: number): Program {
   else
     for (const strand of strands)
       steps.splice(order === 'nested' ? below(steps.length + 1) : steps.length, 0, ...strand)
-  return { library, steps, leavesSettings: resetsFirst && order !== 'in turn' }
+  return { library, steps }
 }

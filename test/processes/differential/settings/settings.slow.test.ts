@@ -34,7 +34,7 @@ beforeAll(async () => {
 }, timeoutMs)
 
 test('no client uses the settings of another one without an abort or a warning', () => {
-  const silent = results.filter(({ seed, finding }) => finding === 'silent' && !generate(seed).leavesSettings)
+  const silent = results.filter(({ finding }) => finding === 'silent')
   expect(silent.map(withProgram)).toEqual([])
 })
 

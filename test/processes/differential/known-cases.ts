@@ -1,0 +1,58 @@
+// The documented cases in which Verdict does worse than a pool or an earlier release. Each needs both its shape and its
+// message, so that a new case fails the test. Add one only together with its row in the manual.
+
+import { contains, everyStep, levelsIn, type Program } from './programs.ts'
+
+interface KnownCase {
+  readonly hasShape: (program: Program) => boolean
+  readonly message: RegExp
+}
+
+/** The wrong commits under `startService`: docs/start/safety.md#rare-cases-with-sql. */
+const onlyWarned: Readonly<Record<string, KnownCase>> = {
+  "a client sets its session to the pool's level, after the operation has chosen another one": {
+    hasShape: ({ setup, branchLevel = setup.poolLevel, strands }) =>
+      branchLevel !== setup.poolLevel &&
+      everyStep(strands.flat()).some(({ kind, level }) => kind === 'defaults' && level === setup.poolLevel),
+    message: /inside the branch asks for the isolation serializable|has set the isolation level of its session/,
+  },
+  'the pool repeats the query of a client that has its own settings': {
+    hasShape: ({ strands }) =>
+      everyStep(strands.flat()).some(
+        ({ kind, steps }) =>
+          kind === 'setLocal' && steps.some((inner) => inner.kind === 'pool' && contains(inner.steps, ['lookup'])),
+      ),
+    message: /^Two clients sent the same query/,
+  },
+}
+
+const logsBesideTransaction = ({ setup, strands }: Program): boolean =>
+  setup.layers.includes('unawaited-log') && contains(strands.flat(), ['transaction', 'manual', 'own'])
+
+/** Up to 0.5.0, a branch skipped the wrappers of its pool: docs/operate/upgrading.md#compatibility. */
+const causedByWrappers: Readonly<Record<string, KnownCase>> = {
+  'on MySQL, a log entry keeps an old read view alive': {
+    hasShape: (program) => logsBesideTransaction(program) && levelsIn(program).includes('repeatable read'),
+    message: /it gets the read view from the first read of the branch/,
+  },
+  'on MySQL, a log entry fixes the isolation level before the code changes it': {
+    hasShape: (program) => logsBesideTransaction(program) && new Set(levelsIn(program)).size > 1,
+    message: /Code asks for the isolation/,
+  },
+}
+
+function matches(cases: Readonly<Record<string, KnownCase>>, program: Program, messages: readonly string[]): boolean {
+  return Object.values(cases).some(
+    ({ hasShape, message }) => hasShape(program) && messages.some((one) => message.test(one)),
+  )
+}
+
+/** The promise: no program commits wrongly without a warning, and under `startService` only the known cases do. */
+export function mayCommitWrongly(program: Program, warnings: readonly string[], isOfService: boolean): boolean {
+  return isOfService ? matches(onlyWarned, program, warnings) : warnings.length > 0
+}
+
+/** Whether a wrapper's statement explains this refusal, or one of these warnings. */
+export function isCausedByWrapper(program: Program, messages: readonly string[]): boolean {
+  return matches(causedByWrappers, program, messages)
+}
