@@ -7,6 +7,7 @@ import { chainToolMutants } from './chain-tool-mutants.ts'
 import { changedStoreMutants } from './changed-store-mutants.ts'
 import { clientKeyMutants } from './client-key-mutants.ts'
 import { consoleMutants } from './console-mutants.ts'
+import { escapeMutants } from './escape-mutants.ts'
 import { followMutants } from './follow-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
 import { formingMutants } from './forming-mutants.ts'
@@ -61,6 +62,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...consoleMutants,
     ...reportMutants,
     ...rehearsalMutants,
+    ...escapeMutants,
     ...releaseMutants,
     ...admissionMutants,
     ...queueMutants,

@@ -205,6 +205,7 @@ test('verdict dev prints the variables to set, and the port that it chose if the
   expect(output).toContain(`Port ${port} is in use`)
   expect(output).toContain(`verdict status --servers nats://127.0.0.1:${chosen} --group shop --namespace staging`)
   expect(output).toMatch(/VERDICT_GROUP=shop .*\n.*VERDICT_NAMESPACE=staging /)
+  expect(output).toContain('VERDICT_ESCAPES=warn')
   expect(output).toContain('max_prepared_transactions')
 })
 

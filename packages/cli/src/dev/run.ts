@@ -206,13 +206,15 @@ function describe(
     ...(options.group === 'main' ? [] : [`VERDICT_GROUP=${options.group}`]),
     ...(options.namespace === 'verdict' ? [] : [`VERDICT_NAMESPACE=${options.namespace}`]),
   ]
-  const width = Math.max(...[statusCommand, ...settings].map(({ length }) => length))
+  const escapes = 'VERDICT_ESCAPES=warn'
+  const width = Math.max(...[statusCommand, escapes, ...settings].map(({ length }) => length))
   const line = (text: string, why: string): string => `  ${paint('green', text.padEnd(width))}  ${why}\n`
   const taken = takenPort === undefined ? '' : ` Port ${takenPort} is in use, so the next free port was chosen.`
   const size = replicas.length === 1 ? 'one replica' : `${replicas.length} replicas`
   return (
     `${paint('bold', `Verdict is running for development${kind === 'given' || isExposed(options) ? '' : ', reachable only from this machine'}.`)}${taken}\n\n` +
     settings.map((setting) => line(setting, 'set this in the environment of your services')).join('') +
+    line(escapes, 'set this too, to see which lines escape from a transaction') +
     line(statusCommand, `shows the state of the group ${group}`) +
     (isExposed(options) && url.includes('//127.0.0.1:')
       ? '\nIn a container, replace 127.0.0.1 with the name of this machine, such as host.docker.internal.\n'

@@ -9,6 +9,8 @@ export interface CallSite {
   readonly packages: readonly string[]
   /** The function of a package that the application has called. */
   readonly method: string
+  /** When those lines ran. */
+  readonly time: number
 }
 
 /** The first line is often in a function that wraps the client, so its callers follow. */
@@ -27,9 +29,10 @@ export const knowsPackages: boolean = packageAt(ownPosition) !== undefined
 /** Follows a trail back to the application. */
 export function callSiteOf(trail: Trail): CallSite {
   const [lines, packages]: [string[], string[]] = [[], []]
-  let method = ''
+  let [method, time] = ['', trail.time]
   for (let at: Trail | undefined = trail; at !== undefined && lines.length === 0; at = at.before)
     for (const frame of stackOf(at)) {
+      time = at.time
       // The functions that await this one are the last resort, because they may be far from the call.
       const position = frame.isAsync() && (at.before || lines.length > 0) ? '' : positionOf(frame)
       const name = packageAt(position)
@@ -41,7 +44,7 @@ export function callSiteOf(trail: Trail): CallSite {
         method = frame.getFunctionName() ?? frame.getMethodName() ?? ''
       }
     }
-  return { lines: lines.slice(0, knowsPackages ? maxLines : undefined).join(', called from '), packages, method }
+  return { lines: lines.slice(0, knowsPackages ? maxLines : undefined).join(', called from '), packages, method, time }
 }
 
 /** Whether a package has run the code of this trail after the given time. */

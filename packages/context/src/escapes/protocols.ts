@@ -8,12 +8,14 @@ export interface Sent {
   /** Whether the bytes leave open that it only reads. */
   readonly mayRead?: boolean
   readonly isLock?: boolean
+  /** Whether it follows another command in the same write. */
+  readonly isLater?: boolean
 }
 
-/** A protocol. `isMixed` means that only the first command is certain to be the transaction's. */
+/** `matches` recognizes the protocol of a socket, and `read` gets each write from then on. */
 export interface Protocol {
   matches(text: string): boolean
-  read(text: string, isMixed: boolean): Sent | undefined
+  read(text: string): Sent | undefined
 }
 
 const readingWords =
@@ -53,17 +55,17 @@ function redisCommands(text: string): string[][] {
   return commands
 }
 
-function readRedis([command = '', first = '', ...rest]: readonly string[]): Sent | undefined {
+function readRedis([command = '', first = '', ...rest]: readonly string[], at: number): Sent | undefined {
   const what = command.toUpperCase()
   const isLease = what === 'SET' && [/^nx$/i, /^[ep]x$/i].every((flag) => rest.some((word) => flag.test(word)))
-  if (redisWrites.test(what)) return { what, isLock: isLease || lockNames.test(first) }
+  if (redisWrites.test(what)) return { what, isLock: isLease || lockNames.test(first), isLater: at > 0 }
   const script = what === 'EVAL' ? first : what === 'SCRIPT' && rest[0]
   if (script && !script.match(/(?<=['"])[\w.]+(?=['"])/g)?.some((word) => redisWrites.test(word))) {
     if (readingScripts.size < maxScripts) readingScripts.add(createHash('sha1').update(script, 'latin1').digest('hex'))
     return undefined
   }
   if (!['EVAL', 'EVALSHA', 'FCALL'].includes(what) || readingScripts.has(first)) return undefined
-  return { what: 'a script', mayRead: true, isLock: lockNames.test(rest[1] ?? '') }
+  return { what: 'a script', mayRead: true, isLock: lockNames.test(rest[1] ?? ''), isLater: at > 0 }
 }
 
 const sqlWrites = /(insert|replace|merge)\s+(?:ignore\s+)?into\s|(update)\s[^;]{1,200}?\sset\s|(delete)\s+from\s/i
@@ -86,7 +88,7 @@ function isMysql(text: string): boolean {
 export const protocols: readonly Protocol[] = [
   {
     matches: (text) => /^\*\d+\r\n\$/.test(text),
-    read: (text, isMixed) => redisCommands(text).map(readRedis).find((sent, at) => sent && !(isMixed && at > 0)),
+    read: (text) => redisCommands(text).map(readRedis).find(Boolean),
   },
   {
     // The command is the first key in an OP_MSG. OP_QUERY serves only the handshake.

@@ -25,6 +25,8 @@ const latest = new WeakMap<object, Step>()
 const parents = new WeakMap<object, object>()
 const creators = new WeakMap<object, UnitOfWork>()
 const stepsOf = new WeakMap<UnitOfWork, Step[]>()
+/** Before Node 24, a promise that is resolved with the job's promise settles in the context of its own creator. */
+const adoptsInOwnContext = Number.parseInt(process.versions.node, 10) < 24
 
 function currentStep(): Step | undefined {
   const running = executionAsyncResource()
@@ -37,7 +39,7 @@ export function noteStep(isOutside: boolean): void {
   const [unit, found] = [currentUnit(), currentStep()]
   const steps = (unit && stepsOf.get(unit)) ?? []
   if (!knowsPackages || (isOutside && unit === undefined) || steps.length >= maxLength) return
-  const before = found && found.length < maxLength ? found : undefined
+  const before = found && found.unit === unit && found.length < maxLength ? found : undefined
   const step = { trail: currentTrail(), unit, before, length: (before?.length ?? 0) + 1 }
   steps.push(step)
   if (unit) stepsOf.set(unit, steps)
@@ -50,31 +52,31 @@ export function inheritStep(resource: object): void {
   if (step) latest.set(resource, step)
 }
 
-/** Records what a new promise waits for, or else who has created it. */
+/** Records what a new promise waits for, and who has created it. */
 export function notePromise(promise: object, parent: object | undefined): void {
   const unit = currentUnit()
   if (parent) parents.set(promise, parent)
-  else if (unit) creators.set(promise, unit)
+  if (unit) creators.set(promise, unit)
 }
 
 /** Notices that a step, made while another transaction was waiting, has ended that wait. */
 export function noteSettled(promise: object): void {
-  const step = currentStep()
-  parents.delete(promise)
-  if (step === undefined || step.unit !== currentUnit()) return
+  const [step, unit, wait] = [currentStep(), creators.get(promise), trails.get(promise)]
+  const [isDerived, running] = [parents.delete(promise), executionAsyncResource()]
+  const adopted = adoptsInOwnContext && !isDerived && wait && trails.get(running)?.before === wait && parents.get(running)
+  if (step === undefined || (step.unit !== currentUnit() && !(adopted && step.unit === creators.get(adopted)))) return
   latest.set(promise, step)
-  const [unit, wait] = [creators.get(promise), trails.get(promise)]
-  if (unit && wait && unit !== step.unit && unit.outcome === undefined && step.trail.time > wait.time)
+  if (!isDerived && unit && wait && unit !== step.unit && unit.outcome === undefined && step.trail.time > wait.time)
     checkAtEnd(unit, () => checkWait(wait, step, stepsOf.get(unit) ?? []))
 }
 
 function checkWait(wait: Trail, step: Step, ownSteps: readonly Step[]): void {
-  const { lines, packages } = callSiteOf(wait)
+  const { lines, packages, time } = callSiteOf(wait)
   if (lines === '' || packages.some((name) => /^verdict$|mutex|sema/.test(name))) return
   const queue = packages.at(-1) ?? 'a queue'
   const isOwnJob = (own: Step): boolean =>
     linesOf(own) === linesOf(step) ||
-    (own.trail.time > wait.time && (leadsTo(own, step) || wasRunBy(queue, own.trail, step.trail.time)))
+    (own.trail.time > time && (leadsTo(own, step) || wasRunBy(queue, own.trail, time)))
   if (ownSteps.length >= maxLength || ownSteps.some(isOwnJob)) return
   reportEscape(
     `A transaction waited for ${queue} at ${lines}, but the query or request at ${linesOf(step)} ran ${step.unit ? 'in another transaction' : 'outside any transaction'}. Wrap the job in AsyncResource.bind, or create the queue or loader for each request. If the work is shared on purpose, wrap it in outside(() => …).`,

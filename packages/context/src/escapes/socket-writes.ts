@@ -57,9 +57,10 @@ export function checkWrite(socket: Socket, chunk: unknown): void {
   const trail = pingedBy.has(socket) && !isPing ? pingedBy.get(socket) : trailInTransaction()
   if (isPing) pingedBy.set(socket, trail)
   else pingedBy.delete(socket)
-  const sent = trail && read(socket, textOf(chunk), lastOutside > (trail.before?.time ?? Infinity))
+  const sent = trail && read(socket, textOf(chunk))
   if (trail === undefined || sent === undefined) return
-  const { lines, packages, method } = callSiteOf(trail)
+  const { lines, packages, method, time } = callSiteOf(trail)
+  if (lastOutside > time && (sent.isLater || (socket.writableCorked && socket.writableLength))) return
   if (lines === '' || (sent.mayRead && soundsLikeRead(method))) return
   if (intendedMethods.test(method) || packages.some((name) => intendedPackages.test(name))) return
   const client = packages.findLast((name) => name !== 'verdict' && !/opentelemetry|dd-trace/.test(name)) ?? 'a socket'
@@ -76,7 +77,7 @@ function trailInTransaction(): Trail | undefined {
   return isWatched ? currentTrail() : undefined
 }
 
-function read(socket: Socket, text: string, isMixed: boolean): Sent | undefined {
+function read(socket: Socket, text: string): Sent | undefined {
   if (text === '') return undefined
   const http: { readonly _header?: string } | undefined = Reflect.get(socket, '_httpMessage')
   const isEvent = /^content-type: text\/event-stream/im.test(http?._header ?? '') && /^data:/m.test(text)
@@ -85,7 +86,7 @@ function read(socket: Socket, text: string, isMixed: boolean): Sent | undefined 
   // A socket without a port is usually the input of a child process.
   if (protocol === undefined) return socket.connecting || socket.remotePort ? readUnknown(text) : undefined
   protocolOf.set(socket, protocol)
-  return protocol.read(text, isMixed)
+  return protocol.read(text)
 }
 
 function textOf(chunk: unknown): string {

@@ -2,6 +2,7 @@
 const assert = require('node:assert/strict')
 const events = require('node:events')
 const http = require('node:http')
+const net = require('node:net')
 const axios = require('axios').create({ proxy: false })
 const request = require('supertest')
 const { bindHttp, joinAgent } = require('verdict/http')
@@ -108,9 +109,18 @@ module.exports = ({ test, beforeAll, beforeEach, afterAll }, library) => {
       check: async ({ committed }) => assert.equal(await count(), committed.length),
     })
     report.assert()
+    assert.equal(report.escapes.length, 0)
   })
 
   if (library) return
+  test('a rehearsal names the line that escapes', async () => {
+    const { port } = new URL(await listen(net.createServer((socket) => socket.resume()).unref()))
+    const print = () => events.once(net.connect(port, '127.0.0.1').end('label'), 'close')
+    const run = () => transaction(() => orders.pool.query("insert into orders values ('mug')").then(print))
+    const { escapes } = await rehearse({ reset, run, check() {}, timeoutMs: 60_000 })
+    assert.match(String(escapes), /sent data through a socket at suite\/suite\.cjs:\d+/)
+  })
+
   const { Client } = require('@elastic/elasticsearch')
   const writers = {
     fetch: () => fetch(vendorUrl, { method: 'POST' }),

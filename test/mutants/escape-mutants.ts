@@ -1,0 +1,28 @@
+import { inFile, type Mutant } from './mutant.ts'
+
+const checks = (name: string): Mutant['caughtBy'] => [inFile('test/processes/escapes/checks', name)]
+
+/** Each check for escapes reports its mistake. */
+export const escapeMutants: readonly Mutant[] = [
+  {
+    fault: 'the checks for escapes do not watch the writes to sockets',
+    package: 'context',
+    code: 'if (isOn) check(this, args[0])',
+    replacement: '',
+    caughtBy: checks('a message that is sent before the commit is reported with its line'),
+  },
+  {
+    fault: 'the checks for escapes ignore a job that runs in another transaction',
+    package: 'context',
+    code: 'unit !== step.unit &&',
+    replacement: 'step.unit === undefined &&',
+    caughtBy: checks('a job that runs in another transaction is reported with both lines'),
+  },
+  {
+    fault: 'the checks for escapes ignore an error in the body of a response',
+    package: 'http',
+    code: 'this.#checkResponse?.(this.#buffer.subarray(0, this.#length), response)',
+    replacement: '',
+    caughtBy: checks('a failed mutation is reported only if the transaction commits'),
+  },
+]
