@@ -50,7 +50,11 @@ export const postgresSessionMutants: readonly Mutant[] = [
     code: 'this.#reservations.add(release)',
     replacement: '',
     caughtBy: [
-      { kind: 'test', file: 'test/processes/libraries/postgres-js.test.ts', name: 'a query before the release' },
+      {
+        kind: 'test',
+        file: 'test/processes/libraries/postgres-js.test.ts',
+        name: 'a query before the release of a reserved connection with a setting',
+      },
     ],
   },
   {
