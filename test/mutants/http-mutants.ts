@@ -227,7 +227,7 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H4: strict mode lets a writing request pass',
     package: 'context',
-    code: 'return isForbidden(method, urls, calls) ? calls.fail(whyForbidden(method, urls)) : undefined',
+    code: 'return isForbidden(method, urls, calls) ? calls.fail(withLine(whyForbidden(method, urls))) : undefined',
     replacement: 'return undefined',
     caughtBy: requests('refuses a writing request that cannot be held, because it has no agent'),
   },
