@@ -56,7 +56,7 @@ test('a rehearsal stops the checks before they use up the time of a test', async
     for (const endMs = Date.now() + 6_000; isHooked(); await Promise.resolve())
       if (Date.now() > endMs) throw new Error('The checks are still on.')
   }
-  expect(String(await rehearseOrders({ reset }))).toContain('The checks for escapes stopped early')
+  expect(String((await rehearseOrders({ reset })).escapes)).toContain('The checks for escapes stopped early')
 })
 
 test('VERDICT_ESCAPES=warn keeps the hooks until the last client or participant stops', async () => {

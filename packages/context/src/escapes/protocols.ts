@@ -37,7 +37,7 @@ export function callsOnlyReads(text: string): boolean {
 export const lockNames: RegExp = /(?<![bc])lock|mutex|semaphore/i
 
 const redisWrites =
-  /^(?:\w+\.)?(?:[HLMP]?SET\w*|HMSET|GET(?:SET|DEL)|[HX]?DEL|UNLINK|[HZ]?(?:IN|DE)CR\w*|APPEND|[LR]PUSHX?|\w*POP\w*|\w*MOVE|[LX]TRIM|LINSERT|\w*ADD|[LSZ]REM\w*|\w+STORE|RENAME\w*|FLUSH\w+|S?PUBLISH|MERGE|COPY|XACK)$/i
+  /^(?:\w+\.)?(?:[HLMP]?SET\w*|HMSET|GET(?:SET|DEL)|[HX]?DEL|UNLINK|[HZ]?(?:IN|DE)CR\w*|APPEND|[LR]PUSHX?|\w*POP\w*|\w*MOVE|[LX]TRIM|LINSERT|\w*ADD|[LSZ]REM\w*|\w+STORE|RENAME\w*|FLUSH\w+|S?PUBLISH|MERGE|COPY|P?EXPIRE(?:AT)?|XACK)$/i
 /** A program may generate its scripts. */
 const maxScripts = 1_000
 const readingScripts = new Set<string>()

@@ -1,5 +1,6 @@
 import { warnOnce } from '@verdict/protocol/internal'
 import { announceMistake } from '../mistakes.ts'
+import { outsideAllVersions } from '../other-versions.ts'
 import type { UnitOfWork } from '../unit-of-work.ts'
 
 /**
@@ -10,7 +11,8 @@ export function reportEscape(message: string, names: readonly string[]): void {
   const ignored = process.env['VERDICT_ESCAPES_IGNORE']?.split(/[\s,]+/) ?? []
   if (names.some((name) => ignored.includes(name))) return
   announceMistake({ kind: 'escape', what: message })
-  warnOnce(message, { code: 'VERDICT_ESCAPE' })
+  // A listener for warnings may write to a socket too.
+  outsideAllVersions(() => warnOnce(message, { code: 'VERDICT_ESCAPE' }))
 }
 
 /** Runs a check when the unit has its outcome. A failure of the check must not reach the application. */
