@@ -129,7 +129,7 @@ test.each(['idempotency_key', 'Idempotency-Key', 'idempotency', 'idempotentKey',
     Shop.run(async ({ verdict }) => {
       using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
       await verdict.transaction(() => 1, { [name]: 'k' })
-      expect(String(warn.mock.calls)).toContain('Did you mean idempotencyKey?')
+      expect(JSON.stringify(warn.mock.calls)).toContain('Did you mean idempotencyKey?')
     }),
 )
 

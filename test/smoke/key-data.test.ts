@@ -36,7 +36,7 @@ function releasedHash(fingerprint: unknown): string {
 
 function runNode(file: string, program: string, ...flags: readonly string[]): string {
   const url = new URL(`../../packages/client/src/keys/${file}`, import.meta.url)
-  const text = `import * as keys from '${url}'\n${program}`
+  const text = `import * as keys from '${url.href}'\n${program}`
   return execFileSync(process.execPath, [...flags, '--conditions=@verdict/source', '--no-warnings', '-e', text], {
     encoding: 'utf8',
   })

@@ -72,7 +72,7 @@ describe('writes to sockets', async () => {
   })
 
   test('VERDICT_ESCAPES_IGNORE exempts a package or a port', async () => {
-    for (const name of ['@nats-io/nats-core', new URL(broker.url).port]) {
+    for (const name of ['@nats-io/nats-core', new URL(broker.url).port, new URL(broker.url).host]) {
       vi.stubEnv('VERDICT_ESCAPES_IGNORE', `other, ${name}`)
       expect(await escapesIn(publish)).toEqual([])
     }

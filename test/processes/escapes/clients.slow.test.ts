@@ -34,7 +34,7 @@ await running.use(new Process({ name: 'redis', command, ready: /Ready to accept/
 const redis = running.adopt(new (load('ioredis').Redis)({ host, port }), (each) => each.disconnect())
 await redis.ping()
 
-const server = running.use(await startMysql(mariaDbPrograms()))
+const server = running.use(await startMysql(mariaDbPrograms() ?? expect.unreachable('The server is not installed.')))
 const address = { host, port: server.port, user: 'root' }
 const mariadb = running.adopt(await load('mariadb').createConnection(address), (each) => each.end())
 await mariadb.query('set global transaction isolation level read committed')

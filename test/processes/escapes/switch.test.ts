@@ -13,7 +13,7 @@ const isHooked = (): boolean => Reflect.get(Socket.prototype, 'write') !== write
 const running = new AsyncDisposableStack()
 afterAll(() => running.disposeAsync())
 afterEach(() => void vi.unstubAllEnvs())
-running.use(collectWarnings())
+const warnings = running.use(collectWarnings())
 running.use(await startInProcess({ participants: {} }))
 const store = Object.assign(new AmbientStore(), { isStrict: true })
 const verdict = running.use(await startService({ name: 'orders', database: store.resource }))
@@ -68,4 +68,10 @@ test('VERDICT_ESCAPES=warn keeps the hooks until the last client or participant 
   expect(isHooked()).toBe(true)
   await serving.stop()
   expect(isHooked()).toBe(false)
+})
+
+test('another value of VERDICT_ESCAPES causes a warning', async () => {
+  vi.stubEnv('VERDICT_ESCAPES', '1')
+  await (await connect({ owner: 'shop' })).close()
+  expect(warnings.messages).toContainEqual(expect.stringContaining('neither warn nor off'))
 })

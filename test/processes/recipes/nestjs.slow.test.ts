@@ -61,7 +61,8 @@ let built: string
 
 // Node cannot run decorators, so the programs are compiled first.
 beforeAll(async () => {
-  const { path, remove } = mkdtempDisposableSync(join(tmpdir(), 'verdict-nestjs-'))
+  const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-nestjs-'))
+  const { path } = folder
   for (const name of ['package.json', 'tsconfig.json']) cpSync(join(root, 'examples/nestjs', name), join(path, name))
   cpSync(join(root, 'examples/nestjs/services'), join(path, 'services/example'), { recursive: true })
   for (const [name, text] of Object.entries(sources)) {
@@ -72,7 +73,7 @@ beforeAll(async () => {
   await promisify(execFile)(join(root, 'infra/node_modules/.bin/tsc'), ['-p', path, '--noCheck'])
   built = join(path, 'built/services')
   symlinkSync(join(root, 'examples/nestjs/node_modules'), join(built, 'example/node_modules'))
-  return remove
+  return () => folder.remove()
 })
 
 function servicesIn(folder: string, ready: RegExp): SystemOptions['services'] {

@@ -32,8 +32,8 @@ export interface KeyedRequest {
 /** The databases at the end of a history. */
 export interface FinalState {
   /** Whether the transaction has committed in `orders`. */
-  hasCommitted(id: string): boolean
-  hasRow(service: string, id: string): boolean
+  readonly hasCommitted: (id: string) => boolean
+  readonly hasRow: (service: string, id: string) => boolean
 }
 
 /**
@@ -57,7 +57,8 @@ export function checkKey(requests: readonly KeyedRequest[], { hasCommitted, hasR
       check(request !== winner && confirmed.length === 0, 'was reported as aborted after its commit (K3)')
     else if (error instanceof ClientError && error.code === 'idempotency-key-reused')
       check(request.fingerprint !== winner?.fingerprint, 'refused its own fingerprint (K6)')
-    else if (error !== undefined) check(error instanceof InDoubt || error instanceof ClientError, `threw ${error}`)
+    else if (error !== undefined)
+      check(error instanceof InDoubt || error instanceof ClientError, `threw ${Object(error).message}`)
     if (result === undefined) continue
     check(result.receipt.id === commits[0], `was confirmed by ${result.receipt.id}, which has not committed (R13)`)
     check(result.value === commits[0], `returned ${result.value} instead of the first value (K5)`)

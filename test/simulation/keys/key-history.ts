@@ -35,7 +35,7 @@ export async function runKeyHistory(seed: number, { given, print }: HistoryOptio
     const { nowMs: virtualMs, trace } = simulation
     return { seed, ...counts, expired: 0, forgotten: 0, orders: {}, virtualMs, traceHash: trace.hash }
   } catch (cause) {
-    throw new Error(`Seed ${seed}: ${cause}`, { cause })
+    throw new Error(`Seed ${seed}: ${String(cause)}`, { cause })
   }
 }
 
@@ -78,7 +78,8 @@ class KeyHistory {
     const isOpen = ({ key }: Order): boolean =>
       !this.#requests.slice(since).some((one) => one.key === key && one.result)
     for (let round = 0; orders.some(isOpen); round += 1) {
-      if (round === 30) throw new Error(`${orders.find(isOpen)?.key} stays blocked: ${this.#requests.at(-1)?.error}`)
+      if (round === 30)
+        throw new Error(`${orders.find(isOpen)?.key} stays blocked: ${String(this.#requests.at(-1)?.error)}`)
       const endMs = simulation.nowMs + round * 200
       await simulation.runUntil(() => simulation.nowMs >= endMs, { withinMs: 120_000 })
       for (const order of orders.filter(isOpen)) this.#send(order, 1 + (round % 2))

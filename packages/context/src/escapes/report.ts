@@ -8,7 +8,8 @@ import type { UnitOfWork } from '../unit-of-work.ts'
  * @param names the packages, port or service by which `VERDICT_ESCAPES_IGNORE` can exempt it
  */
 export function reportEscape(message: string, names: readonly string[]): void {
-  const ignored = process.env['VERDICT_ESCAPES_IGNORE']?.split(/[\s,]+/) ?? []
+  // Of an address, only the port counts.
+  const ignored = process.env['VERDICT_ESCAPES_IGNORE']?.replaceAll(/[^\s,]*:(?=\d)/g, '').split(/[\s,]+/) ?? []
   if (names.some((name) => ignored.includes(name))) return
   announceMistake({ kind: 'escape', what: message })
   // A listener for warnings may write to a socket too.

@@ -63,7 +63,8 @@ export function notePromise(promise: object, parent: object | undefined): void {
 export function noteSettled(promise: object): void {
   const [step, unit, wait] = [currentStep(), creators.get(promise), trails.get(promise)]
   const [isDerived, running] = [parents.delete(promise), executionAsyncResource()]
-  const adopted = adoptsInOwnContext && !isDerived && wait && trails.get(running)?.before === wait && parents.get(running)
+  const adopted =
+    adoptsInOwnContext && !isDerived && wait && trails.get(running)?.before === wait && parents.get(running)
   if (step === undefined || (step.unit !== currentUnit() && !(adopted && step.unit === creators.get(adopted)))) return
   latest.set(promise, step)
   if (!isDerived && unit && wait && unit !== step.unit && unit.outcome === undefined && step.trail.time > wait.time)

@@ -3,10 +3,10 @@
 // But nearly all clients write to a socket, and do so in the asynchronous context of their caller.
 import { Socket } from 'node:net'
 import { currentContext, currentUnit, runsInSnapshot } from '../current.ts'
+import { knownSocket } from '../known-socket.ts'
 import { callSiteOf } from './call-sites.ts'
 import { lockNames, type Protocol, protocols, readUnknown, type Sent, soundsLikeRead } from './protocols.ts'
 import { reportEscape } from './report.ts'
-import { knownSocket } from './switch.ts'
 import { currentTrail, isRecent, type Trail, tick } from './trails.ts'
 
 /** How much of one write is read. */

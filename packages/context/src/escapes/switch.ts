@@ -1,6 +1,6 @@
 // Turns the checks for escapes on and off. While they are off, no other file of this folder is loaded.
 import { describeError } from '@verdict/protocol'
-import { emitWarning, sharedValue } from '@verdict/protocol/internal'
+import { emitWarning, sharedValue, warnOnce } from '@verdict/protocol/internal'
 
 /** What the rest of Verdict calls while the checks are on. No check throws. */
 export interface EscapeChecks {
@@ -34,11 +34,15 @@ export const escapes: { checks?: EscapeChecks | undefined; readonly watches: Set
  * @param onCost is called with each further stretch of time that the checks have taken
  */
 export function watchEscapes(byDefault?: 'warn', onCost?: (spentMs: number) => void): EscapeWatch | undefined {
-  if ((process.env['VERDICT_ESCAPES'] || byDefault) !== 'warn') return undefined
+  const given = process.env['VERDICT_ESCAPES']?.trim().toLowerCase()
+  const isValid = given === 'warn' || given === 'off'
+  if (given && !isValid)
+    warnOnce('VERDICT_ESCAPES is ignored, because it is neither warn nor off.', { code: 'VERDICT_UNKNOWN_OPTION' })
+  if ((isValid ? given : byDefault) !== 'warn') return undefined
   // The build turns this into `require`, which Jest and bundlers support.
   const ready = import('./install-checks.ts')
     .then(({ installChecks }) => {
-      if (escapes.watches.size > 0) escapes.checks ??= installChecks()
+      if (escapes.watches.size > 0) escapes.checks ??= installChecks(escapes.watches)
     })
     .catch((error: unknown) =>
       emitWarning(`The checks for escapes could not start: ${describeError(error)}`, { code: 'VERDICT_ESCAPE' }),
@@ -57,12 +61,4 @@ export function watchEscapes(byDefault?: 'warn', onCost?: (spentMs: number) => v
 export function withLine(message: string): string {
   const lines = escapes.checks?.lines()
   return lines ? `${message} The call is at ${lines}.` : message
-}
-
-/** The package runtime, which imports no other, sets the same key on its connections to NATS. */
-export const knownSocket: symbol = Symbol.for('verdict.known-socket')
-
-/** Hides a socket from the checks, because it is Verdict's own or another guard watches its client. */
-export function markKnownSocket(socket: unknown): void {
-  Reflect.set(Object(socket), knownSocket, true)
 }

@@ -281,6 +281,7 @@ export type MetricKey =
   | 'clientWaiting'
   | 'clientResults'
   | 'clientLockTimeouts'
+  | 'warnings'
   | 'clientOverloads'
   | 'clientUnapplied'
   | 'coordinatorCommit'

@@ -24,7 +24,7 @@ export interface Fault {
   readonly run: (system: System, send: Send) => Promise<void>
 }
 
-export const noFault: Fault = { kind: 'none', title: 'without a fault', run: (_, send) => send(1) }
+const noFault: Fault = { kind: 'none', title: 'without a fault', run: (_, send) => send(1) }
 
 /** The faults for a recipe whose transaction writes to these databases. */
 export function faultsOf(writes: readonly string[], isOnePhase: boolean): Fault[] {
