@@ -8,8 +8,9 @@
  * comes from Verdict's copy.
  */
 import * as api from '@opentelemetry/api'
-import { isConfigured } from './environment.ts'
+import { isConfigured, isDisabled } from './environment.ts'
 import { warnOfLostTelemetry } from './lost-telemetry.ts'
+import { missingProviderWarning } from './vendor-tracers.ts'
 
 export * from '@opentelemetry/api'
 
@@ -120,7 +121,9 @@ let hasMeterWithoutSdk = false
 function checkProviders(): void {
   isChecked = true
   const { trace: tracers, metrics: meters } = registered()
-  if (tracers === undefined && meters === undefined && isConfigured(process.env))
+  const vendorWarning = tracers === undefined && !isDisabled(process.env) ? missingProviderWarning() : undefined
+  if (vendorWarning !== undefined) warnOfLostTelemetry(vendorWarning)
+  else if (tracers === undefined && meters === undefined && isConfigured(process.env))
     warnOfLostTelemetry(
       'OTEL_* variables configure an exporter, but no OpenTelemetry SDK is registered in this process, so the spans and metrics of Verdict are not ' +
         "exported. Start your SDK, or call startTelemetry() of 'verdict/telemetry', before you start Verdict.",
