@@ -42,6 +42,7 @@ import { runtimeMutants } from './runtime-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
 import { snapshotMutants } from './snapshot-mutants.ts'
+import { telemetryMutants } from './telemetry-mutants.ts'
 import { tokenMutants } from './token-mutants.ts'
 import { valueMutants } from './value-mutants.ts'
 import { visibilityMutants } from './visibility-mutants.ts'
@@ -66,6 +67,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...releaseMutants,
     ...admissionMutants,
     ...queueMutants,
+    ...telemetryMutants,
     ...callerWaitMutants,
     ...clientKeyMutants,
     ...postgresTlsMutants,

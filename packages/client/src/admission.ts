@@ -1,13 +1,14 @@
 import type { TransactionId } from '@verdict/protocol'
 import { addAbout } from './core/errors.ts'
 import type { Plan } from './core/options.ts'
-import type { Receipt } from './core/receipt.ts'
+import { withWaits } from './core/receipt.ts'
 import { currentRoute } from './health/current-route.ts'
 import type { Lifetime } from './lifetime.ts'
 import { refusalError, refusalReason, reportOverload } from './queue/refusal.ts'
 import type { Target } from './queue/transaction-queue.ts'
 import type { ClientContext, Group } from './requests/group.ts'
 import { runWithRetries } from './retry.ts'
+import type { Returned } from './telemetry/span-result.ts'
 
 /** Options of a transaction, checked before anything is sent. */
 export type CheckedOptions = Omit<Plan, 'id' | 'hasKeptId' | 'route' | 'lane'> & {
@@ -29,13 +30,9 @@ export class Admission {
   }
 
   /** @param code tells apart the kinds of transaction within one route, or without any */
-  begin<T extends { readonly receipt: Receipt }>(
-    checked: CheckedOptions,
-    code: string,
-    run: (plan: Plan) => Promise<T>,
-  ): Promise<T> {
+  begin<T extends Returned>(checked: CheckedOptions, code: string, run: (plan: Plan) => Promise<T>): Promise<T> {
     const route = currentRoute()
-    const arrival = Object.assign(checked, { route, lane: `${route} ${code}` })
+    const arrival = Object.assign(checked, { route, lane: `${route} ${code}`, waits: checked.waits ?? new Map() })
     const hopeless = this.#lifetime.isClosing ? undefined : this.#context.queue.hopelessTarget(arrival)
     if (hopeless !== undefined) return this.#refuse(arrival, hopeless)
     return this.#lifetime.track(async () => this.#attempt(await this.#plan(arrival), run))
@@ -56,7 +53,7 @@ export class Admission {
 
   async #plan({ keptId, ...checked }: Arrival): Promise<Plan> {
     const turn = this.#context.queue.pace(this.#lifetime.runningCount)
-    if (turn !== undefined) await turn
+    if (turn !== undefined) await this.#context.instrumentation.wait('event-loop', checked.waits, turn)
     if (keptId !== undefined) return { ...checked, id: keptId, hasKeptId: true, called: new Set() }
     await this.#group.refreshEpoch()
     return { ...checked, id: this.#group.newId('once'), hasKeptId: false, called: new Set() }
@@ -66,22 +63,24 @@ export class Admission {
    * Runs a transaction, and retries it according to the retry policy. Each retry gets a new id and the remaining
    * budget.
    */
-  async #attempt<T extends { readonly receipt: Receipt }>(plan: Plan, run: (plan: Plan) => Promise<T>): Promise<T> {
-    const { retry: policy, begunAtMs, budgetMs, signal, hasKeptId, about, route } = plan
-    const attempts = { policy, endsAtMs: begunAtMs + budgetMs, signal, hasKeptId }
+  async #attempt<T extends Returned>(plan: Plan, run: (plan: Plan) => Promise<T>): Promise<T> {
+    const { retry: policy, begunAtMs, budgetMs, signal, hasKeptId, about, route, waits } = plan
+    const attempts = { policy, endsAtMs: begunAtMs + budgetMs, signal, hasKeptId, waits }
     const { world, activity, instrumentation } = this.#context
     try {
-      const done = await runWithRetries(world, attempts, async (attemptsMade, hasDeadlocked) => {
+      const done = await runWithRetries(this.#context, attempts, async (attemptsMade, hasDeadlocked) => {
         if (attemptsMade === 0) return await run(plan)
         await this.#group.refreshEpoch()
         return await run({ ...plan, id: this.#group.newId('once'), ordered: plan.ordered || hasDeadlocked })
       })
       if (plan.isLookup?.()) return done
-      instrumentation.metrics.committed(done.receipt)
       instrumentation.metrics.returned(done.receipt.applied, plan.wait)
+      if (done.replayed) return done
+      instrumentation.metrics.committed(done.receipt)
       activity?.committed(done.receipt, world.clock.nowMs() - begunAtMs, about, route)
-      return done
+      return withWaits(done, waits)
     } catch (error) {
+      if (plan.isLookup?.()) throw error
       instrumentation.metrics.threw(error)
       activity?.threw(error, about, { durationMs: world.clock.nowMs() - begunAtMs, route, participants: plan.called })
       if (about !== undefined) addAbout(error, about)

@@ -26,6 +26,8 @@ const shown = [
   'verdict.vote',
   'verdict.ending',
   'verdict.transaction.branches',
+  'verdict.transaction.replayed',
+  'verdict.wait.for',
   'verdict.attempt',
   'verdict.inquired',
   'verdict.caller',

@@ -339,6 +339,20 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
     pictured: false,
   },
+  waits: {
+    happen: async (shop) => {
+      const queue = { key: 'tea', limit: 1 }
+      await Promise.all([order(shop, 70, { queue }), order(shop, 70, { queue })])
+      // The deferred call of a two-phase commit waits until the commit is applied everywhere.
+      await shop.client.transaction(async (tx) => {
+        await tx.on<Inventory>('inventory').reserve({ sku: 'tea' })
+        await tx.on<Payments>('payments').charge({ cents: 70 })
+        tx.after<Payments>('payments').charge({ cents: 70 })
+      })
+      await until(async () => (await shop.database(leftToAda)) === '720')
+    },
+    pictured: false,
+  },
   'undecodable messages': {
     happen: (shop) => shop.talkNonsense(),
     pictured: false,

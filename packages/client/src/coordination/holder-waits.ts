@@ -10,7 +10,8 @@ import { pollRecord } from '../requests/visibility.ts'
 export async function hasUnsettledCommit(context: ClientContext, plan: Plan): Promise<boolean> {
   const deadlineMs = Math.min(halfOfBudget(context, plan), context.world.clock.nowMs() + visibleWithinMs)
   for (const commit of context.leaseCommits.before(plan, context.waitForCommits)) {
-    const found = await pollRecord(context, { id: commit.id, deadlineMs, signal: plan.signal }, () => true)
+    const polling = pollRecord(context, { id: commit.id, deadlineMs, signal: plan.signal }, () => true)
+    const found = await context.instrumentation.wait('lease-commit', plan.waits, polling)
     if (found === undefined || !context.leaseCommits.forgetIfOver(commit, found, context.world.clock.nowMs()))
       return true
   }
@@ -30,7 +31,8 @@ export async function waitBeforeSubmit(context: ClientContext, plan: Plan, list:
     const isOver = (found: Found, { waitingFor }: RecordReply): boolean =>
       context.leaseCommits.forgetIfOver(commit, found, context.world.clock.nowMs()) ||
       waitingFor?.some((participant) => called.has(participant)) === false
-    if ((await pollRecord(context, { id: commit.id, ...limits }, isOver)) || plan.signal?.aborted) continue
+    const polling = pollRecord(context, { id: commit.id, ...limits }, isOver)
+    if ((await context.instrumentation.wait('lease-commit', plan.waits, polling)) || plan.signal?.aborted) continue
     const message = `Transaction ${commit.id} under the same lease is not applied everywhere yet, so this one could overwrite it. Retry it, and run \`verdict status\` if this repeats.`
     const cause = new TransactionAborted(plan.id, { code: reasonCodes.lockTimeout, message, retryable: true }, false)
     const why = 'it did not run while an earlier commit under its lease was unapplied, but another attempt may have'

@@ -1,5 +1,5 @@
 import type { Digest, Found, ParticipantName, RecordedHazard, TransactionId } from '@verdict/protocol'
-import type { Cost, CostCounter } from './cost.ts'
+import type { Cost, CostCounter, Waits } from './cost.ts'
 import { withoutLog } from './log-operations.ts'
 
 /** Information about a committed transaction, as plain data. */
@@ -53,6 +53,13 @@ export function withReason(receipt: Receipt, whyLogged: string): Receipt {
   return receipt.path === 'logged' ? { ...receipt, why: whyLogged } : receipt
 }
 
+/** Adds the waits of a request to its receipt. */
+export function withWaits<T extends { readonly receipt: Receipt }>(result: T, waits: Waits | undefined): T {
+  const { receipt } = result
+  if (!waits?.size || receipt.cost === undefined) return result
+  return { ...result, receipt: { ...receipt, cost: { ...receipt.cost, waits: Object.fromEntries(waits) } } }
+}
+
 /** Adds the participants that had only read, and ended before the commit. */
 export function withReaders(receipt: Receipt, readers: readonly ParticipantName[]): Receipt {
   if (readers.length === 0) return receipt
@@ -102,9 +109,10 @@ export function explain(receipt: Receipt): string {
   ]
   const width = Math.max(...steps.map(({ name }) => name.length))
   const lines = steps.map(({ name, ms }) => `  ${name.padEnd(width)}  ${milliseconds(ms)}`)
+  const waits = Object.entries(cost.waits ?? {}).map(([cause, ms]) => `It waited ${milliseconds(ms)} (${cause}).`)
   const reason =
     why === undefined ? [] : [`${path === 'lone' ? deciding.join() : 'The log'} decided it, because ${why}.`]
-  return [`${where}: ${counts.join(', ')}`, ...lines, ...reason].join('\n')
+  return [`${where}: ${counts.join(', ')}`, ...lines, ...waits, ...reason].join('\n')
 }
 
 function pluralize(count: number, singular: string, plural = `${singular}s`): string {

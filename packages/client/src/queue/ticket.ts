@@ -1,3 +1,4 @@
+import { context as traceContext } from '@opentelemetry/api'
 import type { LocalInstance } from '@verdict/context'
 import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
 import type { Timer } from '@verdict/runtime'
@@ -19,6 +20,8 @@ const remoteLimits: Limits = { slots: 1_024, spareSlots: 3, minSlots: 64 }
 
 /** How long a callback keeps a slot that it got in advance without using it. */
 const unusedSlotMs = 50
+
+const waitCauses = { key: 'queue-key', own: 'queue-database', remote: 'queue-service' } as const
 
 /** Resolves with the reason if the transaction gets no slot. Undefined if it need not wait. */
 type Turn = Promise<Reason | undefined> | undefined
@@ -136,14 +139,20 @@ export class Ticket {
     if (claim !== undefined && this.#claims.delete(claim)) this.#context.queue.release(claim, result)
   }
 
-  #waitFor(claim: SlotClaim): Turn {
+  /** @param parent is passed on, because a slot arrives in the context of the transaction that frees it */
+  #waitFor(claim: SlotClaim, parent = traceContext.active()): Turn {
+    const { instrumentation } = this.#context
     this.#stopWatching ??= onClientLeft(() => this.#abandon())
-    if (this.#takeSlot(claim))
-      return afterAcceptBacklog()?.then(() => (this.#claims.has(claim) ? undefined : cancelled))
+    if (this.#takeSlot(claim)) {
+      const turn = afterAcceptBacklog()?.then(() => (this.#claims.has(claim) ? undefined : cancelled))
+      return turn && instrumentation.wait('new-connections', this.#plan.waits, turn, parent)
+    }
+    const endSpan = instrumentation.beginWait(waitCauses[claim.target.kind], this.#plan.waits, parent)
     const { clock } = this.#context.world
     const { promise, resolve } = Promise.withResolvers<Reason | undefined>()
     const cancellation = this.#plan.signal && anySignal(this.#plan.signal)
     const end = (result: () => Reason | Turn): void => {
+      endSpan()
       timer.cancel()
       cancellation?.dispose()
       claim.onSlot = this.#endWait = undefined
@@ -159,7 +168,7 @@ export class Ticket {
       else stop(this.#refuse(claim))
     }
     let timer = clock.after(Math.max(0, claim.endsAtMs - claim.enteredAtMs) / 2, check)
-    claim.onSlot = () => end(() => this.#waitFor(claim))
+    claim.onSlot = () => end(() => this.#waitFor(claim, parent))
     this.#endWait = end
     cancellation?.signal.addEventListener('abort', () => stop(cancelled))
     if (cancellation?.signal.aborted) stop(cancelled)

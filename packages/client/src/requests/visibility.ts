@@ -1,7 +1,7 @@
 import { type Found, isOpen, type TransactionId } from '@verdict/protocol'
 import { backoffMs } from '@verdict/runtime/internal'
 import { pause } from '../abort-signal.ts'
-import { localCommitWithinMs, visibleWithinMs, type Wait } from '../core/options.ts'
+import { localCommitWithinMs, type Plan, visibleWithinMs, type Wait } from '../core/options.ts'
 import type { ClientContext } from './group.ts'
 import { type RecordReply, type RecordRequest, readRecord } from './transaction-record.ts'
 
@@ -16,7 +16,7 @@ const maxPauseMs = 250
 const maxSilenceMs = 3_000
 
 /** A commit, and the limits of a wait for it. */
-interface AwaitedCommit {
+interface AwaitedCommit extends Pick<Plan, 'waits'> {
   readonly id: TransactionId
   readonly deadlineMs: number
   readonly signal?: AbortSignal | undefined
@@ -28,8 +28,8 @@ interface AwaitedCommit {
  * @param waitedMs how long ago the commit was decided
  */
 export async function waitForVisibility(
-  { world: { clock }, isCommittingHere }: ClientContext,
-  { id, deadlineMs, signal }: AwaitedCommit,
+  { world: { clock }, isCommittingHere, instrumentation }: ClientContext,
+  { id, deadlineMs, signal, waits }: AwaitedCommit,
   waitUntil: (untilMs: number) => Promise<boolean>,
   waitedMs = 0,
 ): Promise<boolean> {
@@ -38,7 +38,9 @@ export async function waitForVisibility(
   if (!isCommittingHere(id)) return false
   const untilMs = Math.min(deadlineMs, sinceMs + localCommitWithinMs)
   const mayWait = (): boolean => clock.nowMs() < untilMs && !signal?.aborted
+  const endWait = instrumentation.beginWait('local-commit', waits)
   while (mayWait() && isCommittingHere(id)) await pause(clock, localPauseMs, signal)
+  endWait()
   return mayWait() && (await waitUntil(Math.min(untilMs, clock.nowMs() + visibleWithinMs)))
 }
 
@@ -51,7 +53,8 @@ export async function waitForReplayed(context: ClientContext, commit: AwaitedCom
     // The key proves the commit. Without a record, it took one phase, or was settled and has expired (rules R9, R11).
     return found !== undefined && (found.kind !== 'recorded' || found.settled)
   }
-  return await (wait === 'applied' ? waitUntil(commit.deadlineMs) : waitForVisibility(context, commit, waitUntil))
+  const waiting = wait === 'applied' ? waitUntil(commit.deadlineMs) : waitForVisibility(context, commit, waitUntil)
+  return await context.instrumentation.wait('replayed-commit', commit.waits, waiting)
 }
 
 /** Reads the group's record until `accepts` is true. Returns undefined if the time is over or the group is silent. */

@@ -36,6 +36,8 @@ export class Confirmations {
   readonly #waits = new Map<TransactionId, Wait>()
   /** The result of each recent wait: a confirmation, or the time at which the wait timed out. */
   readonly #results: BoundedMap<TransactionId, 'confirmed' | number>
+  /** The waits that have ended, until a job of their transaction starts. */
+  readonly #untraced: BoundedMap<TransactionId, readonly [beganAtMs: number, endedAtMs: number]>
   #lastList: Promise<unknown> = Promise.resolve()
   #nextList: Promise<ReadonlySet<TransactionId> | undefined> | undefined
   /** Whether a wait has timed out since the last reply of a leader. */
@@ -47,6 +49,7 @@ export class Confirmations {
     this.#host = host
     this.#canAsk = (id) => groups.has(groupOf(id)) && host.earlierCommits.canAsk(groupOf(id))
     this.#results = new BoundedMap(host.settings.maxNotes)
+    this.#untraced = new BoundedMap(host.settings.maxNotes)
   }
 
   /**
@@ -75,13 +78,22 @@ export class Confirmations {
     return true
   }
 
+  /** Adds the wait for a transaction to the active span, which is that of its first job. */
+  traceWait(id: TransactionId): void {
+    const times = this.#untraced.get(id)
+    this.#untraced.delete(id)
+    if (times !== undefined) this.#host.instrumentation.waited('deferring-commit', ...times)
+  }
+
   stop(): void {
     for (const id of this.#waits.keys()) this.#end(id, this.#host.world.clock.nowMs())
   }
 
   #end(id: TransactionId, result: 'confirmed' | number): void {
     this.#results.set(id, result)
-    this.#waits.get(id)?.ended.resolve()
+    const wait = this.#waits.get(id)
+    if (wait !== undefined) this.#untraced.set(id, [wait.beganAtMs, this.#host.world.clock.nowMs()])
+    wait?.ended.resolve()
     this.#waits.delete(id)
   }
 

@@ -2,6 +2,7 @@ import { type Reason, reasonCodes, type TransactionId, type WaitForCommits } fro
 import type { BranchWaits, OtherBranches } from '@verdict/protocol/internal'
 import type { Clock } from '@verdict/runtime'
 import { type OpenBranch, ResourceRefusal, type StatementHooks } from '../contract/resource.ts'
+import type { Instrumentation } from '../telemetry/instrumentation.ts'
 import { patienceMs } from './core/commit-waits.ts'
 import type { EarlierCommits } from './earlier-commits.ts'
 
@@ -16,6 +17,7 @@ export interface VisibilityHost {
   /** The service's option. */
   readonly waitForCommits: WaitForCommits
   readonly earlierCommits: EarlierCommits
+  readonly instrumentation: Instrumentation
   /** Logs and counts that work continues although it may miss a commit. */
   readonly stoppedWaiting: (id: TransactionId, waiter: 'transaction' | 'deferred call', message: string) => void
 }
@@ -97,14 +99,19 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
   }
 
   async #wait(): Promise<void> {
-    const { participant, world, settings, earlierCommits, stoppedWaiting } = this.#host
+    const { participant, world, settings, earlierCommits, stoppedWaiting, instrumentation } = this.#host
     const { id, endsAtMs, refuse } = this.#branch
     const isStrict = this.#mode === 'always'
     const beganAtMs = world.clock.nowMs()
     const limitMs = isStrict
       ? Math.min(settings.lockTimeoutMs, (endsAtMs - beganAtMs) / 2)
       : Math.min(patienceMs, settings.lockTimeoutMs / 3, this.#allowanceMs)
-    const result = await earlierCommits.wait({ id, untilMs: beganAtMs + limitMs, isStrict })
+    let wasBlocked = false
+    const onBlocked = (): void => {
+      wasBlocked = true
+    }
+    const result = await earlierCommits.wait({ id, untilMs: beganAtMs + limitMs, isStrict, onBlocked })
+    if (wasBlocked || result) instrumentation.waited('earlier-commits', beganAtMs, world.clock.nowMs())
     if (result === undefined) return
     this.#allowanceMs -= world.clock.nowMs() - beganAtMs
     const cause =

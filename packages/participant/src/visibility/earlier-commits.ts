@@ -35,6 +35,8 @@ export interface Missed {
 }
 
 interface PendingWait extends Waiter {
+  /** Called whenever a list shows that there is something to wait for. */
+  readonly onBlocked?: () => void
   readonly resolve: (result: Missed | undefined) => void
 }
 
@@ -55,7 +57,7 @@ export class EarlierCommits {
   }
 
   /** Resolves with undefined once the database shows every commit that was decided before this call. Never rejects. */
-  wait(waiter: Waiter): Promise<Missed | undefined> {
+  wait(waiter: Omit<PendingWait, 'resolve'>): Promise<Missed | undefined> {
     if (this.#isStopped) return Promise.resolve({ missed: undefined })
     // The queries and timers are shared, so they must not belong to the transaction that happens to cause them.
     return new Promise((resolve) => inRootContext(() => this.#apply({ kind: 'began', waiter: { ...waiter, resolve } })))
@@ -116,6 +118,7 @@ export class EarlierCommits {
     this.#branches = rows ?? this.#branches
     const branches = rows?.map(({ id }) => ({ id, isLocal: this.#ports.holds(id) }))
     this.#apply(branches === undefined ? { kind: 'list-failed' } : { kind: 'listed', branches })
+    for (const waiter of this.#waits.waiters) if (this.#waits.isBlocked(waiter)) waiter.onBlocked?.()
   }
 
   async #listOld(): Promise<void> {

@@ -50,6 +50,10 @@ export const spanAttributes = {
   about: 'verdict.transaction.about',
   /** Number of participants. */
   branches: 'verdict.transaction.branches',
+  /** `true` if an earlier request with the same key or id had committed. The span has the id of that transaction. */
+  replayed: 'verdict.transaction.replayed',
+  /** What a `wait` span waits for: docs/reference/traces.md#waits. */
+  waitFor: 'verdict.wait.for',
   /** The participants that a snapshot reads. */
   snapshotParticipants: 'verdict.snapshot.participants',
   /** How many attempts it took to open a snapshot. */
@@ -114,7 +118,7 @@ export const labels = {
   mode: 'verdict.mode',
   /**
    * `committed` or `aborted`. On a client it can also be `in-doubt`, or `hazard` (committed, but not applied
-   * everywhere).
+   * everywhere). The client's metric counts a replay as `replayed`.
    */
   outcome: 'verdict.outcome',
   /**
@@ -149,9 +153,12 @@ export const labels = {
 export const spanNames = {
   /**
    * A whole `transaction()` or `submit()` on the client. This span is active while your callback runs. It has error
-   * status if the transaction aborted, is in doubt or has a hazard.
+   * status if the transaction aborted, is in doubt or has a hazard. Each retry has its own span, but a request with an
+   * `idempotencyKey` has only one.
    */
   transaction: 'transaction',
+  /** Verdict delays a transaction or a deferred call. The attribute `verdict.wait.for` has the cause. */
+  wait: 'wait',
   /**
    * A root span that lasts as long as this client holds a lock or leadership. It has error status if the lease was
    * lost.
@@ -322,7 +329,7 @@ export type MetricKey =
 export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
   clientTransaction: duration(
     'verdict.client.transaction.duration',
-    'Duration of transactions, from begin to outcome.',
+    'Duration of transactions, with one value for each `transaction` span. A replay has the outcome `replayed`.',
   ),
   clientCall: duration(
     'rpc.client.call.duration',

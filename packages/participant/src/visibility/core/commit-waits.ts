@@ -94,6 +94,11 @@ export class CommitWaits<W extends Waiter> {
     return atMs
   }
 
+  /** Whether a list has shown branches for which this waiter still waits. */
+  isBlocked(waiter: W): boolean {
+    return this.#waits.get(waiter)?.awaited !== undefined
+  }
+
   /** Whether a branch has delayed waiters for so long that its own instance has probably not received the outcome. */
   isOverdue(id: TransactionId): boolean {
     return (this.#prepared.get(id)?.delayedMs ?? 0) >= inquiryPauseMs
