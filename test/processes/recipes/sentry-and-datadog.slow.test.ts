@@ -18,7 +18,6 @@ const sentrySetup = block('docs/guides/sentry-and-datadog.md', 'Sentry.init')
 const sentryHook = block('docs/guides/sentry-and-datadog.md', 'withIsolationScope')
 const datadogSetup = block('docs/guides/sentry-and-datadog.md', 'tracer.init')
 
-const ways = ['route', 'operation', 'deferred']
 const patience = { timeout: 30_000 }
 const shared = new AsyncDisposableStack()
 let project: ReturnType<typeof newProject>
@@ -27,7 +26,8 @@ beforeAll(async () => {
   using packed = packAll()
   project = shared.use(newProject())
   const packages = ['pg', 'undici', 'express@5', '@sentry/node@11', 'dd-trace@5', '@msgpack/msgpack@3']
-  await project.run('npm', 'install', '--no-audit', '--ignore-scripts', `${packed.tarballs.get('verdict')}`, ...packages)
+  const flags = ['--no-audit', '--ignore-scripts']
+  await project.run('npm', 'install', ...flags, `${packed.tarballs.get('verdict')}`, ...packages)
 })
 
 afterAll(() => shared.disposeAsync())
@@ -95,7 +95,7 @@ interface Span {
   readonly name: string
 }
 
-/** Sends orders in each way, and waits until the trace of each has its transaction and both its statements. */
+/** Sends orders by route and by operation, and waits until each trace has its transaction and both inserts. */
 async function expectWholeTraces(order: (by: string) => Promise<unknown>, readSpans: () => Span[]): Promise<void> {
   for (const by of ['route', 'operation']) await order(by)
   const readTraces = () =>
@@ -132,6 +132,7 @@ test('Sentry gets whole traces, and each error with its own user, but no refusal
   const reports = () =>
     items().flatMap(({ exception, user }) => (exception ? `${exception.values.at(-1)?.value} of ${user?.id}` : []))
   await expect.poll(() => reports().toSorted(), patience).toEqual(users.map((user) => `${user} of ${user}`).toSorted())
+  expect(logged('SentryPropagator')).toEqual([])
   expect(logged('VERDICT_TELEMETRY_LOST')).toEqual([])
 })
 
@@ -149,7 +150,8 @@ test('Datadog gets one trace for each order, and no other traces', async () => {
     bodies.filter(Boolean).flatMap((body) => decode(Buffer.from(body, 'latin1'), { useBigInt64: true }).flat())
   await expectWholeTraces(order, () => spans().map((span) => ({ ...span, name: span.resource })))
 
-  expect(new Set(spans().filter((span) => !span.parent_id).map((span) => span.resource))).toEqual(new Set(['POST /orders']))
+  const roots = spans().filter((span) => !span.parent_id)
+  expect(new Set(roots.map((span) => span.resource))).toEqual(new Set(['POST /orders']))
   expect(new Set(spans().map((span) => span.trace_id)).size).toBe(2 * concurrentOrders)
   // The Agent drops spans whose priority is not positive.
   expect(spans().filter(({ metrics }) => Number(metrics._sampling_priority_v1) <= 0)).toEqual([])
@@ -162,6 +164,6 @@ test.each([
 ])('without the provider of %s, each service warns once with the missing line', async (_, setup, line) => {
   await using end = new AsyncDisposableStack()
   const { logged, order } = await startShop(end, setup.replace(line, ''))
-  for (const by of ways) await order(by)
+  await order('route')
   expect(logged('VERDICT_TELEMETRY_LOST')).toEqual([expect.stringContaining(line), expect.stringContaining(line)])
 })

@@ -36,7 +36,9 @@ export function withActiveSpan(lines: readonly string[]): readonly string[] {
   withoutErrors(() => {
     const received = extract(lines)
     const { traceId } = trace.getSpanContext(received) ?? active
-    if (traceId === active.traceId) propagation.inject(trace.setSpanContext(received, active), headers)
+    if (traceId !== active.traceId) return
+    // Sentry's propagator logs a warning for any context but the active one.
+    context.with(trace.setSpanContext(received, active), () => propagation.inject(context.active(), headers))
   })
   const added = Object.entries(headers).filter(([name]) => name !== 'baggage')
   const kept = lines.filter((line) => !added.some(([name]) => name.toLowerCase() === nameOf(line)))
