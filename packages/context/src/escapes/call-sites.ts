@@ -28,8 +28,10 @@ export const knowsPackages: boolean = packageAt(ownPosition) !== undefined
 
 /** Follows a trail back to the application. */
 export function callSiteOf(trail: Trail): CallSite {
-  const [lines, packages]: [string[], string[]] = [[], []]
-  let [method, time] = ['', trail.time]
+  const lines: string[] = []
+  const packages: string[] = []
+  let method = ''
+  let time = trail.time
   for (let at: Trail | undefined = trail; at !== undefined && lines.length === 0; at = at.before)
     for (const frame of stackOf(at)) {
       time = at.time

@@ -11,7 +11,8 @@ const maxOutputLength = 4 * 1024 * 1024
 
 /** Returns a function that reports a failure in a response if the transaction commits. It throws for a broken body. */
 export function watchResponse(participant: string): (request: Buffer, response: Uint8Array) => void {
-  const [unit, trail] = [runsInSnapshot() ? undefined : currentUnit(), currentTrail()]
+  const unit = runsInSnapshot() ? undefined : currentUnit()
+  const trail = currentTrail()
   return (request, response) => {
     if (unit === undefined || !mayWrite(request.toString('latin1'))) return
     if (![jsonOf(Buffer.from(response))].flat().some(hasFailure)) return

@@ -30,13 +30,15 @@ const adoptsInOwnContext = Number.parseInt(process.versions.node, 10) < 24
 
 function currentStep(): Step | undefined {
   const running = executionAsyncResource()
-  const [own, awaited] = [latest.get(running), latest.get(parents.get(running) ?? running)]
+  const own = latest.get(running)
+  const awaited = latest.get(parents.get(running) ?? running)
   return (awaited?.trail.time ?? 0) > (own?.trail.time ?? 0) ? awaited : own
 }
 
 /** Records a step of the running code, unless that code has left its transaction on purpose. */
 export function noteStep(isOutside: boolean): void {
-  const [unit, found] = [currentUnit(), currentStep()]
+  const unit = currentUnit()
+  const found = currentStep()
   const steps = (unit && stepsOf.get(unit)) ?? []
   if (!knowsPackages || (isOutside && unit === undefined) || steps.length >= maxLength) return
   const before = found && found.unit === unit && found.length < maxLength ? found : undefined
@@ -61,8 +63,11 @@ export function notePromise(promise: object, parent: object | undefined): void {
 
 /** Notices that a step, made while another transaction was waiting, has ended that wait. */
 export function noteSettled(promise: object): void {
-  const [step, unit, wait] = [currentStep(), creators.get(promise), trails.get(promise)]
-  const [isDerived, running] = [parents.delete(promise), executionAsyncResource()]
+  const step = currentStep()
+  const unit = creators.get(promise)
+  const wait = trails.get(promise)
+  const isDerived = parents.delete(promise)
+  const running = executionAsyncResource()
   const adopted =
     adoptsInOwnContext && !isDerived && wait && trails.get(running)?.before === wait && parents.get(running)
   if (step === undefined || (step.unit !== currentUnit() && !(adopted && step.unit === creators.get(adopted)))) return

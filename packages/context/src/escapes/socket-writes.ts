@@ -35,7 +35,8 @@ export function noteOutside(): void {
 /** Calls `check` before a method of any socket, until the returned function is called. */
 export function wrapSockets(method: 'write' | 'end', check: (socket: Socket, chunk: unknown) => void): () => void {
   const { prototype } = Socket
-  const [original, wasOwn] = [Reflect.get(prototype, method), Object.hasOwn(prototype, method)]
+  const original = Reflect.get(prototype, method)
+  const wasOwn = Object.hasOwn(prototype, method)
   let isOn = true
   function watched(this: Socket, ...args: unknown[]): unknown {
     if (isOn) check(this, args[0])

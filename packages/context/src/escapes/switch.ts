@@ -1,7 +1,7 @@
 // Turns the checks for escapes on and off. While they are off, no other file of this folder is loaded.
 import { describeError } from '@verdict/protocol'
 import { emitWarning, sharedValue, warnOnce } from '@verdict/protocol/internal'
-import type { EscapeChecks, EscapeWatch } from './types.ts'
+import type { EscapeChecks, EscapeWatch } from './contract.ts'
 
 /** `checks` is undefined while they are off. */
 export const escapes: { checks?: EscapeChecks | undefined; readonly watches: Set<EscapeWatch> } = sharedValue(

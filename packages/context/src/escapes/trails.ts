@@ -66,7 +66,8 @@ const rawStack = (_: Error, frames: NodeJS.CallSite[]): unknown => frames
 
 /** Bypasses the formatter of a test runner, which would load the source map of every library in a stack. */
 function withRawStacks<T>(work: () => T): T {
-  const [limit, format] = [Error.stackTraceLimit, Reflect.get(Error, 'prepareStackTrace')]
+  const limit = Error.stackTraceLimit
+  const format = Reflect.get(Error, 'prepareStackTrace')
   Error.prepareStackTrace = rawStack
   Error.stackTraceLimit = maxFrames
   try {

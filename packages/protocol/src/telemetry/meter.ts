@@ -16,7 +16,7 @@ export function ifRecording(meter: Meter): Meter | undefined {
 
 /** Exports the counts of warnings. They belong to the process, so all its clients and instances share one meter. */
 export function observeWarnings(): void {
-  const meter = ifRecording(telemetry.getMeter('@verdict/client', version))
+  const meter = ifRecording(telemetry.getMeter('@verdict/protocol', version))
   if (meter === undefined || observing.has(meter)) return
   observing.add(meter)
   meter.createObservableCounter(metrics.warnings.name, metrics.warnings.options).addCallback((result) => {
