@@ -5,7 +5,7 @@ function rule(fault: string, code: string, replacement: string, title: string): 
 }
 
 function layerRule(fault: string, code: string, replacement: string, name: string): Mutant {
-  const file = 'test/processes/libraries/pg-pool-layers.test.ts'
+  const file = 'test/processes/libraries/pg-pool-layers.slow.test.ts'
   return { fault, package: 'postgres', code, replacement, caughtBy: [{ kind: 'test', file, name }] }
 }
 
