@@ -275,7 +275,8 @@ test('a thousand ids, and hundreds of codes and unknown operations, make no new 
   const once = await series()
   for (let n = 1; n < 200; n += 1) await round(n * 5)
   expect(await series()).toBe(once)
-  expect(once).toBeLessThan(20)
+  // The warnings are a fixed list, and belong to the process.
+  expect(once - (await recorded.points('verdict.warnings')).length).toBeLessThan(20)
   const calls = (await recorded.points('rpc.server.call.duration')).map(({ value }) => (value as Histogram).count)
   expect(calls).toEqual([200, 200, 200])
 })
