@@ -1,4 +1,3 @@
-import { context as traceContext } from '@opentelemetry/api'
 import type { LocalInstance } from '@verdict/context'
 import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
 import type { Timer } from '@verdict/runtime'
@@ -140,7 +139,7 @@ export class Ticket {
   }
 
   /** @param parent is passed on, because a slot arrives in the context of the transaction that frees it */
-  #waitFor(claim: SlotClaim, parent = traceContext.active()): Turn {
+  #waitFor(claim: SlotClaim, parent = this.#context.instrumentation.activeContext()): Turn {
     const { instrumentation } = this.#context
     this.#stopWatching ??= onClientLeft(() => this.#abandon())
     if (this.#takeSlot(claim)) {
