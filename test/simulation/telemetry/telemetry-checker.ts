@@ -50,8 +50,8 @@ export async function checkTelemetry(simulate: () => Promise<unknown>): Promise<
 
 /** Gives the SDK virtual time. Unlike `Recorded.follow`, it also does so between the runs of a simulation. */
 function followSimulations(): Disposable {
-  const { runUntil } = Simulation.prototype
-  const [dateNow, performanceNow] = [Date.now, performance.now]
+  const runUntil = Reflect.get(Simulation.prototype, 'runUntil')
+  const [dateNow, performanceNow] = [Date.now, Reflect.get(performance, 'now')]
   Simulation.prototype.runUntil = function (this: Simulation, condition, bound) {
     const follow = (): void => {
       Date.now = performance.now = () => this.nowMs

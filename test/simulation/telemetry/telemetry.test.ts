@@ -44,7 +44,7 @@ const programs: Readonly<Record<string, (shop: Shop) => Promise<unknown>>> = {
     delayCommits(shop, 'stock')
     await shop.verdict.transaction(async (tx) => {
       await order(shop)(tx)
-      await tx.after('orders')['take']?.({ row: 'mail', holdMs: 1 })
+      tx.after('orders')['take']?.({ row: 'mail', holdMs: 1 })
     })
     await shop.sleep(3_000)
   },
