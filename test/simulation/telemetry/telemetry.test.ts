@@ -81,3 +81,12 @@ test.for([
     expect(second).toMatch(new RegExp(`^It waited \\d{2,3}\\.\\d ms \\(${cause}\\)\\.$`, 'm'))
   }),
 )
+
+test.for(['orders', 'stock'])('explain shows a wait for earlier commits in %s', (service) =>
+  Shop.run(async (shop) => {
+    delayCommits(shop, service, 400)
+    await shop.verdict.transaction(order(shop), { wait: 'decided' })
+    const { receipt } = await shop.verdict.transaction(order(shop), { waitForCommits: 'always' })
+    expect(explain(receipt)).toMatch(/^It waited [34]\d\d\.\d ms \(earlier-commits\)\.$/m)
+  }),
+)

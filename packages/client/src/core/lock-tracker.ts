@@ -1,5 +1,6 @@
 import { type ParticipantName, type Reason, reasonCodes, type WaitForCommits } from '@verdict/protocol'
 import type { OtherBranches } from '@verdict/protocol/internal'
+import type { Waits } from './cost.ts'
 
 /** What the other branches have done since a branch last waited. */
 type News = 'nothing' | 'work' | 'lock'
@@ -12,8 +13,10 @@ export class LockTracker {
   /** The news for a branch that opens later. */
   #allNews: News
   readonly #withHiddenLocks = new Set<ParticipantName>()
+  readonly #waits: Waits | undefined
 
-  constructor(option: WaitForCommits | undefined, hasLease: boolean) {
+  constructor(option: WaitForCommits | undefined, hasLease: boolean, waits: Waits | undefined) {
+    this.#waits = waits
     this.#option = option
     this.#allNews = hasLease ? 'lock' : 'work'
   }
@@ -57,6 +60,11 @@ export class LockTracker {
     return { code: reasonCodes.callNotAllowed, message, retryable: false, participant }
   }
 
+  /** Adds a branch's wait to the receipt. */
+  noteWait(waitedMs: number | undefined): void {
+    if (waitedMs) this.#waits?.set('earlier-commits', (this.#waits.get('earlier-commits') ?? 0) + waitedMs)
+  }
+
   /** Returns the view for a branch in this process. */
   beside(participant: ParticipantName): OtherBranches {
     return {
@@ -64,6 +72,7 @@ export class LockTracker {
       takeWait: (countsReads) => this.#takeWait(participant, countsReads),
       noteWork: (mayHaveLocked) => this.noteWork(participant, mayHaveLocked),
       noteHiddenLocks: () => void this.#withHiddenLocks.add(participant),
+      noteWait: (waitedMs) => this.noteWait(waitedMs),
     }
   }
 

@@ -43,6 +43,7 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
   /** Whether the transaction may depend on a commit for which the branch has not waited yet. */
   #isBehind: boolean
   #hasLocked = false
+  #waitedMs = 0
   #allowanceMs: number
   /** It stays set after a rejection, so that later statements fail too. */
   #waiting: Promise<void> | undefined
@@ -76,6 +77,13 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
     return hasLocked
   }
 
+  /** Returns the field for a reply, if the branch has waited since the last call of this method. */
+  takeWaited(): { readonly waitedMs: number } | undefined {
+    const waitedMs = Math.ceil(this.#waitedMs)
+    this.#waitedMs = 0
+    return waitedMs > 0 ? { waitedMs } : undefined
+  }
+
   /** @param isLocal code of the transaction's client waits at its first statement, when `follow` has been called */
   beforeOperation(isLocal: boolean): Promise<void> | undefined {
     return (this.#hasHooks ? !isLocal : this.#mode === 'always') ? this.beforeStatement() : undefined
@@ -98,8 +106,14 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
     else this.#others.noteWork(mayHaveLocked)
   }
 
+  #noteWait(beganAtMs: number, endedAtMs: number): void {
+    this.#host.instrumentation.waited('earlier-commits', beganAtMs, endedAtMs)
+    if (this.#others === undefined) this.#waitedMs += endedAtMs - beganAtMs
+    else this.#others.noteWait(endedAtMs - beganAtMs)
+  }
+
   async #wait(): Promise<void> {
-    const { participant, world, settings, earlierCommits, stoppedWaiting, instrumentation } = this.#host
+    const { participant, world, settings, earlierCommits, stoppedWaiting } = this.#host
     const { id, endsAtMs, refuse } = this.#branch
     const isStrict = this.#mode === 'always'
     const beganAtMs = world.clock.nowMs()
@@ -111,7 +125,7 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
       wasBlocked = true
     }
     const result = await earlierCommits.wait({ id, untilMs: beganAtMs + limitMs, isStrict, onBlocked })
-    if (wasBlocked || result) instrumentation.waited('earlier-commits', beganAtMs, world.clock.nowMs())
+    if (wasBlocked || result) this.#noteWait(beganAtMs, world.clock.nowMs())
     if (result === undefined) return
     this.#allowanceMs -= world.clock.nowMs() - beganAtMs
     const cause =

@@ -27,6 +27,8 @@ export interface OtherBranches {
   noteWork(mayHaveLocked: boolean): void
   /** Records that this branch may take locks at any time, without reporting them. */
   noteHiddenLocks(): void
+  /** Records a wait of this branch for the receipt. */
+  noteWait(waitedMs: number): void
 }
 
 /** Controls when a branch waits for earlier commits. */
