@@ -1,5 +1,5 @@
 // The check of sockets with the real clients of Redis, mail and MySQL, and the check of queues below an ORM.
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -16,7 +16,6 @@ import { condaForgeCommands, installedProgram } from '../../../infra/servers/pro
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { trustedCertificate } from '../../../packages/http/test/network.ts'
 import { addByPnpm, newProject } from '../install/new-project.ts'
-import { file } from '../recipes/harness/manual.ts'
 import { escapesOf, listen, secret } from './reports.ts'
 
 process.env['VERDICT_ESCAPES'] = 'warn'
@@ -56,7 +55,8 @@ test("a rehearsal makes the README's report", async () => {
   const run = (): Promise<unknown> => transact(load('./orders.js').announce(redis))
   const { escapes } = await rehearse({ reset() {}, run, check() {} })
   expect(escapes).toHaveLength(1)
-  expect(file('README.md').replaceAll('\n', ' ')).toContain(escapes[0]?.replace(/\S+orders\.js/, 'orders.js'))
+  const readme = readFileSync(join(import.meta.dirname, '../../../README.md'), 'utf8')
+  expect(readme.replaceAll('\n', ' ')).toContain(escapes[0]?.replace(/\S+orders\.js/, 'orders.js'))
 })
 
 test('only the commands and scripts of Redis that write are reported', async () => {
