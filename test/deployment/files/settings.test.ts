@@ -4,6 +4,7 @@ import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import manifest from '../../../package.json' with { type: 'json' }
+import { warningCounts } from '../../../packages/protocol/src/warning.ts'
 import {
   configurationFile,
   readConfiguration,
@@ -88,11 +89,11 @@ describe('a replica can use its settings', () => {
   })
 })
 
-test('every setting that a file or its manual names exists', () => {
+test('every setting and warning that a file or its manual names exists', () => {
   const files = [...sources('infra/deploy/**/*'), ...sources('docs/operate/platforms.md')]
   const named = files.flatMap(({ text }) => text.match(/\bVERDICT_\w+/g) ?? [])
   const known = [...Object.values(settings), configurationFile].map(({ variable }) => variable)
-  const others = ['VERDICT_OWNER', secretVariable, ...Object.values(serverVariables)]
+  const others = ['VERDICT_OWNER', secretVariable, ...Object.values(serverVariables), ...warningCounts.keys()]
   expect(named.length).toBeGreaterThan(0)
   expect(named.filter((variable) => ![...known, ...others].includes(variable))).toEqual([])
 })
