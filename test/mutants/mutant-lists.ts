@@ -18,6 +18,7 @@ import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { mysqlClientMutants } from './mysql-client-mutants.ts'
+import { mysqlGroupMutants } from './mysql-group-mutants.ts'
 import { mysqlKeyMutants } from './mysql-key-mutants.ts'
 import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { mysqlWaitMutants } from './mysql-wait-mutants.ts'
@@ -94,6 +95,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...lmdbSnapshotMutants,
     ...postgresKeyMutants,
     ...postgresVisibilityMutants,
+    ...mysqlGroupMutants,
     ...mysqlKeyMutants,
     ...mysqlWaitMutants,
     ...lmdbKeyMutants,

@@ -169,8 +169,8 @@ export const serviceMutants: readonly Mutant[] = [
     fault:
       'MariaDB rolls back a one-phase commit that it has prepared: a crash undoes that, and what was refused is committed',
     package: 'mysql',
-    code: 'this.#isDecided = true',
-    replacement: 'this.#isDecided = false',
+    code: 'if (ended instanceof Error) return this.#leaveInDoubt()',
+    replacement: 'if (ended instanceof Error) return this.#undoLast(ended, false)',
     caughtBy: [
       test(
         'mysql/branches',

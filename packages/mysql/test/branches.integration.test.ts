@@ -14,6 +14,7 @@ import type { BranchSession } from '../src/branch/session.ts'
 import { type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
 import { describeClients } from './client-rules.ts'
+import { describeGroups } from './group-rules.ts'
 import { describeKeys } from './key-rules.ts'
 import { describeQueues } from './queue-rules.ts'
 import { describeWaits } from './wait-rules.ts'
@@ -607,6 +608,7 @@ describe.each([
   describeClients(kind, () => server.url)
 
   describeWaits(kind, () => server.url)
+  describeGroups(kind, () => server)
   describeCalls(kind, () => Started.on())
   describeKeys(
     kind,

@@ -21,17 +21,20 @@ interface Ping {
   start(packet: undefined, client: Pick<OlderClient, 'writePacket'>): (this: Ping) => null
 }
 
-/** Resets the session of a connection by `COM_RESET_CONNECTION`. */
-export function resetConnection(client: Client, done: (error: Error | null) => void): void {
-  if (typeof client.reset === 'function') client.reset(done)
-  else resetOlderClient(client, done)
+/**
+ * Resets the session of a connection by `COM_RESET_CONNECTION`.
+ * @param sender queues the command
+ */
+export function resetConnection(client: Client, sender: Client, done: (error: Error | null) => void): void {
+  if (typeof client.reset === 'function') client.reset.call(sender, done)
+  else resetOlderClient(client, sender, done)
 }
 
 /**
  * `mysql2` has no `reset` before 3.22. A ping differs from that command only in its code, so this sends a ping with the
  * other code.
  */
-function resetOlderClient(client: Client, done: (error: Error | null) => void): void {
+function resetOlderClient(client: Client, sender: Client, done: (error: Error | null) => void): void {
   const older = client as unknown as OlderClient
   const unsent = { addCommand: (command: Ping) => command }
   const command: Ping = Reflect.apply(Reflect.get(client, 'ping'), unsent, [(error?: Error) => done(error ?? null)])
@@ -48,5 +51,6 @@ function resetOlderClient(client: Client, done: (error: Error | null) => void): 
       return onReply.call(command)
     }
   }
-  older.addCommand(command)
+  const queue = sender as unknown as OlderClient
+  queue.addCommand(command)
 }

@@ -1,0 +1,202 @@
+import { participantName } from '@verdict/protocol'
+import { Connection as Client } from 'mysql2'
+import { type Connection, createConnection, createPool, type PoolOptions } from 'mysql2/promise'
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import type { MysqlServer } from '../../../infra/servers/mysql.ts'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
+import { makeNote } from '../../participant/test/make-note.ts'
+import { Wire } from '../../postgres/test/wire.ts'
+import type { BranchSession } from '../src/branch/session.ts'
+import { mysql } from '../src/index.ts'
+import { FaultySockets, faults } from './faulty-sockets.ts'
+
+const participant = participantName('grouped')
+const lockTimeoutMs = 5_000
+const readCommitted = 'set session transaction isolation level read committed'
+const write = `update cell set v = v + 1 where id = 1`
+
+/** How Verdict's own statements share round trips. */
+export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlServer): void {
+  const untilVote = [
+    ['set autocommit = 0', 'xa start'],
+    ['update cell'],
+    ['set innodb_lock_wait_timeout', 'insert into `grouped`.verdict_branch', 'select (select id from'],
+    ['xa end', 'xa prepare', ...(kind === 'MariaDB' ? ['set wait_timeout'] : [])],
+  ]
+  const ofReset = ['reset', 'set character_set_client', 'set role', 'use `grouped`', readCommitted]
+  const inEachWay = (statements: readonly string[]) =>
+    statements.flatMap((statement) => faults.map((fault) => [statement, fault] as const))
+  const startingWith = (text: string): RegExp => new RegExp(`^${text.replace('(', '\\(')}`)
+
+  describe('groups of statements', () => {
+    let admin: Connection
+    beforeAll(async () => {
+      admin = await createConnection({ uri: server().url, multipleStatements: true })
+      await admin.query('create database grouped; use grouped; create table cell (id int primary key, v int)')
+      await admin.query(`create user grouped@localhost, grouped@'127.0.0.1'; create role grouped_role`)
+      for (const grant of [
+        'all on grouped.*',
+        'grouped_role',
+        ...(kind === 'MySQL' ? ['xa_recover_admin on *.*'] : []),
+      ])
+        await admin.query(`grant ${grant} to grouped@localhost, grouped@'127.0.0.1'`)
+      return () => admin.end()
+    })
+    beforeEach(async () => {
+      await admin.query('replace into cell values (1, 0)')
+    })
+
+    async function start(options: PoolOptions = {}, setUp = (one: Client): unknown => one.query(readCommitted)) {
+      const sockets = new FaultySockets()
+      const { port = server().port } = options
+      const stream = options.compress || options.socketPath ? undefined : () => sockets.connect(port)
+      const pool = createPool({ host: '127.0.0.1', port, user: 'grouped', database: 'grouped', stream, ...options })
+      pool.pool.on('connection', setUp)
+      const resource = mysql({ pool, capacity: 1 })
+      onTestFinished(async () => {
+        await resource.stop()
+        await pool.end()
+      })
+      await resource.start({ participant })
+      /** Runs a branch up to its vote. */
+      async function vote(text = write) {
+        const note = makeNote()
+        const branch = await resource.open({ lockTimeoutMs })
+        const { connection } = branch.session.sql as BranchSession
+        await branch.session.sql.query(text).catch(() => undefined) // as an operation that hides errors
+        return { note, connection, kind: (await branch.prepare(note)).kind }
+      }
+      async function commit(text = write) {
+        const voted = await vote(text)
+        expect(voted.kind).toBe('prepared')
+        expect(await resource.finish(voted.note, 'committed')).toBe('done')
+        await voted.connection.query('do 0') // waits for the reset
+        return voted.connection
+      }
+      return { sockets, resource, vote, commit }
+    }
+
+    /** Waits for the lock of any branch that is still open. */
+    async function value(): Promise<unknown> {
+      const [rows] = await admin.query({ sql: 'select v from cell for update', rowsAsArray: true })
+      return (rows as unknown[][])[0]?.[0]
+    }
+
+    const prepared = async (): Promise<unknown> =>
+      ((await admin.query('xa recover'))[0] as { data: unknown }[]).filter(({ data }) => `${data}`.includes('grouped'))
+
+    test('a branch needs four round trips for its vote, and one for its reset', async () => {
+      const { sockets, commit } = await start()
+      await commit()
+      sockets.trips.length = 0
+      await commit()
+      const beginnings = (texts: readonly string[]) => texts.map((text) => expect.stringMatching(startingWith(text)))
+      expect(sockets.trips.slice(0, untilVote.length)).toEqual(untilVote.map(beginnings))
+      const others = sockets.trips.slice(untilVote.length).filter(([text]) => text !== 'do 0')
+      expect(others.toSorted()).toEqual([beginnings(ofReset), beginnings(['xa commit'])])
+    })
+
+    test.each(inEachWay(untilVote.flat().filter((text) => text !== 'update cell')))(
+      'a branch does not vote to commit if %j %s',
+      async (statement, fault) => {
+        const { sockets, resource, vote, commit } = await start()
+        await commit()
+        sockets.arm(startingWith(statement), fault)
+        const { note, kind: result } = await vote()
+        expect(sockets.isArmed).toBe(false)
+        const isCut = fault !== 'fails' && fault !== 'takes effect, but reports an error'
+        const last = untilVote.at(-1) ?? []
+        const isPrepared =
+          isCut && last.includes(statement) && (statement !== 'xa end' || fault !== 'is the last to reach the server')
+        const hasAllReplies = statement === last.at(-1) && fault === 'gets the last reply'
+        // If the connection breaks after the last reply to the row's group, XA PREPARE has been sent already.
+        const mayBePrepared = isPrepared || (statement === untilVote[2]?.at(-1) && fault === 'gets the last reply')
+        const isInDoubt = mayBePrepared || (isCut && last.includes(statement))
+        expect(result).toBe(hasAllReplies ? 'prepared' : isInDoubt ? 'busy' : 'refused')
+
+        // A branch in doubt is either whole or gone. A refused one is gone.
+        const state = async (): Promise<string> => (await resource.look(note.id)).state
+        await expect.poll(state).toMatch(mayBePrepared ? /^(prepared|nothing)$/ : /^nothing$/)
+        const isWhole = (await state()) === 'prepared'
+        if (hasAllReplies) expect(isWhole).toBe(true)
+        if (isWhole) await expect.poll(() => resource.finish(note, 'committed')).not.toBe('busy')
+        expect([await value(), await prepared()]).toEqual([isWhole ? 2 : 1, []])
+      },
+    )
+
+    test('a rollback after XA PREPARE is flushed before the branch is refused', async () => {
+      const { sockets, vote } = await start()
+      sockets.arm(/^xa end/, 'takes effect, but reports an error')
+      expect((await vote()).kind).toBe('refused')
+      const steps = sockets.trips.flat().flatMap((text) => /^xa \w+|^update verdict_store/.exec(text) ?? [])
+      expect(steps.slice(-3)).toEqual(['xa prepare', 'xa rollback', 'update verdict_store'])
+    })
+
+    test.each(inEachWay(ofReset))('no branch runs on a session whose %j %s', async (statement, fault) => {
+      const { sockets, resource, vote, commit } = await start()
+      await commit()
+      const first = await resource.open({ lockTimeoutMs })
+      const { connection } = first.session.sql as BranchSession
+      await first.session.sql.query('set @step = 100')
+      sockets.arm(startingWith(statement), fault)
+      await first.rollback()
+      const next = await vote('update cell set v = v + coalesce(@step, 1)')
+      expect([sockets.isArmed, connection.lost]).toEqual([false, true])
+      if (next.connection === connection) expect(next.kind).toBe('refused')
+      else expect(await resource.finish(next.note, 'committed')).toBe('done')
+      expect(await value()).toBe(next.connection === connection ? 1 : 2)
+    })
+
+    test.each([
+      ['text that is not ASCII', (one: Client) => one.query(`set @step = char_length('éé')`)],
+      ['values', (one: Client) => one.query('set @step = ?', [2])],
+      ['a prepared statement', (one: Client) => one.execute('set @step = 2')],
+    ])('a listener of the pool that sends %s runs after the group of the reset', async (_, setUp) => {
+      const { sockets, commit } = await start({}, setUp)
+      await commit('set names latin1, @step = 7')
+      await commit('update cell set v = v + @step')
+      expect(await value()).toBe(2)
+      expect(sockets.trips.findLast(([text]) => text === 'reset')?.at(-1)).toBe('use `grouped`')
+    })
+
+    test('a Unix socket gets groups', async () => {
+      const { commit } = await start({ socketPath: server().socket })
+      expect((await commit()).sendsGroups).toBe(true)
+    })
+
+    test('a compressed connection sends one statement at a time', async () => {
+      using warn = collectWarnings()
+      const { commit } = await start({ compress: true })
+      expect([(await commit()).sendsGroups, await value()]).toEqual([false, 1])
+      expect(JSON.stringify(warn.mock.calls)).not.toContain('VERDICT_LIBRARY_CHANGED')
+    })
+
+    test('a proxy gets one statement at a time', async () => {
+      const wire = await Wire.to(server().port)
+      onTestFinished(() => wire[Symbol.asyncDispose]())
+      const { sockets, commit } = await start({ port: Number(new URL(wire.url).port) })
+      await commit()
+      expect([sockets.trips.filter((trip) => trip.length > 1), await value()]).toEqual([[], 1])
+    })
+
+    test.each(['throws', 'mixes the replies up'])(
+      'a driver that %s for a group gets one statement at a time',
+      async (change) => {
+        using warn = collectWarnings()
+        const prototype = Client.prototype as unknown as { addCommand(command: { execute: unknown }): unknown }
+        const { addCommand } = prototype
+        const spy = vi.spyOn(prototype, 'addCommand').mockImplementation(function (this: unknown, command) {
+          if ('emit' in command) return addCommand.call(this, command)
+          if (change === 'throws') throw new TypeError('command.on is not a function')
+          return (Reflect.get(command, 'onResult') as (error: Error) => void).call(command, new Error('unexpected'))
+        })
+        onTestFinished(() => spy.mockRestore())
+        const { commit } = await start()
+        expect([(await commit()).sendsGroups, await value()]).toEqual([false, 1])
+        // The warning is printed once in a process.
+        if (kind === 'MySQL' && change === 'throws')
+          expect(JSON.stringify(warn.mock.calls)).toContain('VERDICT_LIBRARY_CHANGED')
+      },
+    )
+  })
+}

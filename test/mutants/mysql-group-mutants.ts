@@ -1,0 +1,49 @@
+import { type Mutant, test } from './mutant.ts'
+
+function mutant(fault: string, code: string, replacement: string, title: string): Mutant {
+  const caughtBy = [test('mysql/branches', `on MariaDB > groups of statements > ${title}`)]
+  return { fault: `a group of MySQL statements ${fault}`, package: 'mysql', code, replacement, caughtBy }
+}
+
+const noVote = (statement: string, fault: string): string =>
+  `a branch does not vote to commit if "${statement}" ${fault}`
+
+/** How MySQL and MariaDB send several statements in one write. */
+export const mysqlGroupMutants: readonly Mutant[] = [
+  mutant(
+    'hides that the lock timeout was not set',
+    'if (shortened instanceof Error) return this.#refuse(shortened)',
+    '',
+    noVote('set innodb_lock_wait_timeout', 'fails'),
+  ),
+  mutant(
+    'hides the error of XA END',
+    '[idle, prepared, kept].find(',
+    '[prepared, kept].find(',
+    noVote('xa end', 'takes effect, but reports an error'),
+  ),
+  mutant(
+    'is refused although its XA PREPARE may have arrived',
+    'idle instanceof Error && errorNumber(prepared) === errorNumbers.wrongState',
+    'idle instanceof Error',
+    noVote('xa end', 'loses its reply'),
+  ),
+  mutant(
+    'is refused before the rollback of its XA PREPARE is durable',
+    'this.#undoLast(failure, !(prepared instanceof Error))',
+    'this.#undoLast(failure, false)',
+    'a rollback after XA PREPARE is flushed before the branch is refused',
+  ),
+  mutant(
+    'keeps a session whose reset has failed',
+    'if (error) this.destroy()',
+    '',
+    'no branch runs on a session whose "reset" fails',
+  ),
+  mutant(
+    'is sent through a proxy',
+    'if (!(await isDirect(connection))) return false',
+    '',
+    'a proxy gets one statement at a time',
+  ),
+]
