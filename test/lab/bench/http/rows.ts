@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { type NatsServer, startBroker, whyNoNatsServer } from '../../../../infra/servers/nats.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
 import { type Environment, nodeCommand, Process } from '../../../../infra/servers/process.ts'
+import { dbosVersion } from '../common/dbos-version.ts'
 import { UsageError } from '../common/options.ts'
 import { System } from '../transfer/system.ts'
 import { shopStore } from './shop-store.ts'
@@ -11,7 +12,7 @@ import { shopStore } from './shop-store.ts'
 /** The systems that can place the README's order, in the order of the table. */
 export const legends = {
   floor: 'plain HTTP without a transaction',
-  saga: 'DBOS',
+  saga: `DBOS ${dbosVersion()}`,
   baseline: 'the SQL, messages and flushes of verdict, without any safety',
   before: 'the older checkout, like verdict',
   verdict: 'three replicas on one NATS server',

@@ -4,6 +4,7 @@ import type { Leader } from '../../../../infra/servers/cluster.ts'
 import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
 import { programIn, root } from '../common/checkout.ts'
 import { type Coordinators, type NatsAddress, startMeasured } from '../common/coordinators.ts'
+import { dbosVersion } from '../common/dbos-version.ts'
 import { Generator, type Measured, type Round } from '../common/generator-process.ts'
 import { CpuTimes, flushProbeUs } from '../common/machine.ts'
 import { banks, callsMade } from './bank.ts'
@@ -106,6 +107,7 @@ export class System {
       hasOwnGenerator,
     }: SystemOptions = {},
   ): Promise<System> {
+    if (name === 'saga') console.error(`bench: the saga runs on DBOS ${dbosVersion()}`)
     const folder = mkdtempSync(join(parent, `${name}-`))
     const databases = await Promise.all(banks.map(() => store.start()))
     const coordinators =
@@ -171,6 +173,11 @@ export class System {
   /** The process that reports itself as the leader, if there is one. */
   leader(): Promise<Leader | undefined> {
     return this.#coordinators.cluster.leader()
+  }
+
+  /** Whether it runs `verdict server`, where each replica has a NATS server on its own machine. */
+  get hasServers(): boolean {
+    return this.#coordinators.cluster.natsUrl === undefined
   }
 
   /** The replicas and their NATS servers, by name. */

@@ -162,6 +162,7 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
       systems.set('tls', await System.start('verdict', { url: `tls://127.0.0.1:${port}`, pid }, folder, options))
     }
     for (const system of systems.values()) {
+      await delays?.exemptLeader(system)
       await delays?.check(system)
       for (const wait of ['decided', 'visible'] as const) await system.warmUp(warmUp / 2, { wait })
     }
@@ -193,6 +194,7 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
           measured.get(name)?.push(await system.measure(inFlight, measureMs, load))
         }
       }
+      await delays?.checkLeader(ours)
       for (const [name, figures] of measured) medians.get(name)?.set(inFlight, mediansOf(printed, figures))
       report(inFlight, measured)
     }
@@ -268,8 +270,10 @@ async function withVerdictAlone(
     environment: { ...delays?.environment, ...environment },
   })
   stack.defer(() => system.stop())
+  await delays?.exemptLeader(system)
   await delays?.check(system)
   await work(system)
+  await delays?.checkLeader(system)
   await checkBooks('verdict', system, store)
 }
 

@@ -41,7 +41,8 @@ Its defaults are --rows saga,server,servers --starts 1 --rounds 24 --seconds 0.5
 --counts alone counts the work of a transfer with the default options and one in flight: NATS messages, and each process's allocated kB, promises and timers.
 --by-file adds the files that allocate most. The counts include heartbeats, so they are higher on a busy machine.
 --flush-ms adds this time to every flush of PostgreSQL and the replicas, and --round-trip-ms to every query, HTTP request and NATS message, in all systems.
-Both need Linux and a C compiler. The column "flush µs" still shows the disk without the delay.
+The messages of the leader of verdict server are not delayed, because its NATS server is on the same machine.
+Both options need Linux and a C compiler. The column "flush µs" still shows the disk without the delay.
 --json prints one JSON object a line instead. There the rows of a transfer are called floor (baseline), visible (default) and verdict (decided), and a ratio
 also has its median and range.
 `
