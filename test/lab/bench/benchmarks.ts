@@ -76,6 +76,10 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
       what: 'measures the same transfer with and without telemetry',
       run: () => import('./telemetry/telemetry.ts'),
     },
+    trips: {
+      what: "counts the round trips, messages and flushes that the README's order waits for",
+      run: () => import('./trips/trips.ts'),
+    },
     waits: {
       what: 'measures what the wait for earlier commits costs after a lock',
       run: () => import('./waits/waits.ts'),
