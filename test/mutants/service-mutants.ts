@@ -148,9 +148,9 @@ export const serviceMutants: readonly Mutant[] = [
     fault:
       'MariaDB gets its session back, and resets it, while a prepared branch is tied to it: the branch can never be committed',
     package: 'mysql',
-    code: `this.#isTied = true
-      void attempt(connection.query(\`set wait_timeout = \${tiedSilenceS}\`))`,
-    replacement: 'this.#isTied = false',
+    code: `this.#isTied = isMariaDb
+      if (!isMariaDb) connection.reset()`,
+    replacement: 'if (!this.#isTied) connection.reset()',
     caughtBy: [conformance('mariadb', 'session state does not outlive its branch, however that ends')],
   },
   {

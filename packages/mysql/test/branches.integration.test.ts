@@ -627,11 +627,24 @@ describe.each([
         settings: [
           ...['--autocommit=OFF', '--completion-type=CHAIN', '--innodb-rollback-on-timeout=ON'],
           '--sql-mode=NO_BACKSLASH_ESCAPES,ANSI_QUOTES',
+          ...(kind === 'MariaDB' ? ['--maximum-wait_timeout=3600'] : []),
         ],
       }),
     )
 
     describeUnusualCalls(() => Started.on())
+
+    test.runIf(kind === 'MariaDB')('a prepared session gets the longest timeout that the server allows', async () => {
+      await using own = await Started.on()
+      const note = makeNote()
+      const branch = await own.resource.open({ lockTimeoutMs, budgetMs: 60_000 })
+      const { connection } = branch.session.sql as BranchSession
+      await branch.session.sql.query(`set sql_mode = 'TRADITIONAL'`)
+      await branch.session.sql.query(insert)
+      expect((await branch.prepare(note)).kind).toBe('prepared')
+      expect(await connection.query('select @@wait_timeout as seconds')).toEqual([{ seconds: 3_600 }])
+      expect(await own.resource.finish(note, 'committed')).toBe('done')
+    })
 
     test('floors and tombstones are durable, and texts arrive as they are', async () => {
       await using own = await Started.on()

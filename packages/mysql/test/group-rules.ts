@@ -21,7 +21,7 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
     ['set autocommit = 0', 'xa start'],
     ['update cell'],
     ['set innodb_lock_wait_timeout', 'insert into `grouped`.verdict_branch', 'select (select id from'],
-    ['xa end', 'xa prepare', ...(kind === 'MariaDB' ? ['set wait_timeout'] : [])],
+    ['xa end', 'xa prepare', ...(kind === 'MariaDB' ? ['set statement'] : [])],
   ]
   const ofReset = ['reset', 'set character_set_client', 'set role', 'use `grouped`', readCommitted]
   const inEachWay = (statements: readonly string[]) =>
@@ -159,9 +159,18 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
       expect(sockets.trips.findLast(([text]) => text === 'reset')?.at(-1)).toBe('use `grouped`')
     })
 
-    test('a Unix socket gets groups', async () => {
+    test('text is stored correctly after a listener has changed the character set without tracking', async () => {
+      const { commit } = await start({}, (one) => {
+        one.query(`set session_track_system_variables = ''`)
+        one.query('set names latin1')
+      })
+      await commit(`update cell set v = length(convert('é' using utf8mb4))`)
+      expect(await value()).toBe(2)
+    })
+
+    test('a Unix socket gets one statement at a time, because it could hide a proxy', async () => {
       const { commit } = await start({ socketPath: server().socket })
-      expect((await commit()).sendsGroups).toBe(true)
+      expect((await commit()).sendsGroups).toBe(false)
     })
 
     test('a compressed connection sends one statement at a time', async () => {

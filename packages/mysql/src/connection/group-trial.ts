@@ -53,16 +53,14 @@ async function checkReplies(connection: Connection): Promise<boolean> {
 
 /**
  * Whether no proxy is in between, which may expect one statement at a time. A proxy opens its own connection, so the
- * server sees another port than the client has. A Unix socket has no port on either side.
+ * server sees another port than the client has. A Unix socket has no port, so it counts as a proxy.
  */
 async function isDirect(connection: Connection): Promise<boolean> {
   const text = 'select host as peer from information_schema.processlist where id = connection_id() limit 1'
   const rows = await attempt(connection.query<{ peer: string }>(text))
   if (rows instanceof Error) return false
-  const peer = String(rows[0]?.peer)
   const { localPort } = Reflect.get(connection.client, 'stream') as Socket
-  if (localPort !== undefined) return peer.endsWith(`:${localPort}`)
-  return Boolean(connection.client.config.socketPath) && peer === 'localhost'
+  return localPort !== undefined && String(rows[0]?.peer).endsWith(`:${localPort}`)
 }
 
 function reportChange(): false {

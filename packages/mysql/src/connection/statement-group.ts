@@ -86,11 +86,15 @@ export function hasGroupMembers(client: Client): boolean {
   return typeof command.execute === 'function' && command.onResult === callback
 }
 
+/** The listener that the manual asks for. */
+const setsLevel = /^set session transaction isolation level [a-z ]+;?$/i
+
 /**
- * Whether a call has the same bytes and the same meaning whatever the statements before it in its group do to the
- * character set or to `sql_mode`, and needs nothing of the driver's `query`.
+ * How many of the calls that follow a reset can be in its group. The driver learns the character set from the replies,
+ * so Verdict's own statements must be ASCII. Other statements of listeners might change the character set.
  */
-export function isPlainCall(client: Client, { method, options, values, isFormatted }: ClientCall): boolean {
-  const isText = values === undefined && Object.keys(options).length === 1 && !client.config.queryFormat
-  return method === 'query' && (isFormatted === true || isText) && /^[\t\n\r -~]*$/.test(options.sql)
+export function countAfterReset(own: readonly ClientCall[], ofListeners: readonly ClientCall[]): number {
+  const isAscii = own.map(({ options }) => /^[ -~]*$/.test(options.sql))
+  const isLevel = ofListeners.map(({ method, options }) => method === 'query' && setsLevel.test(options.sql))
+  return [...isAscii, ...isLevel, false].indexOf(false)
 }
