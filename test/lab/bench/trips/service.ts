@@ -66,8 +66,10 @@ async function startOrders(): Promise<(sku: string, kind: OrderKind) => Promise<
   }
   const { startService } = await importVerdict()
   const verdict = await startService({ name: 'orders', database: pool, calls: { stock: STOCK_URL } })
-  return (sku, kind) =>
-    verdict.transaction(() => placeOrder(sku, kind), kind === 'key' ? { idempotencyKey: randomUUID() } : {})
+  return (sku, kind) => {
+    const order = (): Promise<void> => placeOrder(sku, kind)
+    return kind === 'key' ? verdict.transaction(order, { idempotencyKey: randomUUID() }) : verdict.transaction(order)
+  }
 }
 
 async function placeOrder(sku: string, kind: OrderKind): Promise<void> {
