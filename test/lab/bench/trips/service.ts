@@ -15,7 +15,7 @@ export type OrderKind = 'default' | 'key' | 'lock'
 interface Database {
   readonly pool: PgPool | MysqlPool
   /** Returns the number of changed rows. */
-  change(statement: string, values: string[]): Promise<number | null>
+  readonly change: (statement: string, values: string[]) => Promise<number | null>
 }
 
 const { ROLE, SYSTEM, CHECKOUT = '', DRIVER = '', DATABASE_URL = '', ORDERS_URL = '', STOCK_URL = '' } = process.env
