@@ -14,7 +14,7 @@ const maxOrders = 200_000
 
 interface ShopOptions {
   /** The prefix of the programs' files. */
-  readonly programs: 'loopback' | 'parts'
+  readonly programs: 'loopback' | 'parts' | 'keyed'
   /** The value of `VERDICT_NATS_URL` for each service. */
   readonly addresses: Readonly<Record<ServiceName, string>>
 }
@@ -26,6 +26,8 @@ export class BusyShop {
   readonly #instances = new Map<ServiceName, Process>()
   readonly #pending = new Set<Promise<void>>()
   readonly #failures: string[] = []
+  /** The body of each order's first response. */
+  readonly responses: Map<number, unknown> = new Map()
   #load: Promise<unknown> | undefined
   #isOpen = false
   #port = ''
@@ -36,7 +38,8 @@ export class BusyShop {
     for (const name of names) {
       await query(shop.#postgres, `create database ${name}`)
       // Without a key, an order that runs twice leaves two rows.
-      await query(shop.#databaseOf(name), 'create table book (id int)')
+      await shop.query(name, 'create table book (id int)')
+      await shop.query(name, 'create table notice (id int, writer text, runner text); create table closed ()')
       await shop.#startInstance(name, release)
     }
     end.defer(() => shop.#stopLoad())
@@ -80,8 +83,19 @@ export class BusyShop {
     expect(this.#failures).toEqual([])
     await expect.poll(() => query(this.#postgres, 'select gid from pg_prepared_xacts')).toEqual([])
     const orders = Array.from({ length: this.#lastId }, (_, index) => ({ id: index + 1 }))
-    for (const name of names)
-      expect(await query(this.#databaseOf(name), 'select id from book order by id')).toEqual(orders)
+    for (const name of names) expect(await this.query(name, 'select id from book order by id')).toEqual(orders)
+  }
+
+  query<Row extends object>(name: ServiceName, text: string): Promise<readonly Row[]> {
+    return query<Row>(this.#databaseOf(name), text)
+  }
+
+  /** Sends an order, which may be a repeat, and returns the body of the response. */
+  async send(id: number): Promise<unknown> {
+    const response = await fetch(`http://127.0.0.1:${this.#port}/orders/stock/${id}`, { method: 'POST' })
+    const text = await response.text()
+    if (!response.ok) throw new Error(`Order ${id} failed: ${text}`)
+    return response.headers.get('content-type')?.includes('json') ? JSON.parse(text) : text
   }
 
   async #stopLoad(): Promise<void> {
@@ -99,9 +113,7 @@ export class BusyShop {
   }
 
   async #order(id: number): Promise<void> {
-    const response = await fetch(`http://127.0.0.1:${this.#port}/orders/stock/${id}`, { method: 'POST' })
-    const text = await response.text()
-    if (!response.ok) throw new Error(`Order ${id} failed: ${text}`)
+    this.responses.set(id, await this.send(id))
   }
 
   async #startInstance(name: ServiceName, release: Release): Promise<void> {

@@ -13,9 +13,10 @@ import { startNats, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { type Environment, Process } from '../../../infra/servers/process.ts'
 import { replicaEnvironment } from '../../../infra/servers/verdict.ts'
 import { version } from '../../../packages/cli/src/version.ts'
+import { ordersPerNotice } from '../../hosts/programs/notices.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
 import { BusyShop } from './busy-shop.ts'
-import { commits, hasCommit, versionsWithServers } from './released-sources.ts'
+import { commits, hasCommit, previousVersion, versionsWithServers } from './released-sources.ts'
 
 const options = { timeout: 900_000 }
 
@@ -104,6 +105,59 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).eac
       await verdict(reader, {}, 'group', 'restore', 'a', '--from', from, ...target)
       await cluster.start({ ...serverOf(reader), args: [] })
       expect(await verdict(reader, operator, 'setting', 'get', 'rate')).toContain('4711')
+    }
+  },
+)
+
+test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits[previousVersion]))(
+  `idempotency keys and waiting deferred calls survive an upgrade from ${previousVersion} and a rollback`,
+  options,
+  async () => {
+    await using end = new AsyncDisposableStack()
+    const cluster = end.use(await Cluster.create(['a', 'b', 'c']))
+    const old = checkOutPreviousRelease(join(cluster.folder, 'old'), commits[previousVersion])
+    const serverOf = (release: Release): StartOptions => ({
+      program: release.verdict.slice(1),
+      environment: release.env,
+    })
+    await cluster.start(serverOf(old))
+    const addresses = { orders: await cluster.addressFor('orders'), stock: await cluster.addressFor('stock') }
+    const shop = await BusyShop.start(old, { programs: 'keyed', addresses }, end)
+    const services = ['orders', 'stock'] as const
+    const noticesOf = (service: 'orders' | 'stock', ids: readonly number[]): Promise<unknown> =>
+      shop.query(service, `select id, writer <> runner as crossed from notice where id in (${ids}) order by id`)
+    await shop.startLoad()
+
+    for (const release of [currentRelease, old, currentRelease]) {
+      const firstId = shop.responses.size + 2 * ordersPerNotice
+      await expect.poll(() => shop.responses.size).toBeGreaterThan(firstId + 3 * ordersPerNotice)
+      const noticed = [...shop.responses.keys()].filter((id) => id % ordersPerNotice === 0)
+      const waiting = noticed.filter((id) => id > firstId).toSorted((one, other) => one - other)
+      for (const service of services) expect(await noticesOf(service, waiting)).toEqual([])
+
+      for (const server of cluster.members) {
+        expect(await server.stop()).toBe(0)
+        server.start(serverOf(release))
+        await cluster.ready()
+        await shop.expectOrders()
+      }
+      await shop.replaceServices(release)
+
+      for (const service of services)
+        await expect.poll(() => noticesOf(service, waiting)).toEqual(waiting.map((id) => ({ id, crossed: true })))
+      for (const id of noticed)
+        expect(await shop.send(id)).toEqual({ ...Object(shop.responses.get(id)), replayed: true })
+    }
+
+    await shop.audit()
+    const all = [...shop.responses.keys()]
+      .filter((id) => id % ordersPerNotice === 0)
+      .toSorted((one, other) => one - other)
+    for (const service of services) {
+      await shop.query(service, 'insert into closed default values')
+      await expect
+        .poll(() => shop.query(service, 'select id from notice order by id'))
+        .toEqual(all.map((id) => ({ id })))
     }
   },
 )
