@@ -30,4 +30,20 @@ export const differences: readonly Difference[] = [
     reason: 'These start the program streaming.ts, which imports the private name shutDownOn.',
     isSkipped: true,
   },
+  {
+    file: 'packages/participant/test/idle-process.test.ts',
+    titles: ['a listener of beforeExit that'],
+    reason: 'Their program imports the private name whenIdle.',
+  },
+  {
+    file: 'test/processes/libraries/postgres-js.test.ts',
+    titles: ['a reserved connection causes a warning once it changes its session'],
+    reason: 'That warning was needless. It now appears only if another client is used before the release.',
+  },
+  {
+    file: 'test/processes/libraries/left-running.slow.test.ts',
+    titles: ["reaches the application's handler only if Verdict has not caused it"],
+    reason:
+      'Its program exited with 0, although an error had stopped code outside any transaction. It now exits with 1.',
+  },
 ]
