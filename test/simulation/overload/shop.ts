@@ -8,6 +8,7 @@ import type { LocalParticipant } from '@verdict/protocol'
 import { currentContext, localInstances } from '@verdict/protocol/internal'
 import { Simulation } from '@verdict/runtime/simulated'
 import { SimulatedDatabase, simulatedResource } from '@verdict/testing'
+import { median } from '../../lab/bench/common/median.ts'
 import { Group } from '../attacks/group.ts'
 
 /** A quarter of the default, so that a history needs a quarter of the transactions. */
@@ -198,5 +199,5 @@ export function resultsOf(visits: readonly Visit[], fromMs = 0): string[] {
 /** The median duration of the successes that began at or after a time. */
 export function medianMs(visits: readonly Visit[], fromMs = 0): number {
   const served = visits.filter(({ sentMs, result }) => sentMs >= fromMs && result === 'ok')
-  return served.map(({ tookMs }) => tookMs).toSorted((one, other) => one - other)[served.length >> 1] ?? Infinity
+  return served.length === 0 ? Infinity : median(served.map(({ tookMs }) => tookMs))
 }
