@@ -83,7 +83,9 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
     }
 
     const prepared = async (): Promise<unknown> =>
-      ((await admin.query('xa recover'))[0] as { data: unknown }[]).filter(({ data }) => `${data}`.includes('grouped'))
+      ((await admin.query('xa recover'))[0] as { data: unknown }[]).filter(({ data }) =>
+        String(data).includes('grouped'),
+      )
 
     test('a branch needs four round trips for its vote, and one for its reset', async () => {
       const { sockets, commit } = await start()
@@ -93,7 +95,8 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
       const beginnings = (texts: readonly string[]) => texts.map((text) => expect.stringMatching(startingWith(text)))
       expect(sockets.trips.slice(0, untilVote.length)).toEqual(untilVote.map(beginnings))
       const others = sockets.trips.slice(untilVote.length).filter(([text]) => text !== 'do 0')
-      expect(others.toSorted()).toEqual([beginnings(ofReset), beginnings(['xa commit'])])
+      expect(others).toHaveLength(2)
+      expect(others).toEqual(expect.arrayContaining([beginnings(ofReset), beginnings(['xa commit'])]))
     })
 
     test.each(inEachWay(untilVote.flat().filter((text) => text !== 'update cell')))(
@@ -192,7 +195,7 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
       'a driver that %s for a group gets one statement at a time',
       async (change) => {
         using warn = collectWarnings()
-        const prototype = Client.prototype as unknown as { addCommand(command: { execute: unknown }): unknown }
+        const prototype = Client.prototype as unknown as { addCommand: (command: object) => unknown }
         const { addCommand } = prototype
         const spy = vi.spyOn(prototype, 'addCommand').mockImplementation(function (this: unknown, command) {
           if ('emit' in command) return addCommand.call(this, command)

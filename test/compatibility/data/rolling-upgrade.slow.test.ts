@@ -125,7 +125,7 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits[previousVersio
     const shop = await BusyShop.start(old, { programs: 'keyed', addresses }, end)
     const services = ['orders', 'stock'] as const
     const noticesOf = (service: 'orders' | 'stock', ids: readonly number[]): Promise<unknown> =>
-      shop.query(service, `select id, writer <> runner as crossed from notice where id in (${ids}) order by id`)
+      shop.query(service, `select id, writer <> runner as crossed from notice where id in (${ids.join()}) order by id`)
     await shop.startLoad()
 
     for (const release of [currentRelease, old, currentRelease]) {
