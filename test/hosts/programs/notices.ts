@@ -1,6 +1,7 @@
 // A deferred call that stays in the outbox until another release runs it.
+import type { OperationContract } from '@verdict/protocol'
 import type { Pool } from 'pg'
-import type { DeferredCallContext, RunningService } from 'verdict'
+import type { DeferredCallContext } from 'verdict'
 
 export const ordersPerNotice = 20
 
@@ -15,7 +16,10 @@ interface Notice {
 
 type Notify = (notice: Notice, context: DeferredCallContext) => Promise<void>
 
-export type Notifying = RunningService<{ readonly notify: Notify }>
+export interface Notifying {
+  readonly name: string
+  readonly operations: { readonly notify: OperationContract<Notice, void> }
+}
 
 export function newNotice(id: number): Notice {
   return { id, writer: release }
