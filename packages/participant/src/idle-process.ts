@@ -1,4 +1,4 @@
-import { createHook } from 'node:async_hooks'
+import { createHook, executionAsyncResource } from 'node:async_hooks'
 import { timers } from '@verdict/runtime'
 
 /** Resources that need no further turn of the event loop. The first use of `console` creates one of the last two. */
@@ -17,6 +17,11 @@ export function whenIdle(callback: () => void): () => void {
     const hook = createHook({
       init(_id, type, _trigger, resource) {
         if (!passiveTypes.has(type)) started.push(resource)
+      },
+      before() {
+        // A timer or a socket calls back only after the listeners have run. What it starts is background work, such as
+        // Verdict's heartbeats.
+        if ('hasRef' in executionAsyncResource()) hook.disable()
       },
     })
     timers.setImmediate(() => {

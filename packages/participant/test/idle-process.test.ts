@@ -6,6 +6,11 @@ import { startOptions } from '../../../infra/servers/process.ts'
 test.for([
   ['prints', '', 1],
   ['starts a timer that does not keep the process alive', 'setTimeout(() => {}, 1).unref()', 1],
+  [
+    'lets a background timer become due',
+    'setTimeout(() => setTimeout(() => {}, 50), 1).unref(); for (const end = Date.now() + 5; Date.now() < end; );',
+    1,
+  ],
   ['starts work twice', 'if (runs <= 2) setTimeout(() => {}, 1)', 3],
 ] as const)('a listener of beforeExit that %s runs as often as without a shutdown', async ([, code, runs]) => {
   const program = `
