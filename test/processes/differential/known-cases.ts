@@ -39,6 +39,13 @@ const causedByWrappers: Readonly<Record<string, KnownCase>> = {
     hasShape: (program) => logsBesideTransaction(program) && new Set(levelsIn(program)).size > 1,
     message: /Code asks for the isolation/,
   },
+  "on PostgreSQL, a checkout's RESET ALL cannot undo its SET while another client is in use": {
+    hasShape: ({ setup: { layers }, strands }) =>
+      layers
+        .slice(0, Math.max(0, layers.indexOf('reset-all')))
+        .some((one) => one === 'one-set' || one === 'two-sets') && contains(strands.flat(), ['pool']),
+    message: /^TransactionAborted: .*Code used the pool while another client had changed settings/,
+  },
 }
 
 function matches(cases: Readonly<Record<string, KnownCase>>, program: Program, messages: readonly string[]): boolean {

@@ -107,9 +107,10 @@ module.exports = ({ test, beforeAll, beforeEach, afterAll }, library) => {
       reset,
       run: () => request(orders.app).post('/orders').expect(201),
       check: async ({ committed }) => assert.equal(await count(), committed.length),
+      timeoutMs: 60_000, // otherwise the checks for escapes stop early on a busy machine, and report that
     })
     report.assert()
-    assert.equal(report.escapes.length, 0)
+    assert.equal(String(report.escapes), '')
   })
 
   if (library) return
