@@ -26,7 +26,8 @@ const unconfirmed =
 /** The wait that the jobs of one transaction share. */
 export interface Wait {
   readonly beganAtMs: number
-  readonly ended: PromiseWithResolvers<void>
+  // The packed declarations include this type, and `PromiseWithResolvers` would not compile for targets before ES2024.
+  readonly ended: { readonly promise: Promise<void>; readonly resolve: () => void }
 }
 
 /** Finds out whether the branches of a transaction have applied its commit, so that its jobs may start (rule R39). */
