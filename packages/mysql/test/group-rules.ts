@@ -73,7 +73,7 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
         await voted.connection.query('do 0') // waits for the reset
         return voted.connection
       }
-      return { sockets, resource, vote, commit }
+      return { sockets, pool, resource, vote, commit }
     }
 
     /** Waits for the lock of any branch that is still open. */
@@ -162,13 +162,17 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
       expect(sockets.trips.findLast(([text]) => text === 'reset')?.at(-1)).toBe('use `grouped`')
     })
 
-    test('text is stored correctly after a listener has changed the character set without tracking', async () => {
-      const { commit } = await start({}, (one) => {
+    test('text is stored as on the pool after a listener has changed the character set without tracking', async () => {
+      const { pool, commit } = await start({}, (one) => {
         one.query(`set session_track_system_variables = ''`)
         one.query('set names latin1')
       })
-      await commit(`update cell set v = length(convert('é' using utf8mb4))`)
-      expect(await value()).toBe(2)
+      const storeLength = `update cell set v = length(convert('é' using utf8mb4))`
+      await pool.query(storeLength)
+      const onPool = await value() // 2, except with old drivers, which miss that change on any connection
+      await admin.query('update cell set v = 0')
+      await commit(storeLength)
+      expect(await value()).toBe(onPool)
     })
 
     test('a Unix socket gets one statement at a time, because it could hide a proxy', async () => {
