@@ -41,6 +41,12 @@ export const mysqlGroupMutants: readonly Mutant[] = [
     'no branch runs on a session whose "reset" fails',
   ),
   mutant(
+    'includes a listener that changes the character set',
+    "method === 'query' && setsLevel.test(options.sql)",
+    "method === 'query'",
+    'text is stored as on the pool after a listener has changed the character set without tracking',
+  ),
+  mutant(
     'is sent through a proxy',
     'if (!(await isDirect(connection))) return false',
     '',
