@@ -86,9 +86,16 @@ test('a patient statement waits for its turn beyond both limits', async () => {
 })
 
 test('a patient statement that its holder awaits stalls when its own time is over', async () => {
-  const { turns, transaction, stalls } = session({ ...patient, patientUntilMs: 0 })
+  const { turns, transaction, stalls } = session({ ...patient, longestWaitMs: 1, patientUntilMs: 0 })
   await transaction(() => pause(1).then(() => turns.run({}, async () => undefined, true)))
   expect(stalls).toHaveLength(1)
+})
+
+test('a patient statement whose own time is over waits as long as any other', async () => {
+  const { turns, transaction, sent, stalls } = session({ ...patient, patientUntilMs: 0 })
+  await Promise.all([transaction(() => pause(30)), turns.run({}, async () => void sent.push('patient'), true)])
+  expect(sent).toEqual(['begin', 'commit', 'patient'])
+  expect(stalls).toEqual([])
 })
 
 test('the end of the branch passes waiting statements on, so that their session can refuse them', async () => {

@@ -68,6 +68,15 @@ describe.each(serverNames)('on %s', (name) => {
       expect(report).toEqual({ counts: { equal: 2 }, failures: [] })
     })
 
+    test('the set-up of a wrapper waits for its turn as long as the transaction that follows it', async () => {
+      const library = name === 'postgres' ? 'pg' : 'mysql2-callbacks'
+      const programs = ['ping', 'one-set'].map(
+        (layer) => `local, pool at read-committed, ${layer}: transaction(add0 stall) | pause transaction(add1)`,
+      )
+      const report = await runCampaign({ server, library, programs, mode: 'strict', from: 1, seeds: 0, examples: 1 })
+      expect(report).toEqual({ counts: { equal: 2 }, failures: [] })
+    })
+
     if (name !== 'postgres')
       test('a read view that the log entry of a wrapper keeps alive causes a warning', async () => {
         const programs = [
