@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Turns } from '../src/clients/turns.ts'
 
 /** Turns for clients that hold the session from `begin` to `commit`. */
-function session(limits: { longestWaitMs: number; totalWaitMs: number; patientUntilMs?: number }) {
+function session(limits: { longestWaitMs: number; totalWaitMs: number }) {
   const open = new Set<object>()
   const sent: string[] = []
   const stalls: number[] = []
@@ -80,20 +80,32 @@ test('short pauses of many transactions stall once their sum reaches the limit',
 
 test('a patient statement waits for its turn beyond both limits', async () => {
   const { turns, transaction, sent, stalls } = session({ longestWaitMs: 1, totalWaitMs: 1 })
-  await Promise.all([transaction(() => pause(30)), turns.run({}, async () => void sent.push('patient'), true)])
+  const send = async () => void sent.push('patient')
+  await Promise.all([transaction(() => pause(30)), turns.run({}, send, Number.POSITIVE_INFINITY)])
   expect(sent).toEqual(['begin', 'commit', 'patient'])
   expect(stalls).toEqual([])
 })
 
+test('the statement with the least patience stalls first', async () => {
+  const { turns, transaction, sent } = session({ ...patient, longestWaitMs: 1 })
+  const send = (text: string, untilMs: number) => turns.run({}, async () => void sent.push(text), untilMs)
+  await transaction(async () => {
+    await pause(1)
+    void send('late', Number.POSITIVE_INFINITY)
+    await send('early', 0)
+  })
+  expect(sent.slice(0, 2)).toEqual(['begin', 'early'])
+})
+
 test('a patient statement that its holder awaits stalls when its own time is over', async () => {
-  const { turns, transaction, stalls } = session({ ...patient, longestWaitMs: 1, patientUntilMs: 0 })
-  await transaction(() => pause(1).then(() => turns.run({}, async () => undefined, true)))
+  const { turns, transaction, stalls } = session({ ...patient, longestWaitMs: 1 })
+  await transaction(() => pause(1).then(() => turns.run({}, async () => undefined, 0)))
   expect(stalls).toHaveLength(1)
 })
 
 test('a patient statement whose own time is over waits as long as any other', async () => {
-  const { turns, transaction, sent, stalls } = session({ ...patient, patientUntilMs: 0 })
-  await Promise.all([transaction(() => pause(30)), turns.run({}, async () => void sent.push('patient'), true)])
+  const { turns, transaction, sent, stalls } = session(patient)
+  await Promise.all([transaction(() => pause(30)), turns.run({}, async () => void sent.push('patient'), 0)])
   expect(sent).toEqual(['begin', 'commit', 'patient'])
   expect(stalls).toEqual([])
 })
