@@ -96,6 +96,27 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'gives READ COMMITTED to the first inner transaction',
   ),
   rule(
+    'a guest replaces the level that an open transaction has named',
+    'canChange ? this.#namedLevelOtherThan(requested) : undefined',
+    'undefined as string | undefined',
+    'protects both, with a warning: strict, serializable, begin',
+  ),
+  rule(
+    'a guest takes REPEATABLE READ away, and nothing replaces it',
+    ', !isSerializable)',
+    ', false)',
+    'locks what REPEATABLE READ reads: repeatable read, begin',
+  ),
+  {
+    ...rule(
+      "a listener's statement gives up before the transaction that follows it",
+      ' || call !== undefined) && this.isStrict',
+      ') && this.isStrict',
+      'with strict, the statement of a listener at a checkout > waits for its turn beyond the lock timeout',
+    ),
+    package: 'sql',
+  },
+  rule(
     'a lowered branch reads without locks',
     'return this.#withoutView.has(transaction)',
     'return false',

@@ -173,7 +173,8 @@ const constructs: Readonly<Record<string, Construct>> = {
   ) => {
     const sessionLevel = around.find(({ kind }) => kind === 'defaults')?.level ?? program.setup.poolLevel
     const asked = levelsIn(program).slice(isPostgres ? 1 : 0) // on MySQL, only a transaction raises the pool's level
-    return isSingleStatement({ step, around }) && asked.some((level) => isBelow(level, sessionLevel))
+    const isGuest = isPostgres && isStatement(step) && around.some(({ kind }) => kind === 'pool')
+    return (isGuest || isSingleStatement({ step, around })) && asked.some((level) => isBelow(level, sessionLevel))
   },
 
   'on PostgreSQL, a single statement that may write or call a function, in a branch above the level of its session': (

@@ -16,6 +16,11 @@ const onlyWarned: Readonly<Record<string, KnownCase>> = {
       everyStep(strands.flat()).some(({ kind, level }) => kind === 'defaults' && level === setup.poolLevel),
     message: /inside the branch asks for the isolation serializable|has set the isolation level of its session/,
   },
+  'a guest asks for another level than an inner transaction, before its first query': {
+    hasShape: ({ strands }) =>
+      everyStep(strands.flat()).some(({ level, steps }) => level !== undefined && contains(steps, ['pool'])),
+    message: /^An inner transaction has named an isolation level\. Before its first query/,
+  },
   'the pool repeats the query of a client that has its own settings': {
     hasShape: ({ strands }) =>
       everyStep(strands.flat()).some(

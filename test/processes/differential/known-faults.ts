@@ -14,6 +14,8 @@ const onEveryServer = [
 export const postgresFaults: readonly string[] = [
   ...onEveryServer,
   'local, pool at read-committed: transaction.repeatable-read(survey) transaction.read-committed(guard.forUpdate withdraw.statement)',
+  'local, pool at repeatable-read: transaction.read-committed(pool(survey) guard.function withdraw.statement)',
+  'local, pool at read-committed: transaction.serializable(pool(transaction(read0)) level)',
   'local, pool at read-committed: client(defaults.serializable(own(withdraw.statement)))',
   'local, pool at serializable, branch at repeatable-read: client(defaults.serializable(own(withdraw.statement)))',
   'local, pool at read-committed: client(advisory.statement(withdraw.cte))',
