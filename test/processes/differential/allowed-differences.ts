@@ -282,7 +282,7 @@ export function mayWaitForItself(program: Program, traits: Traits): boolean {
 export function isOverlapWarning(warning: string, { strands, hasHooks }: Program): boolean {
   const steps = strands.flat()
   const mayOverlap = strands.length > 1 || contains(steps, ['pool', 'spawn'])
-  const changesSession = contains(steps, ['variable', 'set']) || (hasHooks && contains(steps, ['stranger']))
+  const changesSession = contains(steps, ['variable', 'set', 'defaults']) || (hasHooks && contains(steps, ['stranger']))
   return warning.startsWith('Two clients were in use') && mayOverlap && changesSession
 }
 
