@@ -48,6 +48,6 @@ export const queueMutants: readonly Mutant[] = [
     package: 'client',
     code: 'this.#mixedLanes.has(lane, this.#clock.nowMs())',
     replacement: 'false',
-    caughtBy: [inFile('test/simulation/overload/busy-programs', 'commit if they do not need it')],
+    caughtBy: [inFile('test/simulation/overload/busy-programs', 'pass a crowd that has their wrapper')],
   },
 ]

@@ -74,6 +74,18 @@ test('transactions that share a wrapper with those of a full database commit if 
   })
 })
 
+test('transactions that do not need a full database pass a crowd that has their wrapper', async () => {
+  await Shop.run(async (shop) => {
+    const wrapped: Shop['transact'] = (work, options) => shop.transact((tx) => work(tx), options)
+    const others = () => Promise.all([wrapped((tx) => shop.take(tx, 5)), wrapped(() => 'cached')])
+    await others()
+    const holders = atOnce(capacity + 4, () => wrapped(() => shop.insert().then(() => shop.sleep(15_000)), long))
+    const crowd = atOnce(1_050, () => wrapped(() => shop.insert(), long))
+    await shop.sleep(1_000)
+    expect(resultsOf([...(await others()), ...(await holders), ...(await crowd)])).toEqual(['ok'])
+  })
+})
+
 test('a webhook commits on a busy route although its sender has left', async () => {
   await Shop.run(async (shop) => {
     const work = () => shop.transact(() => shop.insert().then(() => shop.sleep(1_000)))
