@@ -33,6 +33,13 @@ test('a release does not count if its writes survive an abort', async () => {
   expect(await diagnose(program, always('refused'), [lucky])).toBe('unsteady')
 })
 
+test('a hang is no regression if only an abort has hidden the wrong result of the release', async () => {
+  const aborting = { ...program, aborts: true }
+  const lucky = checker(({ aborts }) => (aborts ? 'aborted' : 'wrong result'))
+  expect(await diagnose(aborting, always('hang'), [lucky])).toBe('unsteady')
+  expect(await diagnose(aborting, always('hang'), [always('equal')])).toMatchObject({ finding: 'hang' })
+})
+
 test('a refusal must repeat to be a regression, but a wrong result need not', async () => {
   const once = (...findings: Finding[]): Checker => checker(() => findings.pop() ?? 'equal')
   expect(await diagnose(program, once('refused'), [always('equal')])).toBe('unsteady')
