@@ -83,9 +83,11 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
   return { counts, failures }
 }
 
-/** A difference in nothing but the isolation level that the database reports. */
+/** Differences in nothing but the isolation level that the database reports. */
 const onlyLoweredLevel =
   /^only on the pool: \[(?:step \d+ gives "repeatable read",? ?)+\], only in the branch: \[(?:step \d+ gives "read committed",? ?)+\]$/
+const onlyRaisedLevel =
+  /^only on the pool: \[(?:step \d+ gives "(?:read \w+|repeatable read)",? ?)+\], only in the branch: \[(?:step \d+ gives "serializable",? ?)+\]$/
 
 function isWrongCommit({ finding }: CheckResult): boolean {
   return finding === 'wrong result' || finding === 'overdraft'
@@ -102,7 +104,8 @@ function isDocumented(regression: Regression, start: Start): boolean {
     return start === 'strict' && levelsIn(program).includes('read committed') && onlyLoweredLevel.test(detail)
   if (release.version !== '0.5.0') return false
   const { setup, branchLevel = setup.poolLevel } = program
-  if (finding === 'conflict') return start === 'strict' && branchLevel === 'serializable'
+  if (finding === 'conflict' || onlyRaisedLevel.test(detail))
+    return start === 'strict' && branchLevel === 'serializable'
   return finding === 'refused' && setup.layers.includes('unawaited-log') && detail.includes('lastval or currval')
 }
 

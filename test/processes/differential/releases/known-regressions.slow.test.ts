@@ -20,3 +20,13 @@ test.each([
   const { failures } = await compareWithReleases({ candidate, releases: [release], ...range })
   expect(failures).toContainEqual(expect.stringMatching(failure))
 })
+
+test.each([
+  ['serializable', 'documented'],
+  ['repeatable-read', 'regressed'],
+])('a branch of 0.6.0 that reports %s instead of READ COMMITTED counts as %s', async (level, diagnosis) => {
+  const programs = [`local, pool at ${level}: transaction.read-committed(level)`]
+  const range = { library: 'pg', start: 'strict', from: 1, seeds: 0, programs, examples: 0 } as const
+  const { counts } = await compareWithReleases({ candidate, releases: [release], ...range })
+  expect(counts).toEqual({ [diagnosis]: 1 })
+})
