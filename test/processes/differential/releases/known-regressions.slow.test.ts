@@ -30,3 +30,17 @@ test.each([
   const { counts } = await compareWithReleases({ candidate, releases: [release], ...range })
   expect(counts).toEqual({ [diagnosis]: 1 })
 })
+
+test('a branch that reports SERIALIZABLE counts as regressed if its data differs too', async () => {
+  class WithWrongData extends Runner {
+    override async check(request: Parameters<Runner['check']>[0]) {
+      const result = await super.check(request)
+      return { ...result, detail: (result.detail ?? '').replace(/\]$/, ', step 3 gives 7]') }
+    }
+  }
+  await using wrong = new WithWrongData('0.6.0', 'postgres')
+  const programs = ['local, pool at serializable: transaction.read-committed(level read0)']
+  const range = { library: 'pg', start: 'strict', from: 1, seeds: 0, programs, examples: 0 } as const
+  const { counts } = await compareWithReleases({ candidate: wrong, releases: [release], ...range })
+  expect(counts).toEqual({ regressed: 1 })
+})
