@@ -36,7 +36,7 @@ const candidateScenarios = [
   'five-two-down',
   'old-services-leader-down',
   'rolling-upgrade',
-  'rolling-upgrade-from-v07',
+  'rolling-upgrade-from-v08',
   'rolling-upgrade-with-nats',
 ]
 

@@ -1,5 +1,5 @@
 /** The commit of the previous release. When you change it, keep only the entries about private names below. */
-export const previousCommit = 'eabaabdb'
+export const previousCommit = 'e01db65b'
 
 /** Tests of the previous release that must fail now. */
 export interface Difference {
@@ -34,16 +34,5 @@ export const differences: readonly Difference[] = [
     file: 'packages/participant/test/idle-process.test.ts',
     titles: ['a listener of beforeExit that'],
     reason: 'Their program imports the private name whenIdle.',
-  },
-  {
-    file: 'test/processes/libraries/postgres-js.test.ts',
-    titles: ['a reserved connection causes a warning once it changes its session'],
-    reason: 'That warning was needless. It now appears only if another client is used before the release.',
-  },
-  {
-    file: 'test/processes/libraries/left-running.slow.test.ts',
-    titles: ["reaches the application's handler only if Verdict has not caused it"],
-    reason:
-      'Its program exited with 0, although an error had stopped code outside any transaction. It now exits with 1.',
   },
 ]

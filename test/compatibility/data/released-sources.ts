@@ -23,13 +23,14 @@ export const commits = {
   '0.6.0': '9b0a8c19',
   '0.7.0': 'd0c06dbe',
   '0.8.0': 'eabaabdb',
+  '0.9.0': 'e01db65b',
 } as const
 export type ReleasedVersion = keyof typeof commits
 
-export const previousVersion: ReleasedVersion = '0.8.0'
+export const previousVersion: ReleasedVersion = '0.9.0'
 
 /** The releases that have `verdict server` and `startService`. */
-export const versionsWithServers: readonly ReleasedVersion[] = ['0.5.0', '0.6.0', '0.7.0', '0.8.0']
+export const versionsWithServers: readonly ReleasedVersion[] = ['0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0']
 
 /** Whether this clone has a commit. A shallow clone has only the newest ones. */
 export function hasCommit(commit: string): boolean {

@@ -184,6 +184,7 @@ describe.skipIf(missingPrograms.length > 0)('the chart on a control plane', { ti
       ['0.6.0', servers],
       ['0.7.0', servers],
       ['0.8.0', servers],
+      ['0.9.0', servers],
     ] as const)(
       'upgrades a release of %s safely while a pod is down, and can roll back to it',
       async (version, values) => {
