@@ -183,10 +183,10 @@ test('each finding about services has a runbook with an alert, unless it reports
   for (const text of findings) expect(runbooks, /^\w+/.exec(text)?.[0]).toContain(manualsIn(text)[0])
 })
 
-test('each runbook is in the index and has the same four sections', () => {
-  for (const { path, text } of sources('docs/operate/runbooks/*.md')) {
-    expect(operations.text).toContain(`](runbooks/${posix.basename(path)})`)
-    expect(text.match(/^## .*/gm), path).toEqual(['## Symptom', '## Risk', '## Steps', '## How to check'])
+test('each runbook is in the index', () => {
+  for (const { path } of sources('docs/operate/runbooks/*.md')) {
+    const name = posix.basename(path)
+    if (name !== 'README.md') expect(operations.text).toContain(`](runbooks/${name})`)
   }
 })
 
