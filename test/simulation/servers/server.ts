@@ -26,7 +26,12 @@ interface Route {
   lastAnswerMs: number
 }
 
-/** One run of a NATS server. It runs as long as its replica's process, but goes on while that is paused. */
+/**
+ * One run of a NATS server. It runs as long as its replica's process, but goes on while that is paused.
+ *
+ * A message crosses at most one route. After a cut, a server keeps the subscriptions behind it for `staleMs`, so it
+ * reports no "no responders" and may pick a dead queue member.
+ */
 export class Server {
   readonly natsName: string
   readonly endpoint: Endpoint
