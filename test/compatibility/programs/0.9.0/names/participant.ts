@@ -1,0 +1,1 @@
+export type { StatementHooks } from 'verdict/participant'

@@ -1,0 +1,1 @@
+export type { WaitForCommits } from 'verdict/protocol'
