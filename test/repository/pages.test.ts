@@ -2,23 +2,10 @@ import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { expect, test } from 'vitest'
 import { withoutMissingFiles } from '../../infra/release/pack.ts'
+import { anchorsOf, withoutPrograms } from './anchors.ts'
 import { type Source, sources } from './sources.ts'
 
 const root = join(import.meta.dirname, '..', '..')
-const withoutPrograms = (text: string): string => text.replaceAll(/^```[\s\S]*?^```/gm, '')
-
-/** The anchors of a page, as GitHub makes them of its headings. */
-function anchorsOf({ text }: Source): ReadonlySet<string> {
-  const headings = [...withoutPrograms(text).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) => heading)
-  return new Set(
-    headings.map((heading) =>
-      heading
-        .toLowerCase()
-        .replaceAll(/[^\w\- ]/g, '')
-        .replaceAll(' ', '-'),
-    ),
-  )
-}
 
 /** Links of a page to nothing. */
 function deadLinks(page: Source, pages: ReadonlyMap<string, Source>): readonly string[] {
