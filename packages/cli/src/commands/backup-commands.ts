@@ -180,8 +180,9 @@ function describeUnaccounted({ group, unaccounted }: UnaccountedTransactions): s
 1. Start every participant that is not running. A stopped participant looks the same as one that has rolled back.
 2. Wait two minutes. Transactions that a participant knows to be committed finish automatically.
 3. Decide the remaining transactions:
-   - If a transaction is committed in the old log, commit it, unless its client received a different outcome.
+   - If the old log has an outcome, choose it, unless the client received a different one or a participant has rolled back its writes.
    - Otherwise, if a running participant does not hold it, that participant has rolled back (unless it only read). Abort the transaction.
+   - If it is held "possibly not by all its participants", at least one more took part. Check the data of every service that might have.
    - If all participants hold it, its client may have received either outcome. Check the client's log.
    - If its record may have expired, first check the data of the other participants. They may have applied it before a database was restored.
      Confirm that check with --data-checked.

@@ -106,9 +106,9 @@ async function commit(context: CommandContext, id: string, options: CommitOption
 
 const riskMessages: Readonly<Record<DecisionRisk, string>> = {
   'expired-record':
-    'It may have been committed so long ago that its record has expired. An abort would then leave it applied only in part. If its id is from newId(), another attempt may have committed instead, and a commit would apply the key twice. Check the data of every service that may have taken part, and then add --data-checked.',
+    'It may have been committed so long ago that its record has expired. An abort would then leave it applied only in part. If its id is from newId(), another attempt may have committed instead, and a commit would make that id take effect twice. Check the data of every service that may have taken part, and then add --data-checked.',
   'against-log':
-    'The log of the lost group has the opposite outcome, which its client may have received. Choose that outcome, or add --against-log if you know that the client has not received it.',
+    'The log of the lost group has the opposite outcome, which its client may have received. Choose that outcome, or add --against-log if you know that the client has not received it, or that a participant has rolled back its writes.',
 }
 
 /**

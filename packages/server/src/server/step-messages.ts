@@ -47,13 +47,13 @@ export function describeAwaited(awaited: Awaited): string {
     case 'all-peers':
       return `This volume has no store, and is waiting for ${awaited.peers.join(', ')}. Check that they run with the same secret, and that their ports are reachable.`
     case 'confirmation':
-      return `Waiting for ${awaited.peers.join(', ')} to confirm that this volume is current.`
+      return `Waiting for ${awaited.peers.join(', ')} to confirm that this volume is current. Check that they run.`
     case 'joining':
-      return `Waiting for ${awaited.peers.join(', ')} to join the group.`
+      return `Waiting for ${awaited.peers.join(', ')} to join the group. Check that they run, and read their logs.`
     case 'founder':
       return `All volumes are empty. ${awaited.name} founds the group after it has listened for services of an earlier one.`
     case 'former-self':
-      return `Waiting until the leader finds that ${awaited.name}, the former replica of this server, is silent.`
+      return `Waiting until the leader finds that ${awaited.name}, the former replica of this server, is silent. If the old server still runs, stop it.`
     case 'leader':
       return 'Waiting for a leader of the group.'
   }
