@@ -13,9 +13,11 @@ test.each(globSync('docs/operate/**/*.md', { cwd: root }))('the console shows ev
 })
 
 test('a link of a runbook leads to a heading of another page', async () => {
-  const runbook = await manualPage('docs/operate/runbooks/transactions-failing.md')
-  expect(runbook?.main.text).toContain('href="manual?page=docs/guides/isolation.md#lock-order"')
-  expect((await manualPage('docs/guides/isolation.md'))?.main.text).toContain('id="lock-order"')
+  const page = 'docs/operate/backup-and-restore.md'
+  const heading = 'restoring-the-coordinator-group'
+  const runbook = await manualPage('docs/operate/runbooks/lost-group.md')
+  expect(runbook?.main.text).toContain(`href="manual?page=${page}#${heading}"`)
+  expect((await manualPage(page))?.main.text).toContain(`id="${heading}"`)
 })
 
 test.each(['README.md', 'docs/../README.md', 'docs/missing.md', ''])('"%s" is no page of the manual', async (path) => {

@@ -146,7 +146,7 @@ test('`verdict console` has its page, though NATS does not answer', async () => 
     const runbook = await fetch(new URL('/manual?page=docs/operate/runbooks/no-leader.md', link), {
       headers: { cookie },
     })
-    expect(await runbook.text()).toContain('<h2 id="symptom">')
+    expect(await runbook.text()).toContain('<code>VerdictNoLeader</code>')
   } finally {
     served.kill('SIGTERM')
     await ended(served)
