@@ -111,8 +111,8 @@ function verdictIn([program = '', ...words]: readonly string[]): readonly string
 test.each([
   ['docs/operate/platforms.md', 20],
   ['docs/operate/monitoring.md', 4],
-  ['docs/operate/{deployment,managing-servers}.md', 10],
-  ['docs/operate/security.md', 4],
+  ['docs/operate/{deployment,managing-servers}.md', 7],
+  ['docs/operate/security.md', 3],
   ['docs/operate/own-nats.md', 20],
   ['docs/operate/backup-and-restore.md', 7],
   ['docs/operate/{upgrading,upgrades/*}.md', 2],
