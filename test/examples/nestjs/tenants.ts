@@ -1,4 +1,4 @@
-// Uses the request-scoped provider of docs/guides/nestjs-operations.md concurrently, and prints the results.
+// Uses the request-scoped provider of docs/guides/nestjs.md concurrently, and prints the results.
 import { HttpException, Injectable, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import {

@@ -8,7 +8,7 @@ const guide = (name: string): string => readFileSync(join(root, `docs/guides/${n
 const parts = guide('parts')
 const [participantFactory] = /^## NestJS with a participant factory\n[\s\S]*?(?=^## )/m.exec(parts) ?? []
 if (participantFactory === undefined) throw new Error('docs/guides/parts.md has no section about a participant factory')
-const page = guide('nestjs') + guide('nestjs-operations') + participantFactory
+const page = guide('nestjs') + participantFactory
 
 /** Writes every program of the NestJS guide into a folder, under the file names in its first line. */
 export function writePrograms(folder: string): void {

@@ -11,9 +11,9 @@ import type { SystemOptions } from './harness/system.ts'
 import { awaitCalls } from './outbox/programs.ts'
 import { type Stream, startStream } from './outbox/receivers.ts'
 
-const main = block('docs/guides/nestjs-operations.md', '// orders/main.ts')
-const items = block('docs/guides/nestjs-operations.md', '// stock/items.service.ts')
-const schema = block('docs/guides/nestjs-operations.md', 'create table items')
+const main = block('docs/guides/nestjs.md', '// orders/main.ts')
+const items = block('docs/guides/nestjs.md', '// stock/items.service.ts')
+const schema = block('docs/guides/nestjs.md', 'create table items')
 
 /** The root module that the guide to routes leaves to the reader. Its route calls one method of `Service`. */
 function rootModule(imports: string, path: string, method: string, entities = ''): string {
@@ -34,10 +34,10 @@ function rootModule(imports: string, path: string, method: string, entities = ''
 const sources = {
   'operations/stock/main.ts': main,
   'operations/stock/items.service.ts': items,
-  'operations/stock/app.module.ts': block('docs/guides/nestjs-operations.md', '// stock/app.module.ts'),
+  'operations/stock/app.module.ts': block('docs/guides/nestjs.md', '// stock/app.module.ts'),
   'operations/orders/main.ts': main,
-  'operations/orders/orders.service.ts': block('docs/guides/nestjs-operations.md', '// orders/orders.service.ts'),
-  'operations/orders/app.module.ts': block('docs/guides/nestjs-operations.md', '// orders/app.module.ts'),
+  'operations/orders/orders.service.ts': block('docs/guides/nestjs.md', '// orders/orders.service.ts'),
+  'operations/orders/app.module.ts': block('docs/guides/nestjs.md', '// orders/app.module.ts'),
   'routes/stock/main.ts': main,
   'routes/stock/service.ts': items,
   'routes/stock/verdict.ts': block('docs/guides/nestjs.md', '// stock/with-routes.ts'),
