@@ -16,6 +16,11 @@ export function setOf(file: string): TestSet {
   return /^(?:packages|services|test\/smoke|test\/repository)\//.test(file) ? 'quick' : 'integration'
 }
 
+/** Whether a test file puts an upper bound on real time, so that no other file may run beside it. */
+export function isTimed(file: string): boolean {
+  return /\.timed(?:\.integration|\.slow)?\.test\.ts$/.test(file)
+}
+
 /** Lists the test files of these sets, by their paths from the root of the repository. */
 export function testFiles(...sets: readonly TestSet[]): string[] {
   // The install test copies this project, and runs its tests there.
