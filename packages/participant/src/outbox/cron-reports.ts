@@ -38,18 +38,16 @@ export class CronReports {
   }
 }
 
-const guide = 'docs/guides/schedules.md'
-
 function describe(problem: CronProblem, participant: string): string {
   switch (problem.kind) {
     case 'paused':
-      return `is paused in the database. To resume it, see ${guide}#pausing-a-schedule.`
+      return 'is paused in the database. To resume it, see docs/guides/schedules.md#pausing-a-schedule.'
     case 'clock went back': {
       const cause = `has already handled ${iso(problem.lastMs)}, which is in the future. The clock was ahead earlier, or is behind now.`
       const effect = problem.continues
         ? 'The schedule continues with the times that it skipped, and does not repeat those that have run.'
         : 'The schedule does not run until then, so that no time runs twice.'
-      return `${cause} ${effect} Check the clock, and see ${guide}#wrong-clocks.`
+      return `${cause} ${effect} Check the clock, and see docs/operate/runbooks/schedule-not-running.md#wrong-clocks.`
     }
     case 'clocks disagree':
       return `follows the clock of the ${problem.behind}, which is more than 5 minutes behind that of the ${problem.behind === 'database' ? 'instance' : 'database'}, so it may run late. Correct the clock that is wrong.`
