@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { freePort } from '../../../../infra/servers/port.ts'
 import { ended, Guard } from '../../../../infra/servers/process.ts'
 
 const memberNames = ['e1', 'e2', 'e3'] as const
@@ -36,7 +36,7 @@ export class Etcd {
   }
 
   static async start(program: string, folder: string): Promise<Etcd> {
-    const ports = await freePorts(2 * memberNames.length)
+    const ports = await Promise.all(Array.from({ length: 2 * memberNames.length }, freePort))
     const addresses = memberNames.map((name, index) => ({
       name,
       clientUrl: `http://127.0.0.1:${ports[2 * index]}`,
@@ -83,22 +83,4 @@ async function leads(clientUrl: string): Promise<boolean> {
   } catch {
     return false // it is not up yet
   }
-}
-
-/** Ports that were free a moment ago, because etcd cannot choose its ports itself. */
-async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer().listen(0, '127.0.0.1')
-      await new Promise((resolve) => server.once('listening', resolve))
-      return server
-    }),
-  )
-  return Promise.all(
-    servers.map(async (server) => {
-      const address = server.address()
-      await new Promise((resolve) => server.close(resolve))
-      return typeof address === 'object' && address !== null ? address.port : 0
-    }),
-  )
 }
