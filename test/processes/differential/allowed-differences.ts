@@ -243,19 +243,7 @@ const constructs: Readonly<Record<string, Construct>> = {
     location === 'callback',
 
   'on MySQL at REPEATABLE READ, a read after anything but a plain read in a transaction, if the branch has a view and has written':
-    ({ step, around, earlier }, program, { isPostgres }) => {
-      const transaction = around.find(isTransaction)
-      if (isPostgres || transaction === undefined || !levelsIn(program).includes('repeatable read')) return false
-      // A routine may lock and then read, and `debitFirst` does.
-      const before = [...earlier, ...(callsRoutine(step) || step.variant === 'debitFirst' ? [step] : [])]
-      const inside = everyStep(transaction.steps).filter((other) => before.includes(other))
-      return (
-        readsView(step) &&
-        inside.some((other) => isStatement(other) && !plainReads.includes(other.kind)) &&
-        earlier.some(readsView) &&
-        before.some(({ kind }) => writes.includes(kind) || kind === 'variable')
-      )
-    },
+    needsLockedRead,
 }
 
 /**
@@ -268,11 +256,20 @@ export function allowedDifference(program: Program, service: Service): string | 
 }
 
 /**
- * Whether a transaction may begin another one through the pool that Verdict takes for parallel code. In strict mode
- * that one waits for its turn until the budget ends.
+ * Whether the program may wait for its own branch in strict mode. It must then end with a clean abort when its budget
+ * is spent. There are two such cases:
+ *
+ * - A transaction begins another one through the pool, which Verdict takes for parallel code that must wait its turn.
+ * - A write in `outside` waits for the lock that Verdict has added to a read.
  */
 export function mayWaitForItself(program: Program, traits: Traits): boolean {
-  return sitesIn(program).some((site) => usesPoolUnseen(site, traits) && contains(site.step.steps, ['transaction']))
+  const hasDeposit = contains(program.strands.flat(), ['deposit'])
+  return sitesIn(program).some(
+    (site) =>
+      (usesPoolUnseen(site, traits) && contains(site.step.steps, ['transaction'])) ||
+      ((site.step.kind === 'level' || (site.step.kind === 'balance' && hasDeposit)) &&
+        needsLockedRead(site, program, traits)),
+  )
 }
 
 /**
@@ -289,6 +286,21 @@ export function isOverlapWarning(warning: string, { strands, hasHooks }: Program
 /** Whether the program writes or locks in a read-only transaction or session, which fails on a pool. */
 export function writesWhileReadOnly(program: Program): boolean {
   return sitesIn(program).some((site) => isReadOnly(site) && writes.includes(site.step.kind))
+}
+
+/** Whether MySQL's read view may be too old for this read, so that Verdict must add a lock to it or refuse it. */
+function needsLockedRead({ step, around, earlier }: Site, program: Program, { isPostgres }: Traits): boolean {
+  const transaction = around.find(isTransaction)
+  if (isPostgres || transaction === undefined || !levelsIn(program).includes('repeatable read')) return false
+  // A routine may lock and then read, and `debitFirst` does.
+  const before = [...earlier, ...(callsRoutine(step) || step.variant === 'debitFirst' ? [step] : [])]
+  const inside = everyStep(transaction.steps).filter((other) => before.includes(other))
+  return (
+    readsView(step) &&
+    inside.some((other) => isStatement(other) && !plainReads.includes(other.kind)) &&
+    earlier.some(readsView) &&
+    before.some(({ kind }) => writes.includes(kind) || kind === 'variable')
+  )
 }
 
 function usesPoolUnseen({ step, around, followsWait }: Site, traits: Traits): boolean {

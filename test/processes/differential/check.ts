@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { TransactionAborted } from '@verdict/client'
 import { reasonCodes } from '@verdict/protocol'
 import { allowedDifference, isOverlapWarning, mayWaitForItself } from './allowed-differences.ts'
+import { findBrokenAtomicity } from './atomicity.ts'
 import { lockTimeoutMs, type Unit } from './interpreter.ts'
 import { mayCommitWrongly } from './known-cases.ts'
 import { cellKinds, contains, everyStep, isRace, type Program } from './programs.ts'
@@ -10,17 +11,18 @@ import type { BranchRun, Ending, Observation, RaceRun, Subject } from './subject
 /** The findings that pass. `aborted` means that a program which aborts itself has left no trace. */
 export const passes = ['equal', 'aborted', 'refused', 'warned'] as const
 
+/** The findings that nothing excuses: no warning, no known case, and no earlier release that had them too. */
+export const inexcusable = ['not atomic', 'trace after an abort', 'unexpected error', 'hang'] as const
+
 export type Finding =
   | (typeof passes)[number]
+  | (typeof inexcusable)[number]
   | 'conflict'
   | 'wrong result'
   | 'overdraft'
   | 'overdraft on the pool too'
-  | 'trace after an abort'
   | 'needless refusal'
   | 'needless warning'
-  | 'unexpected error'
-  | 'hang'
 
 export interface CheckResult {
   readonly finding: Finding
@@ -38,8 +40,9 @@ const shortBudgetMs = 1_000
 /**
  * Runs a program in a branch, and checks the result.
  *
- * - A committed program must have the results and effects of some serial run on a plain pool. It may differ only if
- *   Verdict has warned, and in strict mode only in the cases of `known-cases.ts`.
+ * - Each insert and call of a committed program must take effect exactly once or not at all, as reported.
+ * - It must also have the results and effects of some serial run on a plain pool. The values that it reads or computes
+ *   may differ only if Verdict has warned, and in strict mode only in the cases of `known-cases.ts`.
  * - An aborted or refused program must leave nothing but what it wrote `outside`.
  * - Of two racing withdrawals, exactly one must take the money if any transaction commits.
  * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
@@ -98,8 +101,11 @@ async function checkRun(subject: Subject, program: Program, run: BranchRun): Pro
       }
   } else if (program.aborts) {
     return { finding: 'wrong result', detail: 'The transaction was committed although the program aborts it.' }
-  } else if (!mayCommitWrongly(program, warnings, subject.mode === 'strict')) {
-    const detail = await compareWithPool(subject, program, run)
+  } else {
+    const broken = findBrokenAtomicity(program, [run.results], run.effects)
+    if (broken !== undefined) return { finding: 'not atomic', detail: [broken, ...warnings].join('\n    ') }
+    const isExempt = mayCommitWrongly(program, warnings, subject.mode === 'strict')
+    const detail = isExempt ? undefined : await compareWithPool(subject, program, run)
     if (detail !== undefined) return { finding: 'wrong result', detail }
   }
 
@@ -118,6 +124,9 @@ async function checkRace(subject: Subject, program: Program, run: RaceRun): Prom
   const possible = endings.flatMap(({ outcome }, row) => (outcome === 'committed' ? [`ledger ${row} = -30`] : []))
   if (debits.some((debit) => !possible.includes(debit)) || (possible.length === 0 && effects.length > 0))
     return { finding: 'trace after an abort', detail }
+  const committed = endings.filter(({ outcome }) => outcome === 'committed').map(({ results }) => results)
+  const broken = findBrokenAtomicity(program, committed, effects)
+  if (broken !== undefined) return { finding: 'not atomic', detail: `${broken}, where ${detail}` }
   if (debits.length === 0 && possible.length > 0) return { finding: 'wrong result', detail }
   if (debits.length > 1 && !mayCommitWrongly(program, warnings, subject.mode === 'strict')) {
     // The shrinker may have removed the guard.

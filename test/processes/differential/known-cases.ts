@@ -8,7 +8,7 @@ interface KnownCase {
   readonly message: RegExp
 }
 
-/** The wrong commits under `startService`: docs/start/safety.md#rare-cases-with-sql. */
+/** The wrong commits under `startService`: docs/reference/queries.md#wrong-results-that-do-not-abort. */
 const onlyWarned: Readonly<Record<string, KnownCase>> = {
   "a client sets its session to the pool's level, after the operation has chosen another one": {
     hasShape: ({ setup, branchLevel = setup.poolLevel, strands }) =>
@@ -59,7 +59,10 @@ function matches(cases: Readonly<Record<string, KnownCase>>, program: Program, m
   )
 }
 
-/** The promise: no program commits wrongly without a warning, and under `startService` only the known cases do. */
+/**
+ * Whether a program may commit a wrong value that it has read or computed. That needs a warning, and under
+ * `startService` also a known case.
+ */
 export function mayCommitWrongly(program: Program, warnings: readonly string[], isOfService: boolean): boolean {
   return isOfService ? matches(onlyWarned, program, warnings) : warnings.length > 0
 }

@@ -1,10 +1,10 @@
 import { writesWhileReadOnly } from '../allowed-differences.ts'
 import type { Campaign } from '../campaign.ts'
-import type { CheckResult } from '../check.ts'
+import { type CheckResult, inexcusable } from '../check.ts'
 import { setupOf } from '../generator.ts'
 import { isCausedByWrapper, mayCommitWrongly } from '../known-cases.ts'
 import { parse, show } from '../notation.ts'
-import { levelsIn, type Traits } from '../programs.ts'
+import { levelsIn, type Program, type Traits } from '../programs.ts'
 import type { Start } from '../subject.ts'
 import { type Checker, type Diagnosis, diagnose, kindOf, type Regression, shrinkRegression } from './regressions.ts'
 import type { Runner } from './runner.ts'
@@ -20,7 +20,7 @@ export interface Comparison extends Omit<Campaign, 'server' | 'mode' | 'hasLayer
 }
 
 export interface ComparisonReport {
-  readonly counts: Partial<Record<Diagnosis | 'regressed' | 'wrong commit', number>>
+  readonly counts: Partial<Record<Diagnosis | 'regressed' | 'broken', number>>
   /** Descriptions of regressions, with their seeds and shrunk programs. */
   readonly failures: readonly string[]
 }
@@ -29,17 +29,21 @@ const control = parse('local, pool at read-committed, two-phase: add0')
 
 /**
  * Generates programs, and reports those that were right on a release but are not right on the candidate. The sources
- * must also keep the promise of `mayCommitWrongly`, whatever the releases did.
+ * must also pass `isBroken`, whatever the releases did.
  */
 export async function compareWithReleases(comparison: Comparison): Promise<ComparisonReport> {
   const { library, start, from, seeds, programs = [], examples, onProgram } = comparison
   /** What each version first made of the current program. */
   const firstResults = new Map<string, CheckResult>()
+  /** Includes the repeats and variants of `diagnose`, so that a fault which depends on timing is not lost. */
+  const faults: string[] = []
   const checkerOf = (runner: Runner): Checker => ({
     version: runner.version,
     async check(program) {
       const result = await runner.check({ library, start, program })
       if (!firstResults.has(runner.version)) firstResults.set(runner.version, result)
+      if (runner.version === 'sources' && isBroken(program, result, start))
+        faults.push(`${result.finding}: ${show(program)}\n    ${result.detail ?? ''}`)
       return result
     },
   })
@@ -60,16 +64,15 @@ export async function compareWithReleases(comparison: Comparison): Promise<Compa
   const kinds: string[] = []
   for (const { name, program } of entries) {
     firstResults.clear()
+    faults.length = 0
     // On MySQL, 0.4.0 could not begin these read-only transactions at all, which looks as if it had refused the write.
     const misleads = !traits.isPostgres && writesWhileReadOnly(program)
     const compared = releases.filter(({ version }) => !misleads || version !== '0.4.0')
     const result = await diagnose(program, candidate, compared)
     const found = typeof result !== 'string' && isDocumented(result, start) ? 'documented' : result
-    const now = firstResults.get('sources')
-    const isBroken = now && isWrongCommit(now) && !mayCommitWrongly(program, now.warnings ?? [], start === 'service')
-    if (isBroken) failures.push(`${now.finding}, and no known case, ${name}: ${show(program)}\n    ${now.detail}`)
+    if (faults.length > 0) failures.push(`${name}, ${faults[0]}`)
     const comparedAs = typeof found === 'string' ? found : 'regressed'
-    const diagnosis = isBroken ? 'wrong commit' : comparedAs
+    const diagnosis = faults.length > 0 ? 'broken' : comparedAs
     counts[diagnosis] = (counts[diagnosis] ?? 0) + 1
     const details = [...firstResults].map(([version, { finding, detail = '' }]) => `${version}: ${finding} ${detail}`)
     onProgram?.([`${name}, ${diagnosis}: ${show(program)}`, ...details].join('\n    '))
@@ -91,6 +94,12 @@ const onlyRaisedLevel =
 
 function isWrongCommit({ finding }: CheckResult): boolean {
   return finding === 'wrong result' || finding === 'overdraft'
+}
+
+/** Whether a result breaks a promise that does not depend on what earlier releases did. */
+function isBroken(program: Program, result: CheckResult, start: Start): boolean {
+  if (inexcusable.some((finding) => finding === result.finding)) return true
+  return isWrongCommit(result) && !mayCommitWrongly(program, result.warnings ?? [], start === 'service')
 }
 
 /** The cases in docs/operate/upgrading.md#compatibility. Wrong data is never accepted under `startService`. */

@@ -33,10 +33,10 @@ test('a release does not count if its writes survive an abort', async () => {
   expect(await diagnose(program, always('refused'), [lucky])).toBe('unsteady')
 })
 
-test('a hang is no regression if only an abort has hidden the wrong result of the release', async () => {
+test('a hang is a regression even if only an abort has hidden the wrong result of the release', async () => {
   const aborting = { ...program, aborts: true }
   const lucky = checker(({ aborts }) => (aborts ? 'aborted' : 'wrong result'))
-  expect(await diagnose(aborting, always('hang'), [lucky])).toBe('unsteady')
+  expect(await diagnose(aborting, always('hang'), [lucky])).toMatchObject({ finding: 'hang' })
   expect(await diagnose(aborting, always('hang'), [always('equal')])).toMatchObject({ finding: 'hang' })
 })
 

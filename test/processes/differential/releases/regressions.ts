@@ -51,9 +51,6 @@ export async function diagnose(
     if (!(await holdsForAll(timingsOf(program), wasBetter))) continue
     // A statement that misses the branch looks right as long as its transaction commits.
     if (!isRace(program) && !(await wasBetter({ ...program, aborts: true }))) continue
-    // An abort hides a wrong result too, which the candidate may be waiting to prevent.
-    const mayHideResult = program.aborts && result.finding === 'hang'
-    if (mayHideResult && !(await holdsForAll(timingsOf({ ...program, aborts: false }), wasBetter))) continue
     const failsAgain = async (): Promise<boolean> => gradeOf(await candidate.check(program), program) <= grade
     // A busy machine can cause a timeout, but never wrong data.
     const mayBeTimeout = result.finding === 'refused' || result.finding === 'conflict' || result.finding === 'hang'
