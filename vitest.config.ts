@@ -7,7 +7,7 @@ import { fastStart, roomToCompute } from './infra/servers/fast-start.ts'
 import { startOptions } from './infra/servers/process.ts'
 import { needsOwnProcess, needsTransform } from './infra/test-runner/isolation.ts'
 import { OrderOfFiles } from './infra/test-runner/order-of-files.ts'
-import { setOf, testFiles, testSets } from './infra/test-runner/test-sets.ts'
+import { isTimed, setOf, testFiles, testSets } from './infra/test-runner/test-sets.ts'
 
 /** A test that takes longer is considered to hang. It is generous, because a busy machine must not fail a test. */
 const testTimeout = 180_000
@@ -16,6 +16,9 @@ const testTimeout = 180_000
 const usualLimits = { maxWorkers: Math.ceil(availableParallelism() * 1.5) + 1, testTimeout }
 /** A slow test runs a whole system or installs a project, and so needs about one processor. */
 const slowLimits = { maxWorkers: availableParallelism(), testTimeout: 3 * testTimeout }
+
+/** Vitest starts a group of projects when the group before it has ended. */
+const alone = { maxWorkers: 1, sequence: { groupOrder: 1 } }
 
 /** A set decides when a file runs, and a project decides how. `npm test -- --project raft` runs one project. */
 const projectFolders = {
@@ -32,13 +35,14 @@ const projectFolders = {
  * Projects whose files each get a process. Services that fail on purpose leave operations and connections behind, and
  * neither `joinHttp` nor the mock of a module can be undone.
  */
-const isolated = ['servers', 'end-to-end', 'released-http', 'transformed']
+const isolated = ['servers', 'end-to-end', 'released-http', 'transformed', 'timed']
 /** Projects whose files only compute, in simulated time. */
 const simulated = ['model', 'simulation']
 /** Projects whose tests start hundreds of processes. */
-const startsProcesses = ['servers', 'end-to-end']
+const startsProcesses = ['servers', 'end-to-end', 'timed']
 
 function projectOf(file: string): string {
+  if (isTimed(file)) return 'timed'
   const [name] = Object.entries(projectFolders).find(([, folder]) => file.startsWith(folder)) ?? []
   if (name === 'released') return file.endsWith('.http.test.ts') ? 'released-http' : name
   if (name !== 'versions' && needsTransform(file)) return 'transformed'
@@ -62,6 +66,7 @@ function project(name: string, include: string[], limits: typeof usualLimits): T
       include,
       isolate,
       ...limits,
+      ...(name === 'timed' && alone),
       execArgv: [...(isTransformed ? fastStart : nativeOptions), ...(isolate ? [] : roomToCompute)],
       // At a low priority a test takes several times as long on a busy machine.
       ...(simulated.includes(name) && {

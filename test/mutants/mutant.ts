@@ -37,9 +37,11 @@ export interface Mutant {
 
 /** A test, by the path of its file without the ending that names its set, and the end of its own name. */
 export function inFile(path: string, name: string): Catcher {
-  const files = [`${path}.test.ts`, `${path}.integration.test.ts`, `${path}.slow.test.ts`] as const
-  const file = files.find((candidate) => existsSync(join(import.meta.dirname, '..', '..', candidate))) ?? files[0]
-  return { kind: 'test', file, name }
+  const files = [path, `${path}.timed`].flatMap((stem) =>
+    ['', '.integration', '.slow'].map((set) => `${stem}${set}.test.ts`),
+  )
+  const file = files.find((candidate) => existsSync(join(import.meta.dirname, '..', '..', candidate)))
+  return { kind: 'test', file: file ?? `${path}.test.ts`, name }
 }
 
 /** A test of a package, by package and name of its file, without `.test.ts`, and the end of its own name. */

@@ -2,7 +2,7 @@ import { type Mutant, test } from './mutant.ts'
 
 /** A test of call chains on a NATS server with restricted users. */
 function restricted(name: string): Mutant['caughtBy'] {
-  return [{ kind: 'test', file: 'test/processes/security/chain.test.ts', name }]
+  return [{ kind: 'test', file: 'test/processes/security/chain.timed.test.ts', name }]
 }
 
 /** What NATS permissions allow in a call chain. */

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { isTimed } from '../../infra/test-runner/test-sets.ts'
 import { importsOf, type Source, sources, withoutComments } from './sources.ts'
 
 /** A rule over the text of files: where it applies, what breaks it, and an example that must be found. */
@@ -15,6 +16,9 @@ const folders = ['work', 'home', 'root', 'Users'].join('|')
 const machinePath = new RegExp(`(?<![\\w.)}])/(${folders})/\\w`)
 const unfinished = new RegExp(`\\b(TO${'DO'}|FIX${'ME'})\\b`)
 const switchedOff = /@ts-(ignore|nocheck)|(biome|eslint|oxlint)-(ignore|disable)/
+
+const realClock = /\b(performance\.now|Date\.now|systemClock\.nowMs)\(\)/
+const boundOnDuration = /expect\(.*(\.now(Ms)?\(\) - |(took|waited|waits|elapsed|stop)Ms|\bms\b).*\.toBeLessThan/
 
 const rules: readonly Rule[] = [
   {
@@ -82,6 +86,13 @@ const rules: readonly Rule[] = [
     files: typescript,
     broken: ({ path }) => /\/(utils?|helpers?|types|common|misc|manager)\.ts$/.test(path),
     example: { path: 'packages/raft/src/utils.ts' },
+  },
+  {
+    rule: 'only a timed test file puts an upper bound on real time',
+    files: '{packages/*/test,services/*/test,test}/**/*.ts',
+    except: /^test\/compatibility\/programs\//,
+    broken: ({ path, text }) => !isTimed(path) && realClock.test(text) && boundOnDuration.test(text),
+    example: { text: `expect(performance.now() - sinceMs).to${'BeLessThan'}(100)` },
   },
   {
     rule: 'a test lies where the runner looks for it',

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { testSets } from '../../infra/test-runner/test-sets.ts'
+import { isTimed, testSets } from '../../infra/test-runner/test-sets.ts'
 import { sources } from './sources.ts'
 
 const root = join(import.meta.dirname, '..', '..')
@@ -33,6 +33,16 @@ test('a path finds a test of any set', async () => {
     'test/processes/install/install.slow.test.ts',
   ]
   expect(await filesOf(...files)).toEqual(files)
+})
+
+test.each([
+  ['a.timed.test.ts', true],
+  ['a.timed.integration.test.ts', true],
+  ['a.timed.slow.test.ts', true],
+  ['timed.test.ts', false],
+  ['a.slow.test.ts', false],
+])('the file %s runs alone: %s', (name, runsAlone) => {
+  expect(isTimed(`test/${name}`)).toBe(runsAlone)
 })
 
 test('CI runs the quick tests and the integration tests', () => {

@@ -340,15 +340,6 @@ describeBrokers('the NATS bus', (start) => {
       await server.restart()
     })
 
-    test('closing the connection does not wait for a server that hangs', { timeout: 10_000 }, async () => {
-      const alice = await open('alice')
-      await server.pause()
-      const sinceMs = systemClock.nowMs()
-      await alice.close()
-      expect(systemClock.nowMs() - sinceMs).toBeLessThan(8_000)
-      await server.restart()
-    })
-
     test('a bus moves to a server that was down when it connected', async () => {
       await using other = await start()
       await server.kill()

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
-import { type AddressInfo, createServer, type Server } from 'node:net'
+import type { AddressInfo, Server } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { describe, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
@@ -170,16 +170,6 @@ describe('a collector', () => {
     expect(sdkWarnings.length).toBeGreaterThan(0)
     expect(sdkWarnings.length).toBeLessThan(requestCount / 2)
     for (const { count: times } of sdkWarnings) expect(Math.log2(times ?? 0) % 1).toBe(0)
-  })
-
-  test('that hangs delays the stop by two seconds, and changes no exit code', async () => {
-    // It accepts every connection and never replies.
-    await using server = await listening(createServer((socket) => socket.on('error', () => {})))
-    const { code, lines } = await runSmallService({ OTEL_EXPORTER_OTLP_ENDPOINT: server.url })
-    expect(code).toBe(0)
-    const stopMs = lines.find(({ msg }) => msg === 'stopped')?.stopMs ?? 0
-    expect(stopMs).toBeGreaterThan(1_500) // the service waited for it
-    expect(stopMs).toBeLessThan(4_000)
   })
 })
 

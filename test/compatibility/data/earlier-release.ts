@@ -1,6 +1,6 @@
 /**
- * A replica, the participant `ledger` and the client `desk` in one process. `chains.test.ts` runs this file on the
- * sources of an earlier release.
+ * A replica, the participant `ledger` and the client `desk` in one process. `chains.timed.test.ts` runs this file on
+ * the sources of an earlier release.
  */
 import { connect, isTransactionAborted } from '@verdict/client'
 import { groupIdOf, makeManifest, startCoordinator } from '@verdict/coordinator'

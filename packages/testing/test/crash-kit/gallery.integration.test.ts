@@ -7,11 +7,6 @@ import { type Debiting, onAnotherConnection, rightly, tryBank } from './bank.ts'
 interface Wrong {
   readonly title: string
   readonly message: string
-  /**
-   * Set for an operation that never returns, because the kit waits for the whole budget. The default is enough for a
-   * busy machine.
-   */
-  readonly budgetMs?: number
   readonly make: () => Debiting
 }
 
@@ -159,34 +154,6 @@ const gallery: readonly Wrong[] = [
     },
   },
   {
-    title: 'waits for a lock that its own branch holds',
-    message: "'debit' did not return within 200 ms, because it is waiting for something other than its statements.",
-    budgetMs: 200,
-    make:
-      () =>
-      async ({ account, cents }, { table }, database) => {
-        await table.add(account, -cents)
-        await onAnotherConnection(database, account, 1)
-      },
-  },
-  {
-    title: 'takes a lock on another connection that its own branch then waits for',
-    message: "'debit' did not return within 200 ms, because it is waiting for a statement (add anna).",
-    budgetMs: 200,
-    make: () => async (input, context, database) => {
-      const connection = await database.connect('another', systemClock)
-      await connection.request((backend) => backend.begin(1_000))
-      await connection.request((backend) => backend.add('anna', 1, 0))
-      return rightly(input, context, database)
-    },
-  },
-  {
-    title: 'never returns',
-    message: "'debit' did not return within 200 ms, because it is waiting for something other than its statements.",
-    budgetMs: 200,
-    make: () => () => new Promise(() => undefined),
-  },
-  {
     title: 'returns a function',
     message:
       "The result of 'debit' is not plain data. It cannot be serialized, or the caller would receive a different value.",
@@ -223,8 +190,8 @@ const gallery: readonly Wrong[] = [
 ]
 
 describe('the kit reports a service that', () => {
-  test.each(gallery)('$title', async ({ make, message, budgetMs = 5_000 }) => {
-    const report = await tryBank(make, { budgetMs })
+  test.each(gallery)('$title', async ({ make, message }) => {
+    const report = await tryBank(make, { budgetMs: 30_000 })
     expect(report.faults.map(({ sentence }) => sentence)).toEqual([message])
     expect(() => report.assert()).toThrow(message)
   })

@@ -79,7 +79,7 @@ describe('at the signal a process accepts no requests, answers the open ones, st
     const answer = protocol === 'HTTP/2' ? getHttp2(port) : getHttp1(port)
     await once(child, 'message')
     child.kill('SIGTERM')
-    await expect.poll(() => isOpen(port), { timeout: 10_000 }).toBe(false)
+    await expect.poll(() => isOpen(port)).toBe(false)
     child.send('answer')
     expect(await answer).toBe('served')
     const answeredAtMs = performance.now()
@@ -97,7 +97,7 @@ async function startStreaming(others: string, protocol = 'HTTP/1', variables: No
     log += chunk
   })
   const [port] = (await once(child, 'message')) as [number]
-  const logged = (words: string) => expect.poll(() => log, { timeout: 30_000 }).toContain(words)
+  const logged = (words: string) => expect.poll(() => log).toContain(words)
   return { child, url: `http://127.0.0.1:${port}`, log: () => log, logged }
 }
 

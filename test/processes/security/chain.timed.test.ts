@@ -172,7 +172,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
       publish.mock.calls.some(
         ([to, payload]) => to.includes('.ledger.') && decodePacket(payload).message.type === 'present',
       )
-    await until(hasReplied, 8_000)
+    await until(hasReplied)
     await bus.close()
     expect(await settled('gone')).toEqual([undefined, undefined])
     expect([warnings, events.filter(({ kind }) => kind === 'rejected')]).toEqual([[], []])
@@ -238,7 +238,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
     }
     await using desk = await connectNats({ servers: login('desk'), name: 'desk' })
     desk.publish(subjectOf('desk'), packet)
-    const rejected = await until(() => events.find(({ kind }) => kind === 'rejected'), 8_000)
+    const rejected = await until(() => events.find(({ kind }) => kind === 'rejected'))
     expect(rejected).toMatchObject({ sender: 'desk', why: 'the transaction belongs to another owner' })
 
     hold.resolve()
