@@ -81,7 +81,7 @@ test('an operator lists a failed call and retries it', async () => {
       const found = await run('call', 'list', 'orders')
       return found.out.includes('1 failed') ? found : undefined
     },
-    { timeout: 10_000, interval: 100 },
+    { interval: 100 },
   )
   expect(listed.out).toMatch(new RegExp(`${key} +publish +failed +1 +- +closed`))
   expect(listed.err).toContain('call retry orders --failed')
@@ -97,7 +97,7 @@ test('an operator lists a failed call and retries it', async () => {
     code: 0,
     out: 'orders: 1 to be retried\n',
   })
-  await vi.waitFor(() => expect(resource.value('placed 7')).toBe('published'), { timeout: 10_000 })
+  await vi.waitFor(() => expect(resource.value('placed 7')).toBe('published'))
   expect(await run('call', 'retry', 'orders', '--failed')).toMatchObject({
     code: 3,
     err: expect.stringContaining('no waiting or failed call'),
@@ -139,9 +139,7 @@ test('an operator shows a call, starts its compensation, and discards another ca
   ])
   expect(resource.value('placed 8')).toBeUndefined()
   expect(await run('call', 'undo', 'orders', key, ...because, '--yes')).toMatchObject({ code: 0 })
-  await vi.waitFor(() => expect(resource.value('placed 8')).toBe('retracted: alice (cli): never sent'), {
-    timeout: 10_000,
-  })
+  await vi.waitFor(() => expect(resource.value('placed 8')).toBe('retracted: alice (cli): never sent'))
   expect(await run('call', 'undo', 'orders', key, ...because, '--yes')).toMatchObject({ code: 3 })
 
   const without = await run('call', 'undo', 'orders', other, ...because, '--yes')
@@ -169,7 +167,7 @@ test('verdict call undo reports that it is unknown whether the compensation will
   isSilent = false
   expect([code, err]).toEqual([1, expect.stringContaining('It is not known whether the call was given up')])
   expect(err).not.toContain('Nothing was done')
-  await vi.waitFor(() => expect(resource.value('placed 9')).toContain('retracted'), { timeout: 10_000 })
+  await vi.waitFor(() => expect(resource.value('placed 9')).toContain('retracted'))
 })
 
 test.each([
@@ -210,5 +208,5 @@ test('verdict call undo refuses a call for a service that does not reply, unless
     err: expect.stringContaining('it may have reached mailer'),
   })
   expect(await run('call', 'undo', ...order, '--receiver-is-gone')).toMatchObject({ code: 0 })
-  await vi.waitFor(() => expect(resource.value('placed 10')).toContain('retracted'), { timeout: 10_000 })
+  await vi.waitFor(() => expect(resource.value('placed 10')).toContain('retracted'))
 })

@@ -260,10 +260,7 @@ test('a replica names a missing permission in its log and in /readyz until it ha
       body: expect.stringContaining(`failed permissions: ${expectedMessage}`),
     })
     await strict.reconfigure(granting(all))
-    await vi.waitFor(async () => expect(await ready()).toEqual({ code: 200, body: 'ok\n' }), {
-      timeout: 10_000,
-      interval: 100,
-    })
+    await vi.waitFor(async () => expect(await ready()).toEqual({ code: 200, body: 'ok\n' }), { interval: 100 })
   } finally {
     await running.kill()
   }

@@ -11,8 +11,6 @@ import { decision, id } from '../../coordinator/test/samples.ts'
 import { LocalBus } from '../../raft/test/local-bus.ts'
 import { restoreReplica, saveGroup } from '../src/commands/backup.ts'
 
-const patience = { timeout: 20_000 }
-
 describe.each([
   ['n1', 'raft'],
   ['n1,n2,n3', 'raft'],
@@ -45,8 +43,8 @@ describe.each([
     for (const [number, { running, dataFolder }] of replicas.entries()) {
       const decided = decision(id(number), 'committed')
       const command = encodeCommand({ kind: 'decide', decision: decided }, firstFormat)
-      await vi.waitFor(() => Promise.any(replicas.map((each) => each.running.propose(command))), patience)
-      await expect.poll(() => recordOf(running.space, decided.id), patience).toBeDefined()
+      await vi.waitFor(() => Promise.any(replicas.map((each) => each.running.propose(command))))
+      await expect.poll(() => recordOf(running.space, decided.id)).toBeDefined()
       const { folder } = await saveGroup({ dataFolder, groupFile }, `${dataFolder}-backup`)
 
       const target = { name: 'new', folder: `${dataFolder}-restored` }

@@ -27,7 +27,6 @@ const inProcess = cleanup.use(await startInProcess())
 const warnings = collectWarnings()
 const declined = new Error('declined')
 const destroyResponse = new Error('The route destroys its response.')
-const patience = { timeout: 20_000 }
 
 function ignore(): void {
   // The rule must not depend on the caller's handling of an error.
@@ -225,14 +224,14 @@ describe('a request that the code waits for', () => {
     let sending: Promise<unknown> | undefined
     const work = (): Promise<unknown> => fetch(endless).then(() => (sending = post(newPath())))
     await reasonOf(verdict.transaction(work, { budgetMs: 300 }))
-    await vi.waitFor(() => expect(sending).toBeDefined(), patience)
+    await vi.waitFor(() => expect(sending).toBeDefined())
     await expect(sending).rejects.toThrow('fetch failed')
   })
 
   test('never arrives if other code has returned without a request to the same endpoint', async () => {
     const path = newPath()
     await verdict.transaction(() => void post(path))
-    await vi.waitFor(() => expect(countOf(path)).toBe(1), patience)
+    await vi.waitFor(() => expect(countOf(path)).toBe(1))
     let sending: Promise<unknown> | undefined
     await reasonOf(verdict.transaction(() => (sending = post(path)), { budgetMs: 300 }))
     await expect(sending).rejects.toThrow('fetch failed')
@@ -243,12 +242,12 @@ describe('a request that the code waits for', () => {
     const path = newPath()
     // Requests to an endpoint of background requests stay held until the outcome, however slow the machine is.
     await verdict.transaction(() => void post(path))
-    await vi.waitFor(() => expect(countOf(path)).toBe(1), patience)
+    await vi.waitFor(() => expect(countOf(path)).toBe(1))
     let sending: Promise<unknown> | undefined
     await reasonOf(
       verdict.transaction(async () => {
         void inRoute(stock.url, () => (sending = post(path))).catch(ignore)
-        await vi.waitFor(() => expect(sending).toBeDefined(), patience)
+        await vi.waitFor(() => expect(sending).toBeDefined())
         throw declined
       }),
     )
@@ -273,7 +272,7 @@ describe('a request that the code waits for', () => {
         throw declined
       }),
     )
-    await vi.waitFor(() => expect(sending).toBeDefined(), patience)
+    await vi.waitFor(() => expect(sending).toBeDefined())
     await expect(sending).rejects.toThrow('fetch failed')
     expect(countOf(path)).toBe(0)
   })
@@ -329,7 +328,7 @@ describe('a request that the code does not wait for', () => {
       await fetch(`${vendor}/slow`)
       expect(countOf(path)).toBe(0)
     })
-    await vi.waitFor(() => expect(countOf(path)).toBe(1), patience)
+    await vi.waitFor(() => expect(countOf(path)).toBe(1))
   })
 
   test.for<[string, Work]>([
@@ -343,7 +342,7 @@ describe('a request that the code does not wait for', () => {
       return slow()
     }
     await Promise.all([pick(places, 'a route')(work), pick(places, 'the callback')(work)])
-    await vi.waitFor(() => expect(countOf(path)).toBe(2), patience)
+    await vi.waitFor(() => expect(countOf(path)).toBe(2))
   })
 
   test('is sent once for each attempt', async () => {
@@ -354,7 +353,7 @@ describe('a request that the code does not wait for', () => {
       if (++attempts < 3) throw refuse('lock-timeout', 'A row is locked.', { retryable: true })
     }
     await pick(places, 'an operation')(work, { retry: 'contention' })
-    await vi.waitFor(() => expect([attempts, countOf(path)]).toEqual([3, 3]), patience)
+    await vi.waitFor(() => expect([attempts, countOf(path)]).toEqual([3, 3]))
   })
 
   test('is sent while the outcome is in doubt', async () => {
@@ -435,7 +434,7 @@ describe('a request that the code does not wait for', () => {
       throw destroyResponse
     }
     await reasonOf(pick(places, 'a route')(work))
-    await vi.waitFor(() => expect(countOf(path)).toBe(1), patience)
+    await vi.waitFor(() => expect(countOf(path)).toBe(1))
   })
 
   test('is followed by the rest of a queue before a stop completes', async () => {

@@ -114,7 +114,7 @@ test('after a failed meta page nothing is written until the present state is dur
   failAtTheMetaPage(true)
   vi.mocked(syncLmdbFile).mockClear().mockRejectedValueOnce(new Error('Input/output error'))
   const vote = branch.prepare(makeNote())
-  await vi.waitFor(() => expect(syncLmdbFile).toHaveBeenCalledOnce(), 5_000)
+  await vi.waitFor(() => expect(syncLmdbFile).toHaveBeenCalledOnce())
   const written = vi.spyOn(lastOpened(), 'batch')
   await vi.waitFor(() => expect(resource.open({ lockTimeoutMs: 30 })).rejects.toThrow('Input/output error'))
   expect(written).not.toHaveBeenCalled()
@@ -136,7 +136,7 @@ test('the error of a store that cannot be reopened is the same short text at eac
     .mockImplementationOnce(refuse)
     .mockImplementationOnce(refuse)
   const vote = branch.prepare(makeNote())
-  await vi.waitFor(() => expect(open).toHaveBeenCalledTimes(3), 5_000)
+  await vi.waitFor(() => expect(open).toHaveBeenCalledTimes(3))
   await expect(resource.open({ lockTimeoutMs: 30 })).rejects.toThrow(
     /^A write to the LMDB store failed \(Read-only file system(; \d+ MiB are free)?\)\./,
   )

@@ -570,7 +570,7 @@ describe.each([
     const isRefused = kind === 'MySQL' // MariaDB has prepared it by then, and may forget a rollback in a crash
     expect((await branch.commit({ ...note, rowAlways: false })).kind).toBe(isRefused ? 'refused' : 'busy')
     const state = async (): Promise<string> => (await resource.look(note.id)).state
-    await expect.poll(state, { timeout: 20_000 }).toBe(isRefused ? 'nothing' : 'committed')
+    await expect.poll(state).toBe(isRefused ? 'nothing' : 'committed')
     expect(await own.value('a')).toBe(isRefused ? undefined : 'once')
     await resource.stop()
   })
@@ -713,7 +713,7 @@ describe.each([
       for (const branch of branches) await branch.rollback()
       const closed = branches.filter(({ session }) => (session.sql as BranchSession).connection.lost)
       expect(closed).toHaveLength(kind === 'MySQL' ? 2 : 0)
-      await vi.waitFor(() => Promise.all([pool.query('select 1'), pool.query('select 1')]), 10_000)
+      await vi.waitFor(() => Promise.all([pool.query('select 1'), pool.query('select 1')]))
       expect(JSON.stringify(warn.mock.calls)).not.toContain('max_user_connections')
     })
 

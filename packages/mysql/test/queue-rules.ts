@@ -296,7 +296,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       expect(await hasIndex(own)).toBe(false)
       expect(await calls.claim(claiming)).toMatchObject({ key: retained })
       await own.pool.query(`xa commit 'detached'`)
-      await expect.poll(() => hasIndex(own), { timeout: 20_000 }).toBe(true)
+      await expect.poll(() => hasIndex(own)).toBe(true)
       expect(await select(own, 'check table verdict_call')).toMatchObject([{ Msg_text: 'OK' }])
       const indexed = await select(
         own,

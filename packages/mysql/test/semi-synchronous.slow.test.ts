@@ -35,7 +35,7 @@ test.for([
         hasEnded = true
       })
       const isWaiting = async (): Promise<boolean> => (await pool.query<RowDataPacket[]>(waiters))[0].length > 0
-      await expect.poll(async () => hasEnded || (await isWaiting()), { timeout: 10_000 }).toBe(true)
+      await expect.poll(async () => hasEnded || (await isWaiting())).toBe(true)
       const behaviour = hasEnded ? 'returns' : 'waits'
       await pool.query(`set global ${prefix}_enabled = OFF`)
       return [behaviour, await result]

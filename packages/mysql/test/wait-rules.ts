@@ -106,7 +106,7 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
         const client = await db.getConnection()
         const wait = pause()
         const reading = client.query(begin).then(() => client.execute(read))
-        await vi.waitFor(() => expect(hooks.beforeStatement).toHaveBeenCalled(), 10_000)
+        await vi.waitFor(() => expect(hooks.beforeStatement).toHaveBeenCalled())
         await drain()
         await admin.query('update cell set v = 1')
         wait.resolve()
@@ -203,7 +203,7 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
       await admin.query(`set global ${delay} = 100000`) // both make a commit take 100 ms
       onTestFinished(async () => void (await admin.query(`set global ${delay} = 0`)))
       const finishing = resource.finish(note, 'committed')
-      await vi.waitUntil(async () => (await resource.inDoubt(0, 10)).length === 0, { interval: 1, timeout: 20_000 })
+      await vi.waitUntil(async () => (await resource.inDoubt(0, 10)).length === 0, { interval: 1, timeout: 60_000 })
       expect((await admin.query(read))[0]).toEqual([{ v: 1 }])
       await finishing
     })

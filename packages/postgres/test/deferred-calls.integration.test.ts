@@ -199,16 +199,13 @@ test('polls and claims read only what they may take, however many other calls wa
   }
   const before = await readStatistics()
   expect(await calls.claim(claiming)).toBeDefined()
-  const after = await vi.waitFor(
-    async () => {
-      // A session reports what it has read with its next statement, and once a second at most.
-      await calls.look(due, 10)
-      const found = await readStatistics()
-      expect(found.scans).toBeGreaterThan(before.scans)
-      return found
-    },
-    { timeout: 10_000 },
-  )
+  const after = await vi.waitFor(async () => {
+    // A session reports what it has read with its next statement, and once a second at most.
+    await calls.look(due, 10)
+    const found = await readStatistics()
+    expect(found.scans).toBeGreaterThan(before.scans)
+    return found
+  })
   expect((after.rows - before.rows) / (after.scans - before.scans)).toBeLessThan(10)
 })
 

@@ -240,7 +240,7 @@ test.skipIf(program === undefined)('a claim behind PgBouncer ends with its branc
   await proxied.finish(note, 'aborted')
   await claimed(note.idempotencyKey, proxied)
   await proxied.stop()
-  await until(async () => (await stateOf(note.idempotencyKey)) === 'claimed', 10_000) // the key is free
+  await until(async () => (await stateOf(note.idempotencyKey)) === 'claimed') // the key is free
 })
 
 test('a pool that is read-only by default stores keys, but a read-only database does not', async () => {

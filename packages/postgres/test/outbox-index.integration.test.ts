@@ -101,12 +101,10 @@ test('an interrupted build is logged, and a later poll replaces its invalid inde
   const { calls } = await start()
   await until(async () => (await waitingSessions()) === 1) // the build waits
   await testDb.sql('select pg_cancel_backend(pid) from pg_locks where not granted')
-  await vi.waitFor(
-    () =>
-      expect(warn).toHaveBeenCalledWith(expect.stringContaining('Building it failed'), {
-        code: 'VERDICT_INDEX_MISSING',
-      }),
-    10_000,
+  await vi.waitFor(() =>
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('Building it failed'), {
+      code: 'VERDICT_INDEX_MISSING',
+    }),
   )
   await testDb.sql("commit prepared 'in doubt'")
   expect(await calls.look(due, 1)).not.toHaveProperty('queues')
@@ -124,7 +122,7 @@ test('an index that an administrator is building is not dropped', async () => {
   const before = await oid()
   const destroy = vi.spyOn(Connection.prototype, 'destroy')
   await start()
-  await vi.waitFor(() => expect(destroy).toHaveBeenCalled(), 10_000) // the instance has closed the session of its build
+  await vi.waitFor(() => expect(destroy).toHaveBeenCalled()) // the instance has closed the session of its build
   await testDb.sql("commit prepared 'in doubt'")
   await building
   expect([await indexState(), await oid()]).toEqual(['valid', before])

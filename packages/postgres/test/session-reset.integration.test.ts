@@ -208,7 +208,7 @@ test('no statement commits by itself when its BEGIN fails behind a reset that fa
   await expect(debit(branch, 'a8')).rejects.toThrow()
   await branch.rollback()
   const session = `select from pg_stat_activity where pid = ${rows[0]?.pid}`
-  await until(async () => (await testDb.sql(session)).length === 0, 10_000) // the end of the session
+  await until(async () => (await testDb.sql(session)).length === 0, 25_000) // an idle session would end after 30 s
   expect(await testDb.cents('a8')).toBe(100)
 })
 

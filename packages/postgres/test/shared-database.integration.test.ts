@@ -71,19 +71,22 @@ test('reserved_connections lowers the limit of the server, unless the role may u
   expect(await limitsOf('postgres')).toMatchObject([{ most: 40 }])
 })
 
+/** By default, an idle session is closed after 30 s in any case. */
+const beforeDefaultIdleMs = 25_000
+
 test('idle sessions of branches are closed, and those of phase two stay', async () => {
   const instance = await testDb.start({ ...asShop(), idleSessionMs: 200 })
   const { branches } = await openAll([instance])
   expect(branches).toHaveLength(20)
   expect(await sessions()).toBe(22)
   await Promise.all(branches.map((branch) => branch.rollback()))
-  await until(async () => (await sessions()) === 2, 10_000) // only phase two has sessions
+  await until(async () => (await sessions()) === 2, beforeDefaultIdleMs) // only phase two has sessions
   await (await opened(instance)).rollback()
   await instance.stop()
 })
 
 test("the limit of a role is shared like that of the server, and an instance's idle connections go to the next", async () => {
-  await until(async () => (await sessions()) === 0, 10_000) // the sessions of others are gone
+  await until(async () => (await sessions()) === 0) // the sessions of others are gone
   await testDb.sql('alter role shop connection limit 10')
   const [first, second] = [await testDb.start(asShop()), await testDb.start(asShop())]
   const { branches, refusals } = await openAll([first])
@@ -95,7 +98,7 @@ test("the limit of a role is shared like that of the server, and an instance's i
       (branch) => branch.rollback().then(() => true),
       () => false,
     )
-  await until(canOpen, 20_000) // the first instance has given sessions back
+  await until(canOpen, beforeDefaultIdleMs) // the first instance has given sessions back
   const note = await testDb.prepared(second, 'a1')
   expect(await second.finish(note, 'committed')).toBe('done')
 })

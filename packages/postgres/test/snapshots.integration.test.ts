@@ -70,7 +70,7 @@ const finds = async (text: string): Promise<boolean> => (await admin.query(text)
 
 function untilWaiting(forMs = 0): Promise<true> {
   const text = `select from pg_locks where locktype = 'advisory' and waitstart < clock_timestamp() - interval '${forMs} ms'`
-  return until(() => finds(text), 5_000)
+  return until(() => finds(text))
 }
 
 test('a snapshot shows what was committed before the pin, and nothing later', async () => {

@@ -138,9 +138,9 @@ describe('a copy for another process', () => {
       for (const id of ['1', '2']) {
         const lock = new Ownership(join(path, 'copying'))
         writeFileSync(join(path, `request-${id}`), '')
-        await vi.waitFor(() => expect(isAnswered(id)).toBe(true), 20_000)
+        await vi.waitFor(() => expect(isAnswered(id)).toBe(true))
         lock.release()
-        await vi.waitFor(() => expect(readdirSync(path)).toEqual(['copying']), 20_000)
+        await vi.waitFor(() => expect(readdirSync(path)).toEqual(['copying']))
       }
       server.stop()
     }))
@@ -158,12 +158,12 @@ describe('a copy for another process', () => {
         const copying = spawn(process.execPath, [...startOptions, program, path, to], {
           stdio: 'inherit',
         })
-        await vi.waitFor(() => expect(full.beside.some((name) => name.endsWith('.done'))).toBe(true), 20_000)
+        await vi.waitFor(() => expect(full.beside.some((name) => name.endsWith('.done'))).toBe(true))
         await full.rewrite(10)
         expect(full.fileBytes).toBeLessThan(before + 2 * stateBytes)
         copying.kill('SIGKILL')
         await once(copying, 'exit')
-        await vi.waitFor(() => expect(full.beside).toEqual([]), 20_000)
+        await vi.waitFor(() => expect(full.beside).toEqual([]))
         await full.store.close()
       }),
   )

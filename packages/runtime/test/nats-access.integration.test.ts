@@ -248,7 +248,7 @@ describe('TLS', () => {
     show(other.client)
     await bus.flush()
     expect(reports).toEqual(['disconnected', reports[1], 'reconnected'])
-  }, 15_000)
+  })
 
   test('a server that requires our certificate closes the connection, and the message mentions certificates', () => {
     const { message } = new NatsConnectionError('tls://nats', new Error('timeout'))

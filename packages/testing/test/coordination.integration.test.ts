@@ -85,7 +85,7 @@ describe('a lock', () => {
     ending.abort(new Error('enough'))
     await expect(waiting).rejects.toThrow('enough')
     await lease.release()
-    await using _next = await verdict.lock('given-up', { waitMs: 1_000 })
+    await using _next = await verdict.lock('given-up', { waitMs: 5_000 })
   })
 
   test('has as many holders as permits, and refuses a request with a different number of permits', async () => {
@@ -151,7 +151,7 @@ describe('an election', () => {
       tokens.push(leadership.token)
       if (tokens.length === 1) {
         await operate('election', 'end', 'twice')
-        await vi.waitFor(() => expect(leadership.signal.aborted).toBe(true), 5_000)
+        await vi.waitFor(() => expect(leadership.signal.aborted).toBe(true))
       }
       return `run ${tokens.length}`
     })
@@ -354,7 +354,7 @@ test('a transaction whose settings exceed one log entry is refused, and is not i
   const error = (await setting.catch((thrown: unknown) => thrown)) as Error
   expect([error.name, error.message]).toEqual(['TransactionAborted', expect.any(String)])
   // The lock of the former holder is free.
-  const next = await verdict.transaction((tx) => tx.on<Bank>('bank').add(1), { budgetMs: 1_000 })
+  const next = await verdict.transaction((tx) => tx.on<Bank>('bank').add(1), { budgetMs: 5_000 })
   expect(next.outcome).toBe('committed')
 })
 

@@ -55,10 +55,9 @@ test('a service writes to its own database, and another instance runs the deferr
   await expect(place('wrong')).rejects.toThrow('no')
   expect(await published('1')).toEqual([])
   const other = await define('back', back).serve({ world, settings: { callLookMs: 50 } })
-  const waits = { timeout: 10_000 }
   await place('2')
-  await vi.waitFor(async () => expect(await published('2')).toHaveLength(1), waits)
-  await vi.waitFor(async () => expect(await published('1')).toMatchObject([{ by: 'back' }]), waits)
+  await vi.waitFor(async () => expect(await published('2')).toHaveLength(1))
+  await vi.waitFor(async () => expect(await published('1')).toMatchObject([{ by: 'back' }]))
   expect(await published('wrong')).toEqual([])
   expect((await pool.query('select from verdict.call')).rowCount).toBe(0)
   await client.close()

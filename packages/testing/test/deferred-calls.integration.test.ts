@@ -99,7 +99,7 @@ beforeEach(() => {
 })
 
 const published = (event: string) => store.read(`published/${event}`)
-const untilPublished = (event: string) => vi.waitFor(() => expect(published(event)).toBeDefined(), { timeout: 10_000 })
+const untilPublished = (event: string) => vi.waitFor(() => expect(published(event)).toBeDefined())
 
 async function abortedBy(work: Promise<unknown>): Promise<TransactionAborted> {
   const error = await work.then(
@@ -165,7 +165,7 @@ describe('a deferred call', () => {
 
   test('also runs on an in-memory resource', async () => {
     await verdict.client.transaction((tx) => tx.after('stock').count())
-    await vi.waitFor(() => expect(shelf.value('counted')).toBe(1), { timeout: 10_000 })
+    await vi.waitFor(() => expect(shelf.value('counted')).toBe(1))
   })
 
   test('succeeds whatever its operation returns', async () => {
@@ -182,7 +182,7 @@ describe('a deferred call', () => {
   test('to any service can be deferred through the context of local code', async () => {
     const before = shelf.value('counted') ?? 0
     await verdict.client.transaction((tx) => tx.local(orders, ({ after }) => after<Stock>('stock').count()))
-    await vi.waitFor(() => expect(shelf.value('counted')).toBe(Number(before) + 1), { timeout: 10_000 })
+    await vi.waitFor(() => expect(shelf.value('counted')).toBe(Number(before) + 1))
   })
 
   test('can be deferred by an operation of its service', async () => {
@@ -214,7 +214,7 @@ describe('the transaction aborts, and no deferred call runs,', () => {
   const expectNone = async () => {
     // A call that is deferred later runs, so an earlier call would have run too.
     await verdict.client.transaction((tx) => tx.after('orders').publish(`marker ${sent.length}`))
-    await vi.waitFor(() => expect(sent).toHaveLength(1), { timeout: 10_000 })
+    await vi.waitFor(() => expect(sent).toHaveLength(1))
   }
 
   test('if another service refuses', async () => {
@@ -357,7 +357,7 @@ describe('an instance', () => {
     const onEvent: Observer = (event) => void events.push(event.kind)
     await using serving = await late.serve({ world: verdict.world, onEvent })
     await verdict.client.transaction((tx) => tx.after<typeof late>('late').send())
-    await vi.waitFor(() => expect(settle).toHaveBeenCalledOnce(), { timeout: 10_000 })
+    await vi.waitFor(() => expect(settle).toHaveBeenCalledOnce())
     await serving.stop()
     expect(events).not.toContain('failed')
   })

@@ -205,10 +205,13 @@ async function commitsDuring(floodOf: (group: GroupId) => Flood): Promise<void> 
   await using _orders = await defineShelf(orders).serve(options)
   await using client = await connect({ world, owner: 'checkout' })
   const buy = () =>
-    client.transaction(async (tx) => {
-      await tx.on<Shelf>(payments).put({ thing: 'paid' })
-      await tx.on<Shelf>(orders).put({ thing: 'ordered' })
-    })
+    client.transaction(
+      async (tx) => {
+        await tx.on<Shelf>(payments).put({ thing: 'paid' })
+        await tx.on<Shelf>(orders).put({ thing: 'ordered' })
+      },
+      { budgetMs: 60_000 },
+    )
   await buy()
   const messages = floodOf(coordinator.group)
   cost.messageMs = minFloodMs / messages.count

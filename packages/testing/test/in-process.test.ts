@@ -88,7 +88,7 @@ describe('while a test has fake timers', () => {
     ['those that are usual', {}],
     ['all of them', { toFake: [...timers, 'clearImmediate', 'Date', 'performance', 'hrtime', 'queueMicrotask'] }],
     ['another year', { toFake: ['Date'], now: new Date('2001-01-01') }],
-  ])('transactions continue, also after the test: %s', { timeout: 10_000 }, async (_, fake) => {
+  ])('transactions continue, also after the test: %s', async (_, fake) => {
     await using verdict = await startInProcess()
     const { world } = verdict
     const north = memoryResource({ anna: 0 })

@@ -24,7 +24,8 @@ beforeAll(async () => {
 afterAll(() => verdict.stop())
 
 const hang = (_: number, { signal }: DeferredCallContext) => sleep(600_000, undefined, { signal })
-const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 15_000, interval: 10 })
+/** Gives up before the default budget of 30 s ends a call that hangs. */
+const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 25_000, interval: 10 })
 
 let services = 0
 

@@ -238,5 +238,5 @@ test('a misspelt operation is reported once by each instance of its service, eve
   await serving?.stop()
   await startMailer(onEvent)
   await verdict.client.transaction((tx) => tx.on<Mailer>('mailer').count())
-  await vi.waitFor(() => expect(errors).toEqual([errors[0], errors[0]]), { timeout: 10_000 })
+  await vi.waitFor(() => expect(errors).toEqual([errors[0], errors[0]]))
 })

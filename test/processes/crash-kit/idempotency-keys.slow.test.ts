@@ -172,7 +172,7 @@ describe.each([...serverNames.filter(isAvailable), 'lmdb' as const])('on %s', (n
       expect(next.numbers).toEqual(repeat.replayed ? [] : [repeat.value])
       if (repeat.replayed) expect(crashing.numbers).toEqual([repeat.value])
       expect(again).toMatchObject({ replayed: true, value: repeat.value, receipt: { id: repeat.receipt.id } })
-      await expect.poll(() => shelf.prepared(), { timeout: 20_000 }).toBe(0)
+      await expect.poll(() => shelf.prepared()).toBe(0)
       for (const number of [...crashing.numbers, ...next.numbers]) {
         expect(await next.has(number)).toBe(writers !== 'stock' && number === repeat.value)
         expect(shelf.value(`order ${number}`)).toBe(writers !== 'orders' && number === repeat.value ? 1 : undefined)

@@ -164,7 +164,7 @@ describe.skipIf(programs === undefined)('on a server', () => {
         expect(await countAfter(lock, { waitForCommits: 'never' })).toBe(0)
         using inDoubt = vi.spyOn(started.service.resource, 'inDoubt')
         const counting = countAfter(lock, { waitForCommits: 'always' })
-        await vi.waitFor(() => expect(inDoubt).toHaveResolvedWith([expect.anything()]), 10_000)
+        await vi.waitFor(() => expect(inDoubt).toHaveResolvedWith([expect.anything()]))
         apply()
         expect(await counting).toBe(1)
       })

@@ -7,7 +7,7 @@ import { documentedCommands } from '../end-to-end/documented-commands.ts'
 import { Load } from './load.ts'
 import { OperatedCluster } from './operated-cluster.ts'
 
-const patience = { timeout: 20_000, interval: 100 }
+const patience = { interval: 100 }
 const timeout = 120_000 // it starts up to five processes, beside others
 
 /** More transfers go through. */

@@ -139,7 +139,7 @@ const leader = () => {
   const [name] = [...coordinators].find(([, replica]) => replica.status().role === 'leader') ?? []
   return name && buses.get(name)
 }
-const isWellAgain = () => expect.poll(() => work().then(() => 'well', String), { timeout: 20_000 }).toBe('well')
+const isWellAgain = () => expect.poll(() => work().then(() => 'well', String)).toBe('well')
 
 interface BadDay {
   /** What happens, and a transaction meanwhile. */
@@ -192,7 +192,7 @@ const badDays: Readonly<Record<string, BadDay>> = {
       }
       const next = await worldFor('desk')
       await using _next = await defineInMemory('desk', stock).serve({ world: next, onEvent: ends, settings })
-      await expect.poll(() => stock.value('done'), { timeout: 20_000 }).toBe(1)
+      await expect.poll(() => stock.value('done')).toBe(1)
       return done
     },
     result: { applied: false },
@@ -237,6 +237,6 @@ test.each(Object.entries(badDays))('%s', async (_, { happens, result, logged, fi
   } else {
     expect(await happens()).toMatchObject({ outcome: 'committed', receipt: result })
   }
-  for (const line of logged) await expect.poll(() => logs.join('\n'), { timeout: 20_000 }).toMatch(line)
+  for (const line of logged) await expect.poll(() => logs.join('\n')).toMatch(line)
   await fix?.()
 })

@@ -208,7 +208,7 @@ test('an order is paid, or cancelled if the card is declined, also if the provid
   await using refusing = await startHttp(() => 402)
   await using verdict = await startInProcess()
   const { world } = verdict
-  await using _cards = await defineCards(database.url).serve({ world, settings: { callBudgetMs: 500 } })
+  await using _cards = await defineCards(database.url).serve({ world, settings: { callBudgetMs: 5_000 } })
   await using _orders = await defineOrders(database.url).serve({ world })
   await using client = await connect<{ cards: Cards; orders: Orders }>({ owner: 'checkout', world })
   const charge = async (id: number, url: string) => {

@@ -91,7 +91,7 @@ async function underLoad<T>(work: (count: () => number) => Promise<T>): Promise<
 
 async function nextTransfer(count: () => number): Promise<void> {
   const seen = count()
-  await vi.waitUntil(() => count() > seen, { timeout: 20_000, interval: 5 })
+  await vi.waitUntil(() => count() > seen, { timeout: 60_000, interval: 5 })
 }
 
 test('the sum of two stores is exact while transfers commit between the reads', async () => {

@@ -52,7 +52,7 @@ async function traceChain({ inStock = (call) => call(), isStockUntraced = false,
   await using client = await connect({ owner: 'orders', world: { ...world, bus, clock } })
   if (lostResults === 0) slowdown = 20
   await client.transaction((tx) => tx.on<typeof stock>('stock').sell(30))
-  await until(() => recorded.open === 0, 10_000)
+  await until(() => recorded.open === 0, 25_000) // an idle branch would end after 30 s
   const calls = recorded.spans.filter(({ name }) => /transaction|sell|book|own/.test(name))
   return { calls: picture(calls.map(seenOf)).replace(/ {2}mode=.*/, ''), recorded: recorded.spans }
 }

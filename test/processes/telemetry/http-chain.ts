@@ -104,7 +104,7 @@ for (const [name, next] of Object.entries<Order>(JSON.parse(process.argv[2] ?? '
     traceState: createTraceState('vendor=1'),
   })
   await context.with(incoming, () => verdict.client.transaction(() => send('POST', stock.url)))
-  await until(() => recorded.open === 0, 10_000)
+  await until(() => recorded.open === 0, 25_000) // an idle branch would end after 30 s
   emitted[name] = {
     spans: recorded.spans.map(seenOf).filter(({ scope }) => scope !== '@verdict/raft'), // the log has its own traces
     received: received.splice(0),

@@ -17,7 +17,7 @@ import { healthOf, runReplica, verdict } from './replica.ts'
 
 const names = ['n1', 'n2', 'n3'] as const
 const namespace = `test-${randomBytes(6).toString('hex')}` // the NATS server may serve others, too
-const patience = { timeout: 20_000, interval: 100 }
+const patience = { interval: 100 }
 
 let folder: string
 

@@ -142,7 +142,7 @@ export function testHazards(kit: PrismaKit, bank: Bank, way: 'a pool' | 'an addr
       async () => {
         const outliveTimer = async (tx: Prisma): Promise<void> => {
           await create(tx, 'a')
-          await vi.waitFor(() => expect(tx.account.count()).rejects.toMatchObject({ code: 'P2028' }), 5_000)
+          await vi.waitFor(() => expect(tx.account.count()).rejects.toMatchObject({ code: 'P2028' }))
         }
         await prisma.$transaction(outliveTimer, { timeout: 150 }).catch(ignore)
         await create(prisma, 'b')
@@ -273,7 +273,7 @@ export function testHazards(kit: PrismaKit, bank: Bank, way: 'a pool' | 'an addr
       await create(prisma, 'c')
       const expectExpired = (): Promise<void> =>
         expect(expired.account.count()).rejects.toMatchObject({ code: 'P2028' })
-      await outside(() => vi.waitFor(expectExpired, 5_000))
+      await outside(() => vi.waitFor(expectExpired))
     })
     mayContinue.resolve()
     await left
