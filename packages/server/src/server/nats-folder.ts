@@ -1,41 +1,63 @@
 // The temporary folder with the configuration of `nats-server`, and the private key of its certificate.
-import { lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { CommandError } from '@verdict/admin'
+import { Ownership } from '@verdict/runtime'
 
 const prefix = 'verdict-nats-'
 
-export const configurationFile = 'nats.conf'
+/** The server holds a kernel lock on this file, which is visible from every network and PID namespace. */
+const lockFile = 'server.lock'
 
 /** The folder is not on the volume, because the key must not get into a snapshot of it. */
-export function createNatsFolder(): string {
-  return mkdtempSync(join(tmpdir(), prefix))
-}
+export class NatsFolder {
+  readonly path: string = mkdtempSync(join(tmpdir(), prefix))
+  /** Servers up to 0.9.0 remove every folder in which a file `nats.conf` has their address, even if it is in use. */
+  readonly configurationFile: string = join(this.path, 'server.conf')
+  #ownership: Ownership | undefined
 
-/** Creates the folder again if it was deleted. Its name is known by then, so another user may have taken it. */
-export function ensurePrivateFolder(folder: string): void {
-  mkdirSync(folder, { recursive: true, mode: 0o700 })
-  if (!isOwnFolder(folder))
-    throw new CommandError(
-      'failure',
-      `The temporary folder ${folder} does not belong to this server. Delete it, or restart the server with another TMPDIR.`,
-    )
+  /**
+   * Locks the folder, and creates it again if it was deleted. Its name is known by then, so another user may have taken
+   * it. Call this before each write.
+   */
+  claim(): void {
+    mkdirSync(this.path, { recursive: true, mode: 0o700 })
+    if (!isOwnFolder(this.path))
+      throw new CommandError(
+        'failure',
+        `The temporary folder ${this.path} does not belong to this server. Delete it, or restart the server with another TMPDIR.`,
+      )
+    if (existsSync(join(this.path, lockFile))) return
+    this.release()
+    try {
+      // The file gets its name only when it is locked, so that no other server finds it free in between.
+      const unnamed = join(this.path, `${lockFile}.new`)
+      this.#ownership = new Ownership(unnamed)
+      renameSync(unnamed, join(this.path, lockFile))
+    } catch {
+      // Some file systems have no locks. The folder still works, but no other server will remove it.
+    }
+  }
+
+  release(): void {
+    this.#ownership?.release()
+  }
 }
 
 /**
- * Removes the folders of earlier servers with the same route address, which remain if all their processes were killed
- * at once. Call it only when NATS listens on that address, because this shows that those servers have ended.
+ * Removes the folders that remain if all processes of a server were killed at once. A free lock proves that the server
+ * has ended. Its NATS may live on, but reads the files again only on a signal from that server. A folder without a lock
+ * file stays, because it may belong to a running server of 0.9.0 or earlier.
  */
-export function removeAbandonedFolders(current: string, routeAddress: string): void {
-  const parent = dirname(current)
-  for (const folder of listNatsFolders(parent)) {
+export function removeAbandonedFolders(): void {
+  for (const folder of listNatsFolders(tmpdir())) {
     try {
-      if (folder === current || !isOwnFolder(folder)) continue
-      const { cluster } = JSON.parse(readFileSync(join(folder, configurationFile), 'utf8'))
-      if (cluster.advertise === routeAddress) rmSync(folder, { recursive: true })
+      if (!isOwnFolder(folder) || !existsSync(join(folder, lockFile))) continue
+      new Ownership(join(folder, lockFile)).release()
+      rmSync(folder, { recursive: true })
     } catch {
-      // The folder belongs to another program, or to a server that is just starting or stopping.
+      // The folder's server is running, or another process is removing the folder.
     }
   }
 }

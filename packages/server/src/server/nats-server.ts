@@ -11,7 +11,7 @@ import { authorityCertificate, serverCertificate, toPem } from './access/certifi
 import { readRevocations } from './access/revocations.ts'
 import type { Secrets } from './access/secret.ts'
 import { type Revocations, type Trust, trustConfiguration } from './access/tokens.ts'
-import { configurationFile, createNatsFolder, ensurePrivateFolder, removeAbandonedFolders } from './nats-folder.ts'
+import { NatsFolder, removeAbandonedFolders } from './nats-folder.ts'
 import { findNatsServer, type NatsProcess, startNatsProcess } from './nats-process.ts'
 import { addressOf, type Peer } from './peers.ts'
 
@@ -54,23 +54,25 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
     )
   let revocations: Revocations = revoked === undefined ? new Map() : readRevocations(revoked)
   const listen = options.listen ?? (isLoopback(self.host) ? self.host : '0.0.0.0')
-  const folder = createNatsFolder()
+  removeAbandonedFolders()
+  const folder = new NatsFolder()
   const trust: Trust = { secrets, namespace, operator: generateKeyPairSync('ed25519').privateKey }
-  const certificates = makeCertificates(options, folder)
+  const certificates = makeCertificates(options, folder.path)
   const name = natsNameOf(self.name, randomBytes(3).toString('hex'), peers.length > 1)
   const network = { server_name: name, ...networkConfiguration(options, listen, certificates.tls) }
-  const file = join(folder, configurationFile)
+  const file = folder.configurationFile
   // NATS reads all files again at a reload, and many systems delete temporary files after some days.
   const configure = (refused: Revocations): void => {
-    ensurePrivateFolder(folder)
-    // The configuration comes first, because a later server recognises an abandoned folder by it.
+    folder.claim()
     writeFileSync(file, JSON.stringify({ ...network, ...trustConfiguration(trust, refused) }, undefined, 2))
     for (const { path, text } of certificates.files) writeFileSync(path, text, { mode: 0o600 })
   }
   configure(revocations)
-  const nats = await startNatsProcess(program, ['-c', file], { folder, onLine: (line) => logLine(log, line) })
+  const nats = await startNatsProcess(program, ['-c', file], {
+    folder: folder.path,
+    onLine: (line) => logLine(log, line),
+  })
   log.info({ natsPid: nats.pid, port: self.port }, 'started nats-server')
-  removeAbandonedFolders(folder, addressOf(self, 1))
 
   let lastError: string | undefined
   const reload = (path: string): void => {
@@ -102,6 +104,7 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
         await withTimeLimit(processClock, lameDuckMs, () => exited)
       }
       await nats.kill()
+      folder.release()
     },
   }
 }
