@@ -34,8 +34,8 @@ export interface Prepared {
   readonly row: PreparedRow
   readonly transaction: Transaction
   /**
-   * By the store's clock. After a restart it is estimated from wall clocks. It only decides how long the branch is left
-   * to its leader.
+   * When the branch was prepared, by the store's clock. After a restart, this is an estimate from the wall clock. An
+   * error is harmless, because the time only decides when the instance asks the leader for the outcome.
    */
   readonly preparedAtMs: number
 }

@@ -5,10 +5,10 @@ import { groupIdOf, type Manifest, makeManifest, parseManifest } from '@verdict/
 import { OwnedElsewhereError, Ownership, type Random } from '@verdict/runtime'
 import { initGroup } from '../commands/group-init.ts'
 
-/** The wanted group. An omitted number of replicas stays as it is. */
+/** The group that `verdict dev` is asked to run. */
 export interface WantedGroup {
   readonly name: string
-  /** How many replicas. */
+  /** The number of replicas. If it is omitted, an existing group keeps its size. */
   readonly replicas?: number
 }
 

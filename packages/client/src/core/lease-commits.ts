@@ -29,7 +29,8 @@ export class LeaseCommits {
 
   /** Returns whether the group's record shows that nothing of the commit is left to apply. */
   forgetIfOver({ id, endsAtMs }: LeaseCommit, found: Found, nowMs: number): boolean {
-    const isOver = found.kind === 'recorded' ? found.settled || found.outcome === 'aborted' : nowMs > endsAtMs + graceMs // until then, the group may be collecting its votes
+    // A commit without a record may still be collecting its votes, until its budget and the grace period have passed.
+    const isOver = found.kind === 'recorded' ? found.settled || found.outcome === 'aborted' : nowMs > endsAtMs + graceMs
     if (isOver) this.#commits.delete(id)
     return isOver
   }

@@ -123,8 +123,8 @@ export function advanceResending(
       return send(state, nowMs, pause(timing.resendMs))
     case 'unreachable':
       if (state.hasNoResponders) return []
-      // Instances of earlier releases do not subscribe to brief requests, so this counts only if the previous attempt
-      // had no responders either.
+      // Instances of earlier releases do not subscribe to brief requests. A brief request without responders therefore
+      // shows that the receiver is unreachable only if the previous attempt had no responders either.
       if (state.brief && state.unreachableSinceMs === undefined) return []
       state.hasNoResponders = true
       state.unreachableSinceMs ??= nowMs

@@ -51,7 +51,7 @@ interface Entry {
   readonly name: string
   readonly schedule: Schedule
   readonly reports: CronReports
-  /** The group whose row this instance has compared with its text. */
+  /** The group for which this instance has last compared the stored schedule with the schedule in its code. */
   comparedWith?: GroupId
   failedMoves: number
   /** When the last check was completed, and the first problem that it found. */

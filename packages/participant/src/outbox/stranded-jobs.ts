@@ -64,8 +64,8 @@ export class StrandedJobs {
   }
 
   /**
-   * For a store that does not report its queues: calls are due, and none is runnable. They may have been stored before
-   * the instance started.
+   * Lists the stored calls once, to find those whose operation this instance lacks. This is needed if a store does not
+   * report its queues, and has due calls of which none can run. They may have been stored before the instance started.
    */
   async #checkList({ groups }: Runnable, store: DeferredCallStore): Promise<void> {
     if (this.#hasListed) return

@@ -6,8 +6,8 @@ export interface OperationContract<Input = unknown, Output = unknown> {
 }
 
 /**
- * The type that a client's compiler needs of a participant. The type that a participant exports satisfies it, so its
- * code is not needed.
+ * Describes a participant's name and operations, so that TypeScript can check a client's calls. The type of a defined
+ * participant satisfies this interface, so a client imports only that type, and none of the participant's code.
  */
 export interface ParticipantContract {
   readonly name: string

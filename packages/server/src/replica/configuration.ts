@@ -203,7 +203,7 @@ const ofOthers = [
   ...Object.values(serverVariables),
 ]
 
-/** Settings that may begin and end with any character. */
+/** Settings that are not stripped of surrounding quotes and spaces, because those may be part of a secret. */
 const secrets: ReadonlySet<string> = new Set<keyof Configuration>(['natsPassword', 'natsToken'])
 
 /**

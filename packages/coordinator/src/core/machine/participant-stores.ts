@@ -68,7 +68,10 @@ export function leaveStore(space: StateSpace, participant: ParticipantName, from
   if (remembered.left === undefined) stores.put(space, { ...remembered, left }, participant)
 }
 
-/** Makes a store that was left the remembered one again. If another store has replaced it, that one is now left. */
+/**
+ * Moves a participant back to the store `to`, which it had left. If its current store `from` is a different one, `from`
+ * is recorded as left.
+ */
 export function returnToStore(space: StateSpace, participant: ParticipantName, from: Token, to: Token): void {
   const remembered = storeOf(space, participant)
   const left = leftStoresOf(space, participant)

@@ -8,8 +8,8 @@ import { type Beacon, hasBeacons } from './beacon.ts'
 export const silentTicks = 3
 
 /**
- * A silent connection is left for one at a follower only if that was better at this many ticks in a row. A beacon that
- * ends a stall of the leader does not arrive on all connections at the same moment.
+ * For how many ticks in a row a connection to a follower must be better before it replaces a silent connection. One
+ * tick is not enough, because after a stall of the leader, its next beacon reaches the connections at different times.
  */
 const confirmationTicks = 2
 

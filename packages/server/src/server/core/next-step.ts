@@ -206,7 +206,10 @@ function isLost(voter: string, others: readonly Card[]): boolean {
   )
 }
 
-/** A new store replays old members until it reaches the entry that has added it. */
+/**
+ * Whether a replica finds itself among the members in its own store. A new replica does not at first, because it
+ * replays earlier memberships until it reaches the log entry that has added it.
+ */
 function knowsItself(card: Card): boolean {
   return lists(card, card)
 }
