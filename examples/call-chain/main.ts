@@ -3,12 +3,12 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Pool } from 'pg'
 import { audit, type Outcome, preparedTransactions } from './audit.ts'
-import { freePort, required, start } from './processes.ts'
+import { nextPort, required, start } from './processes.ts'
 
 const { CUSTOMERS = '6', ORDERS = '15' } = process.env
 
 async function startProcess(name: string, others: NodeJS.ProcessEnv = {}) {
-  const [connectionString, port] = [required(`${name.toUpperCase()}_DATABASE_URL`), await freePort()]
+  const [connectionString, port] = [required(`${name.toUpperCase()}_DATABASE_URL`), nextPort()]
   const run = () => start(`built/${name}.js`, { DATABASE_URL: connectionString, PORT: `${port}`, ...others })
   const database = new Pool({ connectionString, allowExitOnIdle: true })
   return { name, url: `http://127.0.0.1:${port}`, database, run, process: await run() }

@@ -1,7 +1,6 @@
 // Runs the programs of this example as child processes, as you would in separate terminals.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 
 /** Starts a service, and resolves when its last line has run. The service receives SIGTERM when this process ends. */
 export async function start(file: string, env: NodeJS.ProcessEnv) {
@@ -27,12 +26,11 @@ export async function start(file: string, env: NodeJS.ProcessEnv) {
   }
 }
 
-export async function freePort() {
-  const probe = createServer().listen(0, '127.0.0.1')
-  await once(probe, 'listening')
-  const { port } = probe.address() as AddressInfo
-  await once(probe.close(), 'close')
-  return port
+let port = Number(process.env['FIRST_PORT'] ?? 3100)
+
+/** Returns the port for the next service. */
+export function nextPort(): number {
+  return port++
 }
 
 /** Returns the value of an environment variable that must be set. */

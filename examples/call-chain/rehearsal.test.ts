@@ -4,14 +4,14 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { Pool } from 'pg'
 import { rehearse, startInProcess } from 'verdict/testing'
-import { freePort, required } from './processes.ts'
+import { nextPort, required } from './processes.ts'
 
 // With `participants`, the services use this Verdict even if VERDICT_NATS_URL is set.
 await startInProcess({ participants: {} })
 
 /** Each service reads its settings from the environment when it is imported. */
 async function importService(name: string, others: NodeJS.ProcessEnv = {}) {
-  const [connectionString, port] = [required(`${name.toUpperCase()}_DATABASE_URL`), await freePort()]
+  const [connectionString, port] = [required(`${name.toUpperCase()}_DATABASE_URL`), nextPort()]
   Object.assign(process.env, { DATABASE_URL: connectionString, PORT: `${port}`, ...others })
   await import(`./built/${name}.js`)
   const database = new Pool({ connectionString })

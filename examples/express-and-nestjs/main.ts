@@ -1,6 +1,6 @@
 // Starts the two services of shop/ and a mail server, and places two orders over HTTP.
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
+import type { AddressInfo } from 'node:net'
 import { Pool } from 'pg'
 import { SMTPServer } from 'smtp-server'
 import { required, start } from './processes.ts'
@@ -14,14 +14,6 @@ async function showData() {
   const items = await stock.query("select free from items where sku = 'mug'")
   const { rowCount } = await orders.query('select id from orders')
   console.log(`Mugs in stock: ${items.rows[0].free}. Orders: ${rowCount}.`)
-}
-
-async function freePort() {
-  const probe = createServer().listen(0, 'localhost')
-  await once(probe, 'listening')
-  const { port } = probe.address() as AddressInfo
-  await once(probe.close(), 'close')
-  return port
 }
 
 // A mail server that records the recipients, and delivers nothing.
@@ -41,7 +33,8 @@ const mailServer = new SMTPServer({
 const smtp = mailServer.listen(0, '127.0.0.1')
 await once(smtp, 'listening')
 
-const [stockPort, port] = await Promise.all([freePort(), freePort()])
+const port = Number(process.env['FIRST_PORT'] ?? 3100)
+const stockPort = port + 1
 const services = [
   start('built/shop/stock/server.js', { DATABASE_URL: stockUrl, PORT: `${stockPort}` }),
   start('built/shop/orders/main.js', {

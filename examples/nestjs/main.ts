@@ -1,7 +1,5 @@
 // Starts the two services, and places two orders while the event stream is down. Then it restarts orders, and waits for
 // the event.
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 import { Pool } from 'pg'
 import { required, start } from './processes.ts'
 import { startStream } from './stream.ts'
@@ -12,15 +10,8 @@ const brokerUrl = required('VERDICT_NATS_URL')
 const stockData = new Pool({ connectionString: stockUrl, allowExitOnIdle: true })
 const ordersData = new Pool({ connectionString: ordersUrl, allowExitOnIdle: true })
 
-async function freePort() {
-  const probe = createServer().listen(0, '127.0.0.1')
-  await once(probe, 'listening')
-  const { port } = probe.address() as AddressInfo
-  await once(probe.close(), 'close')
-  return `${port}`
-}
-
-const [stockPort, ordersPort] = await Promise.all([freePort(), freePort()])
+const firstPort = Number(process.env['FIRST_PORT'] ?? 3100)
+const [ordersPort, stockPort] = [`${firstPort}`, `${firstPort + 1}`]
 const startOrders = () =>
   start('built/services/orders/main.js', {
     DATABASE_URL: ordersUrl,

@@ -1,6 +1,5 @@
 // Starts tickets and orders, sends four orders for two seats, and shows what the two databases contain.
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 import { Pool } from 'pg'
 import { required, start } from './processes.ts'
 
@@ -14,15 +13,8 @@ async function countRows(connectionString: string, table: string) {
   return rowCount
 }
 
-async function freePort() {
-  const probe = createServer().listen(0, 'localhost')
-  await once(probe, 'listening')
-  const { port } = probe.address() as AddressInfo
-  await once(probe.close(), 'close')
-  return port
-}
-
-const [ticketsPort, port] = await Promise.all([freePort(), freePort()])
+const port = Number(process.env['FIRST_PORT'] ?? 3100)
+const ticketsPort = port + 1
 const services = [
   start('tickets.ts', { DATABASE_URL: ticketsUrl, PORT: `${ticketsPort}` }),
   start('orders.ts', { DATABASE_URL: ordersUrl, PORT: `${port}`, TICKETS_URL: `http://localhost:${ticketsPort}` }),

@@ -1,6 +1,5 @@
 // Starts stock and orders, orders a mug twice, and shows what the two databases contain after each order.
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 import { Pool } from 'pg'
 import { required, start } from './processes.ts'
 
@@ -15,15 +14,8 @@ async function showData() {
   console.log(`Mugs in stock: ${items.rows[0].free}. Orders: ${rowCount}.`)
 }
 
-async function freePort() {
-  const probe = createServer().listen(0, 'localhost')
-  await once(probe, 'listening')
-  const { port } = probe.address() as AddressInfo
-  await once(probe.close(), 'close')
-  return port
-}
-
-const [stockPort, port] = await Promise.all([freePort(), freePort()])
+const port = Number(process.env['FIRST_PORT'] ?? 3100)
+const stockPort = port + 1
 const services = [
   start('stock.ts', { DATABASE_URL: stockUrl, PORT: `${stockPort}` }),
   start('orders.ts', { DATABASE_URL: ordersUrl, PORT: `${port}`, STOCK_URL: `http://localhost:${stockPort}` }),

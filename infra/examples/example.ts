@@ -4,6 +4,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node
 import { basename, join } from 'node:path'
 import type { Writable } from 'node:stream'
 import { promisify } from 'node:util'
+import { freePorts } from '../servers/port.ts'
 import { Guard, startOptions } from '../servers/process.ts'
 import { query } from '../servers/query.ts'
 
@@ -70,7 +71,8 @@ export async function runExample(example: string, options: RunOptions): Promise<
   signal?.throwIfAborted()
   const child = spawn(process.execPath, [...startOptions, ...args], {
     cwd: folder,
-    env: { ...process.env, ...env },
+    // An example starts at most three services, on ports in a row.
+    env: { ...process.env, FIRST_PORT: `${await freePorts()}`, ...env },
     stdio: ['ignore', 'pipe', 'inherit'],
     timeout: timeoutMs,
   })
