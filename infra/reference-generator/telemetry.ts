@@ -18,8 +18,11 @@ interface Span {
   readonly events: readonly string[]
 }
 
-/** Every span that the scenarios of the tests emit. */
-const spans = emitted.spans.map((line): Span => {
+/** Spans that no scenario emits, in the format of emitted.json. `barrier` needs a commit while a snapshot opens. */
+const furtherSpans = ['barrier | coordinator | INTERNAL |  | ']
+
+/** Every span that the scenarios of the tests emit, and the further ones. */
+const spans = [...emitted.spans, ...furtherSpans].toSorted().map((line): Span => {
   const [name = '', home = '', kind = '', attributes = '', events = ''] = line.split(' | ')
   return { name, package: home, kind, attributes: namesIn(attributes), events: namesIn(events) }
 })
