@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { groupIdOf, makeManifest, restoreGroup } from '@verdict/coordinator'
@@ -38,6 +38,11 @@ test('a store with a log keeps its group if the manifest is deleted', async () =
   rmSync(volume.location.manifest)
   expect(await volume.isUnfinished()).toBe(false)
   expect(await volume.read()).toMatchObject({ group, replica })
+})
+
+test('the error for a damaged server.json tells the only server to restore its group', async () => {
+  writeFileSync(join(data, 'server.json'), '{')
+  await expect(volume.read()).rejects.toThrow('restore the group if it is the only server')
 })
 
 test('a volume reports the epoch of the restore that made its store', async () => {

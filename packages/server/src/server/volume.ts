@@ -123,7 +123,7 @@ export class Volume {
     } catch (cause) {
       throw new CommandError(
         'failure',
-        `${file} is damaged, or a later release wrote it: ${messageOf(cause)}. Start that release, or give this server an empty volume.`,
+        `${file} is damaged, or a later release wrote it: ${messageOf(cause)}. Start that release. Otherwise give this server an empty volume, or restore the group if it is the only server: docs/operate/backup-and-restore.md#restoring-the-coordinator-group.`,
         { cause },
       )
     }
