@@ -14,8 +14,8 @@ export const escapeMutants: readonly Mutant[] = [
   {
     fault: 'the checks for escapes ignore a job that runs in another transaction',
     package: 'context',
-    code: 'unit !== step.unit &&',
-    replacement: 'step.unit === undefined &&',
+    code: 'waiter === step.unit ||',
+    replacement: 'step.unit !== undefined ||',
     caughtBy: checks('a job that runs in another transaction is reported with both lines'),
   },
   {

@@ -15,7 +15,7 @@ test('a runner finds a renamed test, and carries neither a mutant nor a failure 
     isCaught: true,
     note: expect.stringContaining('NEW TITLE'),
   })
-  const code = 'export class InvariantError'
+  const code = 'export class StoreError'
   for (const [prefix, note] of [
     ["throw new Error('at load')", 'fails no test'],
     ["process.kill(process.pid, 'SIGKILL')", 'fails no test'],

@@ -1,8 +1,8 @@
+export { InvariantError } from '@verdict/runtime/internal'
 export type { RaftEvent } from './core/leader/observer-event.ts'
 export { defaultSettings, type RaftSettings } from './core/leader/settings.ts'
 export type { Entry, HardState, LogIndex, ReplicaId, Term } from './core/log/entry.ts'
 export { ConfigurationError, MalformedMessageError, StoreError, type StoreErrorCode } from './core/log/errors.ts'
-export { InvariantError } from './core/log/invariant.ts'
 export type { Membership, MembershipChange, PlacedMembership } from './core/log/membership.ts'
 export type { StateMachine, StateSpace } from './core/log/space.ts'
 export {

@@ -1,3 +1,4 @@
+import { InvariantError } from '@verdict/runtime/internal'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
@@ -17,7 +18,6 @@ import {
 } from '../src/core/leader/log.ts'
 import type { Entry, LogIndex, Term } from '../src/core/log/entry.ts'
 import { entryBytes, plus } from '../src/core/log/entry.ts'
-import { InvariantError } from '../src/core/log/invariant.ts'
 
 const at = (index: number): LogIndex => index as LogIndex
 

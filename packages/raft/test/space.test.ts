@@ -1,6 +1,6 @@
+import { InvariantError } from '@verdict/runtime/internal'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { InvariantError } from '../src/core/log/invariant.ts'
 import { OverlaySpace } from '../src/replica/overlay-space.ts'
 import type { LogStore } from '../src/store/store.ts'
 

@@ -1,6 +1,6 @@
+import { InvariantError } from '@verdict/runtime/internal'
 import { expect, test } from 'vitest'
 import type { LogIndex, ReplicaId, Term } from '../src/core/log/entry.ts'
-import { InvariantError } from '../src/core/log/invariant.ts'
 import { type LogStore, maxCompactedPerWrite } from '../src/store/store.ts'
 import type { StoreFixture } from './store-contract.ts'
 import { batchOf, chunkAt, entryAt, headerAt, identity, onPaxos } from './store-samples.ts'

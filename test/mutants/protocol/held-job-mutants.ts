@@ -25,8 +25,8 @@ export const heldJobMutants: readonly ProtocolMutant[] = [
     rule: 'R39',
     fault: 'held jobs: a polled job does not wait',
     package: 'participant',
-    code: 'if (hasEnded || hasWaited) return false',
-    replacement: 'return false',
+    code: "if (job.hasWaitEnded || job.hasWaited) return 'nowhere'",
+    replacement: "return 'nowhere'",
     caughtBy: [attack('held-jobs', 'waits for another service, and then has its first attempt')],
   },
   {
@@ -49,8 +49,8 @@ export const heldJobMutants: readonly ProtocolMutant[] = [
     rule: 'R39',
     fault: 'held jobs: a polled job waits in its slot',
     package: 'participant',
-    code: 'if (hasOneAttempt || isFull())',
-    replacement: 'if (true)',
+    code: "job.isFull ? 'slot' : 'memory'",
+    replacement: "'slot'",
     caughtBy: [attack('held-jobs', 'is counted when it starts unconfirmed after 5 s')],
   },
   {

@@ -32,6 +32,7 @@ test('the queue keeps its limits, leaves no slot unused, and loses no entry', ()
       else if (chosen && what !== 'abandon') leave(chosen, what)
       const spare = [...holders].filter((one) => queue.slotOf(one) === 'spare').length
       expect(spare).toBeLessThanOrEqual(2)
+      for (const lane of ['a', 'b', 'c']) queue.isCrowded(lane) // asserts the invariant of the lane
       expect(holders.size - spare).toBe(Math.min(4, present.size - spare))
     }
     for (const one of holders) leave(one, 'success')

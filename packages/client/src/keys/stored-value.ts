@@ -1,6 +1,7 @@
 import { types } from 'node:util'
 import { describeError, encodePayload, type Payload } from '@verdict/protocol'
 import { warnOnce } from '@verdict/protocol/internal'
+import { invariant } from '@verdict/runtime/internal'
 import { ClientError } from '../core/errors.ts'
 import { describeClass, hasMembers, mayHaveSerializerRules, prototypesOf } from './classes.ts'
 
@@ -39,36 +40,46 @@ function withoutClasses(value: unknown, depth: number): unknown {
   return Object.fromEntries(Object.entries(value).map(convertEntry))
 }
 
+/**
+ * What storing does to a value. JSON keeps a `plain` value, and never a `dropped` one. A `typed` value and a
+ * `collection` keep their types unless they are inside an instance of a class.
+ */
+function kindOf(value: unknown): 'plain' | 'dropped' | 'typed' | 'collection' | 'array' | 'object' {
+  if (typeof value === 'function' || (typeof value === 'number' && !Number.isFinite(value))) return 'dropped'
+  if (types.isDate(value) || types.isUint8Array(value) || typeof value === 'bigint') return 'typed'
+  if (types.isSet(value) || types.isMap(value)) return 'collection'
+  if (typeof value !== 'object' || value === null) return 'plain'
+  return Array.isArray(value) ? 'array' : 'object'
+}
+
+/** Callbacks often return the result of a query of pg, whose methods and parsers only the driver uses. */
+function isQueryResult(value: object): value is { readonly rows: unknown } {
+  const hasFields = (): boolean => ['rows', 'rowCount', 'addRow'].every((name) => name in value)
+  return prototypesOf(value).length > 0 && hasFields() && !('toJSON' in value)
+}
+
 /** @param owner the nearest instance of a class around the value, which is stored as JSON with all that it contains */
 function warnOfLosses(value: unknown, owner?: object): undefined {
-  const isCollection = types.isSet(value) || types.isMap(value)
-  const isTyped = types.isDate(value) || types.isUint8Array(value) || typeof value === 'bigint'
-  const isDropped = typeof value === 'function' || (typeof value === 'number' && !Number.isFinite(value))
-  if (owner !== undefined && (isCollection || isTyped || isDropped))
+  const kind = kindOf(value)
+  if (owner !== undefined && (kind === 'dropped' || kind === 'typed' || kind === 'collection')) {
+    invariant(prototypesOf(owner).length > 0, 'only an instance of a class loses the types of its fields')
     return warnOfLoss(owner, `the type of a field (${Object(value).constructor.name})`)
-  if (typeof value !== 'object' || value === null || isTyped) return
-  // Callbacks often return the result of a query of pg, whose methods and parsers only the driver uses.
-  if (
-    prototypesOf(value).length > 0 &&
-    'rows' in value &&
-    'rowCount' in value &&
-    'addRow' in value &&
-    !('toJSON' in value)
-  )
-    return warnOfLosses(value.rows, value)
-  const isList = isCollection || Array.isArray(value)
-  const classes = prototypesOf(value).slice(0, isList ? -1 : undefined)
+  }
+  if (typeof value !== 'object' || value === null || kind === 'typed') return
+  if (isQueryResult(value)) return warnOfLosses(value.rows, value)
+  const classes = prototypesOf(value).slice(0, kind === 'object' ? undefined : -1)
   if (classes.some(mayHaveSerializerRules)) return warnOfLoss(value, 'its decorators, so @Exclude() hides nothing')
   if (classes.some(hasMembers) || typeof Reflect.get(value, 'toJSON') === 'function')
     return warnOfLoss(value, 'its methods and getters')
-  const parts: readonly unknown[] = isCollection
-    ? [...value.values()]
-    : Array.isArray(value)
-      ? value
-      : Object.values(value)
-  if (Object.getOwnPropertyNames(value).length > parts.length + Number(Array.isArray(value)))
+  const parts = partsOf(value)
+  if (Object.getOwnPropertyNames(value).length > parts.length + (kind === 'array' ? 1 : 0))
     return warnOfLoss(value, 'the fields that JSON omits')
-  for (const part of parts) warnOfLosses(part, classes.length > 0 && !isList ? value : owner)
+  for (const part of parts) warnOfLosses(part, kind === 'object' && classes.length > 0 ? value : owner)
+}
+
+function partsOf(value: object): readonly unknown[] {
+  if (types.isSet(value) || types.isMap(value)) return [...value.values()]
+  return Array.isArray(value) ? value : Object.values(value)
 }
 
 function warnOfLoss(instance: object, loss: string): undefined {

@@ -61,19 +61,31 @@ export function notePromise(promise: object, parent: object | undefined): void {
   if (unit) creators.set(promise, unit)
 }
 
+/** A promise is `derived` from its parent, `resolved` by the running code, or has `adopted` the promise of a job. */
+type Settlement = { readonly kind: 'derived' | 'resolved' } | { readonly kind: 'adopted'; readonly job: object }
+
+function settlementOf(promise: object, wait: Trail | undefined): Settlement {
+  if (parents.has(promise)) return { kind: 'derived' }
+  const running = executionAsyncResource()
+  const job = adoptsInOwnContext && wait && trails.get(running)?.before === wait && parents.get(running)
+  return job ? { kind: 'adopted', job } : { kind: 'resolved' }
+}
+
 /** Notices that a step, made while another transaction was waiting, has ended that wait. */
 export function noteSettled(promise: object): void {
   const step = currentStep()
-  const unit = creators.get(promise)
   const wait = trails.get(promise)
-  const isDerived = parents.delete(promise)
-  const running = executionAsyncResource()
-  const adopted =
-    adoptsInOwnContext && !isDerived && wait && trails.get(running)?.before === wait && parents.get(running)
-  if (step === undefined || (step.unit !== currentUnit() && !(adopted && step.unit === creators.get(adopted)))) return
+  const settlement = settlementOf(promise, wait)
+  parents.delete(promise)
+  if (step === undefined) return
+  const isStepOfJob = settlement.kind === 'adopted' && step.unit === creators.get(settlement.job)
+  if (step.unit !== currentUnit() && !isStepOfJob) return
   latest.set(promise, step)
-  if (!isDerived && unit && wait && unit !== step.unit && unit.outcome === undefined && step.trail.time > wait.time)
-    checkAtEnd(unit, () => checkWait(wait, step, stepsOf.get(unit) ?? []))
+  const waiter = creators.get(promise)
+  if (settlement.kind === 'derived' || waiter === undefined || wait === undefined) return
+  if (waiter === step.unit || waiter.outcome !== undefined || step.trail.time <= wait.time) return
+  if (stepsOf.get(waiter)?.includes(step)) throw new Error('Broken invariant: a step belongs to two transactions.')
+  checkAtEnd(waiter, () => checkWait(wait, step, stepsOf.get(waiter) ?? []))
 }
 
 function checkWait(wait: Trail, step: Step, ownSteps: readonly Step[]): void {

@@ -4,7 +4,7 @@
 import { Socket } from 'node:net'
 import { currentContext, currentUnit, runsInSnapshot } from '../current.ts'
 import { knownSocket } from '../known-socket.ts'
-import { callSiteOf } from './call-sites.ts'
+import { type CallSite, callSiteOf } from './call-sites.ts'
 import { lockNames, type Protocol, protocols, readUnknown, type Sent, soundsLikeRead } from './protocols.ts'
 import { reportEscape } from './report.ts'
 import { currentTrail, isRecent, type Trail, tick } from './trails.ts'
@@ -54,21 +54,39 @@ export function wrapSockets(method: 'write' | 'end', check: (socket: Socket, chu
 /** Reports a write by which a transaction may change something. */
 export function checkWrite(socket: Socket, chunk: unknown): void {
   if (knownSocket in socket || 'fd' in socket) return // standard output has an fd
-  const isPing = Buffer.isBuffer(chunk) && mysqlPing.equals(chunk)
-  const trail = pingedBy.has(socket) && !isPing ? pingedBy.get(socket) : trailInTransaction()
-  if (isPing) pingedBy.set(socket, trail)
-  else pingedBy.delete(socket)
+  const trail = trailOfWrite(socket, chunk)
   const sent = trail && read(socket, textOf(chunk))
   if (trail === undefined || sent === undefined) return
-  const { lines, packages, method, time } = callSiteOf(trail)
-  if (lastOutside > time && (sent.isLater || (socket.writableCorked && socket.writableLength))) return
-  if (lines === '' || (sent.mayRead && soundsLikeRead(method))) return
-  if (intendedMethods.test(method) || packages.some((name) => intendedPackages.test(name))) return
+  const site = callSiteOf(trail)
+  if (site.time > trail.time) throw new Error('Broken invariant: a write comes before the call that has caused it.')
+  if (kindOfWrite(socket, sent, site) !== 'escape') return
+  const { lines, packages } = site
   const client = packages.findLast((name) => name !== 'verdict' && !/opentelemetry|dd-trace/.test(name)) ?? 'a socket'
   reportEscape(
     `A transaction sent ${sent.what} through ${client} at ${lines}. ${sent.isLock || lockNames.test(client) ? lockRemedy : remedy}`,
     [...packages, String(socket.remotePort)],
   )
+}
+
+/** Returns the trail of the transaction that has caused a write. The write after a ping has the trail of that ping. */
+function trailOfWrite(socket: Socket, chunk: unknown): Trail | undefined {
+  const isPing = Buffer.isBuffer(chunk) && mysqlPing.equals(chunk)
+  const trail = pingedBy.has(socket) && !isPing ? pingedBy.get(socket) : trailInTransaction()
+  if (isPing) pingedBy.set(socket, trail)
+  else pingedBy.delete(socket)
+  return trail
+}
+
+function kindOfWrite(
+  socket: Socket,
+  sent: Sent,
+  { lines, packages, method, time }: CallSite,
+): 'shared-with-outside' | 'of-a-library' | 'read' | 'intended' | 'escape' {
+  const isBatch = sent.isLater || (socket.writableCorked > 0 && socket.writableLength > 0)
+  if (isBatch && lastOutside > time) return 'shared-with-outside'
+  if (lines === '') return 'of-a-library'
+  if (sent.mayRead && soundsLikeRead(method)) return 'read'
+  return intendedMethods.test(method) || packages.some((name) => intendedPackages.test(name)) ? 'intended' : 'escape'
 }
 
 /** A deferred call runs after the commit, and a snapshot has nothing to undo. */

@@ -1,5 +1,5 @@
 import { groupOf, type TransactionId } from '@verdict/protocol'
-import { BoundedMap, backoffMs, inRootContext, withTimeLimit } from '@verdict/runtime/internal'
+import { BoundedMap, backoffMs, inRootContext, invariant, withTimeLimit } from '@verdict/runtime/internal'
 import type { OutboxHost } from './host.ts'
 
 /** How long jobs wait for other services. An email must still leave while one of them is down. */
@@ -68,7 +68,8 @@ export class Confirmations {
   }
 
   confirm(id: TransactionId): void {
-    this.#end(id, 'confirmed')
+    this.#results.set(id, 'confirmed')
+    this.#end(id)
   }
 
   /** The last check before an attempt. It counts a job that starts without a confirmation. */
@@ -87,11 +88,21 @@ export class Confirmations {
   }
 
   stop(): void {
-    for (const id of this.#waits.keys()) this.#end(id, this.#host.world.clock.nowMs())
+    for (const id of this.#waits.keys()) this.#timeOut(id)
   }
 
-  #end(id: TransactionId, result: 'confirmed' | number): void {
-    this.#results.set(id, result)
+  /** Never throws, because nothing awaits `#watch`, and `stop` must end the waits of the other transactions too. */
+  #timeOut(id: TransactionId): void {
+    this.#end(id)
+    try {
+      invariant(this.#results.get(id) !== 'confirmed', 'a confirmation is final')
+      this.#results.set(id, this.#host.world.clock.nowMs())
+    } catch (error) {
+      this.#host.emit({ kind: 'failed', id, what: 'waiting for the commit of a deferred call', error })
+    }
+  }
+
+  #end(id: TransactionId): void {
     const wait = this.#waits.get(id)
     if (wait !== undefined) this.#untraced.set(id, [wait.beganAtMs, this.#host.world.clock.nowMs()])
     wait?.ended.resolve()
@@ -115,7 +126,7 @@ export class Confirmations {
     }
     if (!this.#waits.has(id)) return
     this.isSilent = true
-    this.#end(id, clock.nowMs())
+    this.#timeOut(id)
   }
 
   /** Callers share the next list, because one that is already being read may be older than their branch. */

@@ -1,4 +1,4 @@
-import { brokenInvariant, invariant } from '../core/log/invariant.ts'
+import { brokenInvariant, invariant } from '@verdict/runtime/internal'
 import { isSpaceKey, maxKeyLength, maxValueBytes, type StateSpace } from '../core/log/space.ts'
 import type { LogStore } from '../store/store.ts'
 

@@ -102,8 +102,8 @@ export interface RaftStatus {
   readonly appliedIndex: LogIndex
   readonly lastIndex: LogIndex
   /**
-   * The leader's commit index, as long as this follower has not yet flushed or applied entries that were committed more
-   * than 1 s ago. Undefined once it has caught up.
+   * The leader's commit index while this follower is catching up, and otherwise undefined. A follower is catching up if
+   * it has not yet flushed or applied an entry that was committed more than 1 s ago.
    */
   readonly catchingUpTo?: LogIndex
   /** For how long the write in progress has waited for the disk. Undefined unless that is a second or more. */

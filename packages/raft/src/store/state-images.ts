@@ -1,6 +1,6 @@
 import type { Clock } from '@verdict/runtime'
+import { invariant } from '@verdict/runtime/internal'
 import { type LogIndex, originOf, type ReplicaId, type Term } from '../core/log/entry.ts'
-import { invariant } from '../core/log/invariant.ts'
 import { valueOverheadBytes } from '../core/log/state-image.ts'
 import { entriesIn } from './log-blocks.ts'
 import { damaged, decodeBase, decodeStoredState, type StoredBase } from './record.ts'

@@ -1,3 +1,4 @@
+import { invariant } from '@verdict/runtime/internal'
 import { WaitingList } from './waiting-list.ts'
 
 /**
@@ -52,6 +53,15 @@ export interface Limits {
   readonly minSlots?: number
 }
 
+/** The state of a lane. It is *losing* while it has turns for its newest waiters, and only a late lane can be. */
+type LaneState = 'small' | 'small-late' | 'small-losing' | 'large' | 'large-losing'
+
+/** A lane with a higher priority gets its slot first. A queue is overloaded while a large lane is losing. */
+const priorities: Readonly<Record<'normal' | 'overloaded', Readonly<Record<LaneState, number>>>> = {
+  normal: { 'small-late': 3, 'small-losing': 2, small: 1, large: 1, 'large-losing': 0 },
+  overloaded: { 'small-late': 3, small: 3, 'small-losing': 2, large: 1, 'large-losing': 0 },
+}
+
 class Lane<E extends Entry> {
   held = 0
   readonly waiting = new WaitingList<E>()
@@ -77,6 +87,13 @@ class Lane<E extends Entry> {
     const times = this.#heldMs
     this.#usualMs ??= (times.reduce((sum, ms) => sum + ms) - Math.max(...times)) / Math.max(1, times.length - 1)
     return this.#usualMs
+  }
+
+  stateAt(limit: number): LaneState {
+    const isSmall = this.held < smallShare * limit
+    if (this.newestTurns > 0) return isSmall ? 'small-losing' : 'large-losing'
+    if (!isSmall) return 'large'
+    return this.isLate ? 'small-late' : 'small'
   }
 
   noteEnd(result: SlotResult, heldMs: number): void {
@@ -126,7 +143,10 @@ export class SlotQueue<E extends Entry> {
   /** Whether a new transaction of this lane will probably need a slot, and wait long for it or be refused. */
   isCrowded(name: string): boolean {
     const lane = this.#lanes.get(name)
-    return lane?.isPredictable === true && (lane.newestTurns > 0 || lane.size >= crowdedWaiters)
+    if (lane === undefined) return false
+    // This is asserted before a transaction begins, and not in `leave`, which also runs in timers and after a commit.
+    invariant(lane.newestTurns <= (lane.isLate ? lane.size : 0), 'only the waiters of a late lane have newest turns')
+    return lane.isPredictable && (lane.newestTurns > 0 || lane.size >= crowdedWaiters)
   }
 
   /** Gives the entry a slot and returns true, or makes it wait. */
@@ -244,13 +264,12 @@ export class SlotQueue<E extends Entry> {
     if (first === undefined) return undefined
     // With one slot, programs rely on the order, so only a late lane may pass.
     const isByDeadline = this.#limit > 1 && first.enteredAtMs <= this.#lateAtMs
-    const isSmall = ({ held }: Lane<E>): boolean => held < smallShare * this.#limit
-    const isOverloaded = [...this.#lanes.values()].some((lane) => lane.newestTurns > 0 && !isSmall(lane))
+    const isOverloaded = [...this.#lanes.values()].some((lane) => lane.stateAt(this.#limit) === 'large-losing')
     let best: { readonly lane: Lane<E>; readonly priority: number; readonly order: number } | undefined
     for (const lane of this.#lanes.values()) {
       const oldest = lane.waiting.first
       if (oldest === undefined || !this.#hasSlotFor(lane)) continue
-      const priority = (isSmall(lane) && (lane.isLate || isOverloaded) ? 2 : 0) + (lane.newestTurns === 0 ? 1 : 0)
+      const priority = priorities[isOverloaded ? 'overloaded' : 'normal'][lane.stateAt(this.#limit)]
       const order = isByDeadline ? Math.min(oldest.endsAtMs, lane.endsAtMs) : this.#waiting.orderOf(oldest)
       if (best === undefined || (priority - best.priority || best.order - order) > 0) best = { lane, priority, order }
     }

@@ -1,6 +1,6 @@
+import { invariant } from '@verdict/runtime/internal'
 import type { LogIndex, ReplicaId } from '../log/entry.ts'
 import { StoreError } from '../log/errors.ts'
-import { invariant } from '../log/invariant.ts'
 import { dropContradiction, type Effect } from './effect.ts'
 import { heartbeatReply, matchIndexOf, recordLeaderContact } from './failure-detector.ts'
 import type { Heartbeat, Rest } from './message.ts'

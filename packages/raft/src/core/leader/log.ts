@@ -1,5 +1,5 @@
+import { invariant } from '@verdict/runtime/internal'
 import { type Entry, entryBytes, type LogIndex, originOf, plus, type Term } from '../log/entry.ts'
-import { invariant } from '../log/invariant.ts'
 
 /**
  * The end of the log, in memory. Entries up to `baseIndex` are applied and on disk, and are read from there for

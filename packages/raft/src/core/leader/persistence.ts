@@ -1,5 +1,5 @@
+import { invariant } from '@verdict/runtime/internal'
 import type { LogIndex } from '../log/entry.ts'
-import { invariant } from '../log/invariant.ts'
 import { neededIndexOf } from './catch-up.ts'
 import type { Effect } from './effect.ts'
 import { bytesOf, unwritten } from './log.ts'

@@ -1,5 +1,5 @@
+import { invariant } from '@verdict/runtime/internal'
 import type { LogIndex, ReplicaId } from '../log/entry.ts'
-import { invariant } from '../log/invariant.ts'
 import { checksumAfter, isSameStateImage, type StagedChunk, type StateImageHeader } from '../log/state-image.ts'
 import { dropContradiction, type Effect } from './effect.ts'
 import { createLog } from './log.ts'

@@ -1,3 +1,4 @@
+import { invariant } from '@verdict/runtime/internal'
 import { castBallot, nextTerm, openBallots, sendToVoters } from '../leader/ballots.ts'
 import type { Effect } from '../leader/effect.ts'
 import { advanceElectionTimer, probeLeader } from '../leader/failure-detector.ts'
@@ -12,7 +13,6 @@ import { type Candidate, isHardStateDurable, type Preparing, type RaftState, sen
 import { isInstalling } from '../leader/state-image-receive.ts'
 import { endTransfer, isTransferTarget } from '../leader/transfer.ts'
 import { type Entry, type LogIndex, originOf, plus, type ReplicaId } from '../log/entry.ts'
-import { invariant } from '../log/invariant.ts'
 import { isPromisedToOther, pingBase } from './promises.ts'
 import { dropFrom, follows, openingAfter, originAt, proposedIn, putEntry } from './slots.ts'
 

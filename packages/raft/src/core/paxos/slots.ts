@@ -1,8 +1,8 @@
+import { invariant } from '@verdict/runtime/internal'
 import { bytesOf, type LogTail, lastIndexOf, push, termAt, truncateFrom } from '../leader/log.ts'
 import type { RaftState } from '../leader/state.ts'
 import { ByteWriter } from '../log/bytes.ts'
 import { type Entry, type LogIndex, originOf, plus, type Term } from '../log/entry.ts'
-import { invariant } from '../log/invariant.ts'
 
 // Each index of the log is an instance of Paxos. The log has the entry that the replica accepted last there, and the
 // term of the entry is the number of its proposal. The entry keeps the number under which it was first proposed, its

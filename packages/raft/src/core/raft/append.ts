@@ -1,3 +1,4 @@
+import { invariant } from '@verdict/runtime/internal'
 import { dropContradiction, type Effect } from '../leader/effect.ts'
 import { commitUpTo, follow, outdated } from '../leader/follower.ts'
 import { lastIndexOf, lastPossibleMatch, lastTermOf, push, termAt, truncateFrom } from '../leader/log.ts'
@@ -5,7 +6,6 @@ import type { Append, StateImageChunk } from '../leader/message.ts'
 import { type Follower, type RaftState, send } from '../leader/state.ts'
 import { isInstalling, receiveStateImageChunk } from '../leader/state-image-receive.ts'
 import { type Entry, type LogIndex, plus, type ReplicaId } from '../log/entry.ts'
-import { invariant } from '../log/invariant.ts'
 import { adopt, rollBack } from './membership-change.ts'
 
 /**

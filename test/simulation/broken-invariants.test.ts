@@ -1,0 +1,158 @@
+// Forces assertions to fail, and checks what each failure stops.
+import { connect, type Transaction, TransactionAborted } from '@verdict/client'
+import { defineParticipant } from '@verdict/participant'
+import { InvariantError } from '@verdict/raft'
+import { memoryResource, startInProcess } from '@verdict/testing'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { advanceBranch } from '../../packages/participant/src/core/branch.ts'
+import { calledList } from '../../packages/participant/test/names.ts'
+import { TestEnvironment } from '../../packages/participant/test/test-environment.ts'
+import { command, Scene } from '../../packages/raft/test/scene.ts'
+import type { ServiceContract } from './attacks/service.ts'
+import { Stage } from './attacks/stage.ts'
+
+/** The next assertion whose text matches fails, once. */
+const forced = vi.hoisted((): { what?: RegExp | undefined } => ({}))
+
+vi.mock('../../packages/runtime/src/invariant.ts', async (load) => {
+  const original = await load<typeof import('../../packages/runtime/src/invariant.ts')>()
+  const invariant = (condition: boolean, what: string): void => {
+    const isForced = forced.what?.test(what) === true
+    if (isForced) forced.what = undefined
+    if (isForced || !condition) throw original.brokenInvariant(what)
+  }
+  return { ...original, invariant }
+})
+vi.mock('../../packages/participant/src/core/branch.ts', async (load) => {
+  const original = await load<typeof import('../../packages/participant/src/core/branch.ts')>()
+  return { ...original, advanceBranch: vi.fn(original.advanceBranch) }
+})
+
+afterEach(() => {
+  forced.what = undefined
+})
+
+describe('a failed assertion of the outbox', () => {
+  const mail = (tx: Transaction, text: string, delayMs?: number): unknown =>
+    tx.after<ServiceContract>('alpha', delayMs === undefined ? {} : { delayMs }).mail(text)
+  const hasMailed = ({ alpha }: Stage, text: string): boolean => alpha.executed.some((one) => one.includes(text))
+  const broken = ({ alpha }: Stage): number =>
+    alpha.failures.filter((one) => one.error instanceof InvariantError).length
+
+  /** Commits a job whose branch in beta stays prepared until the returned function is called. */
+  async function holdJob(stage: Stage, text: string, delayMs?: number): Promise<() => void> {
+    let id: string | undefined
+    const outcomes = stage.wire.hold('outcome to beta', ({ message }) => 'id' in message && message.id === id)
+    const answers = stage.wire.hold('inquiryAnswer to beta')
+    const work = async (tx: Transaction): Promise<void> => {
+      id = tx.id
+      for (const name of ['alpha', 'beta']) await tx.on<ServiceContract>(name).add({ key: 'd', amount: 1 })
+      mail(tx, text, delayMs)
+    }
+    const run = stage.client.begin((verdict) => verdict.transaction(work, { wait: 'decided' }))
+    await stage.until(() => run.done)
+    return () => {
+      outcomes.release()
+      answers.release()
+    }
+  }
+
+  test.for([
+    [/in memory has another attempt/, 1],
+    [/in memory stay within their limit/, 1],
+    [/a confirmation is final/, undefined],
+  ] as const)('%s is reported, stops no other job, and leaves a prepared branch to its outcome', async ([what, ms]) => {
+    const stage = await Stage.set()
+    forced.what = what
+    const release = await holdJob(stage, 'held', ms)
+    await stage.until(() => broken(stage) === 1)
+
+    const other = stage.client.begin((verdict) => verdict.transaction((tx) => mail(tx, 'other', 1)))
+    await stage.until(() => other.done && hasMailed(stage, 'other'), 3_000)
+    expect([other.result, stage.beta.database.prepared().length]).toEqual(['committed', 1])
+
+    release()
+    await stage.until(() => hasMailed(stage, 'held'))
+    await stage.rest()
+    expect([stage.balances('d'), broken(stage)]).toEqual([{ alpha: 101, beta: 101 }, 1])
+  })
+})
+
+test('a failed assertion of the queue rejects one transaction before it begins, and the others commit', async () => {
+  const stage = await Stage.set()
+  const work = (tx: Transaction): unknown => tx.on<ServiceContract>('alpha').add({ key: 'a', amount: 1 })
+  const results: string[] = []
+  const begin = (): void =>
+    void stage.client.verdict.transaction(work).then(
+      () => results.push('committed'),
+      (error: Error) => results.push(error.name),
+    )
+  const calls = stage.wire.hold('call to alpha')
+  begin()
+  await stage.pass(10)
+  forced.what = /newest turns/
+  begin()
+  await stage.pass(10)
+  begin()
+  calls.release()
+  await stage.until(() => results.length === 3)
+  await stage.rest()
+  expect([results, stage.alpha.balance()]).toEqual([['InvariantError', 'committed', 'committed'], 102])
+})
+
+test('a failed assertion about a stored value rolls its transaction back, and leaves the key free', async () => {
+  const resource = memoryResource({ orders: 0 })
+  const orders = defineParticipant({ name: 'orders', resource, operations: {} })
+  await using _running = await startInProcess({ participants: { orders } })
+  await using verdict = await connect({ owner: 'orders' })
+  class Order {
+    readonly at = new Date(0)
+  }
+  const order = (value: unknown): Promise<unknown> =>
+    verdict.transaction((tx) => tx.local(orders, ({ table }) => table.add('orders', 1)).then(() => value), {
+      idempotencyKey: 'order-1',
+    })
+  forced.what = /loses the types/
+  const error = await order(new Order()).catch((thrown: unknown) => thrown)
+  expect(error).toBeInstanceOf(TransactionAborted)
+  expect(error).toMatchObject({ cause: { code: 'bad-value', message: expect.stringContaining('Broken invariant') } })
+  await order('stored')
+  expect(resource.value('orders')).toBe(1)
+})
+
+test.for(['committed', 'aborted'] as const)(
+  'a branch that has voted stays prepared after a failed assertion, and is then %s',
+  async (outcome) => {
+    const env = await TestEnvironment.set()
+    const token = await env.opened()
+    const list = calledList(env.instance(), token, 1)
+    env.prepare(list, { to: env.instance() })
+    await env.advance()
+    vi.mocked(advanceBranch).mockImplementationOnce(() => {
+      throw new InvariantError('forced')
+    })
+    env.prepare(list, { to: env.instance() })
+    await env.advance()
+    expect(env.events).toContainEqual(expect.objectContaining({ kind: 'trouble', trouble: 'poisoned' }))
+    expect(env.store.log).not.toContain('rollback')
+    env.prepare(list, { to: env.instance() })
+    await env.advance()
+    expect(env.sent('vote').map(({ vote }) => vote.kind)).toEqual(['prepared', 'prepared'])
+
+    env.outcome(outcome, list, token)
+    await env.advance()
+    expect(env.sent('ack')).toMatchObject([{ applied: outcome }])
+  },
+)
+
+test.for(['raft', 'paxos'] as const)('a failed assertion of %s stops its replica', async (consensus) => {
+  const scene = new Scene(1, {}, undefined, 7, consensus)
+  const { replica } = await scene.leader()
+  forced.what = /follows entry/
+  const results = [
+    ...(await scene.outcomes([replica.propose(command('a'))])),
+    ...(await scene.outcomes([replica.propose(command('b'))])),
+  ]
+  expect(scene.events.at(-1)).toMatchObject({ kind: 'failed', error: expect.any(InvariantError) })
+  expect(results).toEqual([expect.any(Error), expect.objectContaining({ name: 'NotLeaderError' })])
+})
