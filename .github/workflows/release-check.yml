@@ -48,7 +48,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 120
     # The tests download servers from Debian's mirror, and need root for namespaces, mounts and loop devices.
     container:
       image: node:24-bookworm
@@ -58,6 +58,7 @@ jobs:
         - /tmp # the test of the image cannot put an overlay file system on the container's own
     env:
       PART: ${{ matrix.part }}
+      RELEASE_CHECK_FOLDER: /tmp/release-check
     steps:
       - uses: actions/checkout@v7
         with:
@@ -71,12 +72,11 @@ jobs:
           git config --system --add safe.directory '*'
           apt-get update
           apt-get install --yes --no-install-recommends buildah crun debootstrap e2fsprogs iproute2 strace
-      # A repeated job keeps its seed, because other seeds would hide the failure.
+      # A repeated job of the long run keeps its seed, because other seeds would hide the failure.
       - name: Run the part
         run: npm run test:release -- ${LONG:+--long} "$PART" --seed "$((GITHUB_RUN_ID % 900000000 + 10000000))"
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v7
         with:
           name: ${{ inputs.long && 'long' || 'candidate' }}-${{ matrix.part }}-attempt-${{ github.run_attempt }}
-          path: .release-check
-          include-hidden-files: true
+          path: /tmp/release-check

@@ -1,4 +1,4 @@
-import type { Reporter, TestModule } from 'vitest/node'
+import type { Reporter, SerializedError, TestModule } from 'vitest/node'
 
 const otherSets = `These were the quick tests. To run others:
   npm run test:integration   the rest of the tests that CI runs
@@ -14,17 +14,38 @@ export default class ClosingLine implements Reporter {
     this.#namesOtherSets = namesOtherSets
   }
 
-  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
-    const count = { passed: 0, failed: unhandledErrors.length, skipped: 0, pending: 0 }
-    for (const module of modules) {
-      for (const test of module.children.allTests()) count[test.result().state] += 1
-      // A file or a suite that fails outside its tests, for example in `beforeAll`, counts as one failure.
-      count.failed += [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0).length
-    }
-    const skipped = count.skipped + count.pending
-    if (skipped > 0 && count.passed + count.failed === 0)
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
+    // The release check keeps a result for each file. An error that belongs to no known file fails all of them.
+    if (process.env['COUNT_FILES'] !== undefined)
+      for (const module of modules) {
+        const own = unhandledErrors.filter(({ VITEST_TEST_PATH: path }) =>
+          modules.every((other) => other === module || other.moduleId !== path),
+        )
+        console.log(`${module.relativeModuleId}: ${describe(count([module], own))}`)
+      }
+    const counts = count(modules, unhandledErrors)
+    if (counts.skipped > 0 && counts.passed + counts.failed === 0)
       console.log('No test has run: either no title matches, or this machine lacks something that the tests need.')
     if (this.#namesOtherSets) console.log(otherSets)
-    console.log(`${count.passed} passed, ${count.failed} failed${skipped ? `, ${skipped} skipped` : ''}`)
+    console.log(describe(counts))
   }
+}
+
+type Counts = Record<'passed' | 'failed' | 'skipped', number>
+
+function count(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): Counts {
+  const counts = { passed: 0, failed: unhandledErrors.length, skipped: 0 }
+  for (const module of modules) {
+    for (const test of module.children.allTests()) {
+      const { state } = test.result()
+      counts[state === 'pending' ? 'skipped' : state] += 1
+    }
+    // A file or a suite that fails outside its tests, for example in `beforeAll`, counts as one failure.
+    counts.failed += [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0).length
+  }
+  return counts
+}
+
+function describe({ passed, failed, skipped }: Counts): string {
+  return `${passed} passed, ${failed} failed${skipped ? `, ${skipped} skipped` : ''}`
 }

@@ -37,7 +37,6 @@ const candidateScenarios = [
   'old-services-leader-down',
   'rolling-upgrade',
   'rolling-upgrade-from-v08',
-  'rolling-upgrade-with-nats',
 ]
 
 /** Names that stand for several scenarios. */
@@ -55,12 +54,6 @@ const families = new Map<string, readonly string[]>([
 /** Replaces each name of a family with the names of its scenarios. */
 export function expandFamilies(names: readonly string[]): string[] {
   return names.flatMap((name) => families.get(name) ?? name)
-}
-
-/** Returns one of several consecutive ranges, counted from 1. Neighbours stay together, to share a site. */
-export function shareOf(names: readonly string[], share: number, shares: number): string[] {
-  const endOf = (range: number): number => Math.ceil((names.length * range) / shares)
-  return names.slice(endOf(share - 1), endOf(share))
 }
 
 /** @throws Error if there is no such scenario. */

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { natsProgram } from '../../infra/servers/nats.ts'
-import { expandFamilies, namedScenarios, scenarioNamed, shareOf } from './all-scenarios.ts'
+import { expandFamilies, namedScenarios, scenarioNamed } from './all-scenarios.ts'
 import { compareCosts, layoutOfPreviousRelease } from './costs.ts'
 import { whyNoHosts, whyNotScenario } from './requirements.ts'
 import { runSync } from './run-sync.ts'
@@ -24,7 +24,6 @@ to b, and a-b,stock-c are two cuts. each-link, each-two-links, locks, candidate 
   --logs FOLDER     keeps the logs of the hosts, in a subfolder for each site
   --nats VERSION    2.9.10, 2.10.27 or 2.15 (default: the installed nats-server, or that of Debian)
   --previous        runs the scenarios with servers and services of the previous release
-  --share K/N       runs only the Kth of N consecutive ranges of the scenarios
   --costs           runs no scenario, but compares idle CPU and throughput with the previous release
   --rounds N        how often --costs measures each release (default: 4)
   --sizing PROGRAM  runs no scenario, but measures the CPU time, memory and disk space of servers of this installed verdict`
@@ -40,21 +39,18 @@ function readArguments() {
       logs: { type: 'string' },
       nats: { type: 'string' },
       previous: { type: 'boolean' },
-      share: { type: 'string', default: '1/1' },
       costs: { type: 'boolean' },
       rounds: { type: 'string', default: '4' },
       sizing: { type: 'string' },
     },
   })
-  const [share = 0, shares = 0] = /^\d+\/\d+$/.test(values.share) ? values.share.split('/').map(Number) : []
-  if (share < 1 || share > shares) throw new Error(`--share is ${values.share}: expected a part such as 2/6.`)
   if (!(Number(values.hold) >= 0)) throw new Error(`--hold is ${values.hold}: expected a number of seconds.`)
   if (!/^[1-9]\d*$/.test(values.rounds)) throw new Error(`--rounds is ${values.rounds}: expected a positive integer.`)
   if (values.nats !== undefined) {
     process.env['NATS_VERSION'] = values.nats
     natsProgram()
   }
-  const scenarios = shareOf(expandFamilies(positionals), share, shares).map((name): [string, Scenario] => {
+  const scenarios = expandFamilies(positionals).map((name): [string, Scenario] => {
     const scenario = scenarioNamed(name)
     return [
       name,

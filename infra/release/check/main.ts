@@ -1,151 +1,184 @@
 // The command that checks a release: `npm run test:release -- --help`.
 
-import { randomInt } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { randomInt, randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { availableParallelism, homedir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { fingerprintOf, readTree, type Tree } from './fingerprint.ts'
-import type { Command, Part } from './part.ts'
-import { candidateParts, longParts } from './parts.ts'
-import {
-  addCounts,
-  formatTable,
-  hasPassed,
-  haveAllPassed,
-  noCounts,
-  type Result,
-  type Row,
-  statusOf,
-} from './results.ts'
+import { type Attempt, appendAttempts, readAttempts } from './attempt-log.ts'
+import { type Case, idOf } from './case.ts'
+import { candidateCases, longCases } from './cases.ts'
+import { noCounts } from './counts.ts'
+import { Fingerprints, readTree } from './fingerprint.ts'
+import { type Job, planJobs, type Run, runJob } from './jobs.ts'
 import { runCommand } from './run-command.ts'
+import { formatTable, haveAllPassed, lastAttemptOf, type Row, statusOf } from './table.ts'
 
-const maxPartMinutes = 30
+const maxJobMinutes = 40
 /** Leaves a search time to start its servers, and to finish its last history or its audit. */
 const maxSearchMinutes = 25
+/** Slow tests wait for about a third of their time. */
+const defaultJobs = Math.ceil(availableParallelism() * 1.5)
 
-const usage = `npm run test:release -- [--long] [PART ...] [--minutes N] [--seed N] [--missing] [--list | --table]
+const usage = `npm run test:release -- [--long] [NAME ...] [--again] [--jobs N] [--minutes N] [--seed N] [--list | --table] [--each]
 
-Runs the named parts of a release candidate's check, or all, and prints a table. A prefix such as "simulate" names a
-group. A part fails after ${maxPartMinutes} minutes. Results and logs are kept in .release-check/.
-The exit code is 0 only if all named parts have passed on the files as they are now.
+Runs the cases of a release candidate's check that have not passed on the files as they are now, and prints a table.
+A NAME chooses a part, a group of parts such as "simulate", or the cases whose names begin with it, such as a folder.
+The exit code is 0 only if all chosen cases have passed. A command fails after ${maxJobMinutes} minutes.
+Every attempt is logged in RELEASE_CHECK_FOLDER. Default: verdict/release-check in XDG_STATE_HOME or ~/.local/state
 
---long       uses the parts of the long run instead
---minutes N  the time for each search, at most ${maxSearchMinutes}. A search that is shorter than its default does not count as passed
---seed N     the first seed. Default: a random one, or the seed of the part's last run if that did not pass
---missing    leaves out the parts that have passed on these files
+--long       uses the cases of the long run instead
+--again      also runs the cases that have passed
+--jobs N     how many cases run beside each other, unless they must run alone. Default: ${defaultJobs}
+--minutes N  the time for each search of the long run, at most ${maxSearchMinutes}. Less than its default does not count as passed
+--seed N     the first seed in the long run. Default: a random one, or the seed of the last attempt if that did not pass
 --list       only prints the names of the parts
---table      only prints the table`
+--table      only prints the table
+--each       gives each case its own line in the table`
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     long: { type: 'boolean' },
+    again: { type: 'boolean' },
+    jobs: { type: 'string', default: String(defaultJobs) },
     minutes: { type: 'string' },
     seed: { type: 'string' },
-    missing: { type: 'boolean' },
     list: { type: 'boolean' },
     table: { type: 'boolean' },
+    each: { type: 'boolean' },
     help: { type: 'boolean' },
   },
 })
 
-const folder = join('.release-check', values.long ? 'long' : 'candidate')
-/** The parts are made from these files, so this process records results for no others. */
-const treeAtStart = readTree()
-const parts = values.long ? longParts(treeAtStart) : candidateParts(treeAtStart)
+const git = (...args: readonly string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trim()
+const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string }
+const stateHome = process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state')
+const folder = process.env['RELEASE_CHECK_FOLDER'] || join(stateHome, 'verdict', 'release-check')
+const log = join(folder, version, values.long ? 'long' : 'candidate', 'attempts.jsonl')
+const commit = `${git('rev-parse', '--short=8', 'HEAD')}${git('status', '--porcelain') === '' ? '' : '+'}`
+/** The cases are made from these files, so this process records a pass for no others. */
+const tree = readTree()
+const atStart = new Fingerprints(tree)
+const cases = values.long ? longCases(tree) : candidateCases(tree)
+const interrupted = new AbortController()
 
 function fail(problem: string): never {
   console.error(`${problem}\n\n${usage}`)
   process.exit(2)
 }
 
-function partsNamed(word: string): Part[] {
-  const found = parts.filter(({ name }) => name === word || name.startsWith(`${word}-`))
-  return found.length > 0
-    ? found
-    : fail(`There is no part ${word}. --list prints the names, and --long has other parts.`)
+function casesNamed(word: string): Case[] {
+  const ofParts = cases.filter(({ part }) => part === word || part.startsWith(`${word}-`))
+  const found = ofParts.length > 0 ? ofParts : cases.filter(({ name }) => name.startsWith(word))
+  return found.length > 0 ? found : fail(`No part or case is called ${word}. --table --each lists them.`)
 }
 
-function readRow(part: Part, tree: Tree = treeAtStart): Row {
-  const file = join(folder, `${part.name}.json`)
-  const result = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Result) : undefined
-  return { ...part, fingerprint: fingerprintOf(tree, part.entries), result }
+/** The commands are part of it, so that another range of seeds or another option needs a new pass. */
+function fingerprintOf({ entries, commands }: Case, fingerprints: Fingerprints): string {
+  const [first] = commands(1, 1)
+  return fingerprints.of(entries, [first, ...commands(1, 0)])
 }
 
-function save({ name }: Part, result: Result): void {
-  const draft = join(folder, `${process.pid}.draft`)
-  mkdirSync(folder, { recursive: true })
-  writeFileSync(draft, `${JSON.stringify(result, null, 2)}\n`)
-  renameSync(draft, join(folder, `${name}.json`))
+function readRows(chosen: readonly Case[], fingerprints: Fingerprints): Map<Case, Row> {
+  const attempts = readAttempts(log)
+  return new Map(
+    chosen.map((one) => [
+      one,
+      { ...one, fingerprint: fingerprintOf(one, fingerprints), attempts: attempts.get(idOf(one)) ?? [] },
+    ]),
+  )
 }
 
 /** A search that has not passed keeps its seed, because other seeds would hide the failure. */
-function chooseSeed(part: Part): number {
-  const { result } = readRow(part)
-  const isFull = (result?.searchMinutes ?? 0) >= (part.searchMinutes ?? 0)
-  const kept = result?.state === 'passed' && isFull ? undefined : result?.seed
+function chooseSeed(one: Case): number {
+  const last = readAttempts(log).get(idOf(one))?.at(-1)
+  const isFull = (last?.searchMinutes ?? 0) >= (one.searchMinutes ?? 0)
+  const kept = last?.state === 'passed' && isFull ? undefined : last?.seed
   return Number(values.seed ?? kept ?? randomInt(10_000_000, 1_000_000_000))
 }
 
-/** Checks the part's requirements, and then runs its commands until one fails. */
-async function runCommands(
-  part: Part,
-  commands: Iterable<Command>,
-  options: { readonly log: string; readonly signal: AbortSignal },
-): Promise<Pick<Result, 'state' | 'counts'>> {
-  let counts = noCounts
-  if (part.needs !== undefined) {
-    const args = [...process.execArgv, join(import.meta.dirname, 'requirements.ts'), ...part.needs]
-    const { exitCode, output } = await runCommand([process.execPath, ...args], { ...options, env: {} })
-    process.stdout.write(output)
-    if (exitCode !== 0) return { state: 'failed', counts }
-  }
-  for (const { script, args, env = {}, count } of commands) {
-    const command = ['npm', 'run', '--silent', script, '--', ...args.map(String)] as const
-    const { exitCode, output } = await runCommand(command, { ...options, env })
-    const found = count(output)
-    counts = addCounts(counts, found)
-    if (!hasPassed(exitCode, found, part.maySkip)) return { state: 'failed', counts }
-  }
-  return { state: counts.passed > 0 ? 'passed' : 'failed', counts }
+/** Returns the cases whose requirements this machine meets, and prints what it lacks for the others. */
+function withRequirements(chosen: readonly Case[]): Case[] {
+  const missing = [...new Set(chosen.flatMap(({ needs = [] }) => needs))].filter((group) => {
+    try {
+      const args = [...process.execArgv, join(import.meta.dirname, 'requirements.ts'), group]
+      execFileSync(process.execPath, args, { stdio: 'inherit' })
+      return false
+    } catch {
+      return true
+    }
+  })
+  return chosen.filter(({ needs = [] }) => !needs.some((group) => missing.includes(group)))
 }
 
-async function runPart(part: Part, interrupted: AbortSignal): Promise<void> {
-  const fingerprint = fingerprintOf(treeAtStart, part.entries)
-  const hasChanged = (): boolean => fingerprintOf(readTree(), part.entries) !== fingerprint
-  if (hasChanged()) return console.log(`${part.name}: not started, because its files have changed during this run`)
-  const seed = chooseSeed(part)
-  const searchMinutes = Number(values.minutes ?? part.searchMinutes ?? 0)
+async function attempt(job: Job): Promise<void> {
+  if (interrupted.signal.aborted) return
+  const [first] = job
+  const seed = first.usesSeed ? chooseSeed(first) : 0
+  const searchMinutes = Number(values.minutes ?? first.searchMinutes ?? 0)
   const startMs = Date.now()
-  const log = join(folder, `${part.name}.${fingerprint}.${startMs}.log`)
-  const settings = { ...(part.usesSeed && { seed }), ...(part.searchMinutes !== undefined && { searchMinutes }) }
-  save(part, { ...settings, state: 'unfinished', counts: noCounts, fingerprint, minutes: 0 })
-  console.log(`${part.name}: started${part.usesSeed ? ` from seed ${seed}` : ''}, log in ${log}`)
-  const timeout = AbortSignal.timeout(maxPartMinutes * 60_000)
-  const signal = AbortSignal.any([timeout, interrupted])
-  let { state, counts } = await runCommands(part, part.commands(seed, searchMinutes), { log, signal })
-  if (signal.aborted) state = timeout.aborted ? 'timed out' : 'unfinished'
-  const minutes = (Date.now() - startMs) / 60_000
-  save(part, { ...settings, state, counts, fingerprint: hasChanged() ? 'changed' : fingerprint, minutes })
-  console.log(`${part.name}: ${state}`)
+  const output = `${idOf(first).replaceAll(/[^\w.]+/g, '-')}.${startMs}.log`
+  const started = job.map(
+    (one): Attempt => ({
+      ...{ id: randomUUID(), case: idOf(one), state: 'unfinished', counts: noCounts, minutes: 0, commit, output },
+      fingerprint: fingerprintOf(one, atStart),
+      ...(one.usesSeed && { seed }),
+      ...(one.searchMinutes !== undefined && { searchMinutes }),
+    }),
+  )
+  appendAttempts(log, started)
+
+  const timeout = AbortSignal.timeout(maxJobMinutes * 60_000)
+  const options = { log: join(dirname(log), output), signal: AbortSignal.any([timeout, interrupted.signal]) }
+  const run: Run = ({ script, args, env = {} }) =>
+    runCommand(['npm', 'run', '--silent', script, '--', ...args.map(String)], { ...options, env })
+  const outcomes = await runJob(job, run, seed, searchMinutes)
+
+  const minutes = (Date.now() - startMs) / 60_000 / job.length
+  const unsuccessful = timeout.aborted ? 'timed out' : interrupted.signal.aborted ? 'unfinished' : 'failed'
+  const now = new Fingerprints(readTree())
+  const ended = started.map((start, at): Attempt => {
+    const { hasPassed = false, counts = noCounts } = outcomes[at] ?? {}
+    const fingerprint = fingerprintOf(job[at] as Case, now) === start.fingerprint ? start.fingerprint : 'changed'
+    return { ...start, counts, minutes, fingerprint, state: hasPassed ? 'passed' : unsuccessful }
+  })
+  appendAttempts(log, ended)
+  for (const { case: name, state } of ended)
+    console.log(state === 'passed' ? `passed: ${name}` : `${state.toUpperCase()}: ${name}. See ${options.log}`)
+}
+
+async function runCases(chosen: readonly Case[]): Promise<void> {
+  const rows = readRows(chosen, atStart)
+  const due = [...rows].flatMap(([one, row]) => (values.again || statusOf(row) !== 'passed' ? [one] : []))
+  const { shared, alone } = planJobs(withRequirements(due), (one) => lastAttemptOf(rows.get(one) as Row)?.minutes)
+  console.log(`${due.length} of ${chosen.length} cases have to run. The log is ${log}.`)
+  const startMs = Date.now()
+  const queue = shared.values()
+  await Promise.all(
+    Array.from({ length: Number(values.jobs) }, async () => {
+      for (const job of queue) await attempt(job)
+    }),
+  )
+  for (const job of alone) await attempt(job)
+  console.log(`This run took ${((Date.now() - startMs) / 60_000).toFixed(1)} minutes.`)
 }
 
 if (values.minutes !== undefined && !(Number(values.minutes) > 0 && Number(values.minutes) <= maxSearchMinutes))
   fail(`--minutes must be above 0, and at most ${maxSearchMinutes}.`)
 if (!/^[1-9]\d{0,8}$/.test(values.seed ?? '1')) fail('--seed must be a whole number from 1 to 999999999.')
-const chosen = positionals.length === 0 ? parts : [...new Set(positionals.flatMap(partsNamed))]
+if (!/^[1-9]\d?$/.test(values.jobs)) fail('--jobs must be a whole number from 1 to 99.')
+const chosen = positionals.length === 0 ? cases : [...new Set(positionals.flatMap(casesNamed))]
 
 if (values.help) console.log(usage)
-else if (values.list) console.log(chosen.map(({ name }) => name).join('\n'))
+else if (values.list) console.log([...new Set(chosen.map(({ part }) => part))].join('\n'))
 else {
-  const interrupted = new AbortController()
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupted.abort())
-  for (const part of values.table ? [] : chosen) {
-    const isDone = values.missing && statusOf(readRow(part)) === 'passed'
-    if (!isDone && !interrupted.signal.aborted) await runPart(part, interrupted.signal)
-  }
-  const tree = readTree()
-  const rows = parts.map((part) => readRow(part, tree))
-  console.log(`\n${formatTable(rows, values.long ? 'The long run' : "The candidate's check")}`)
-  process.exitCode = haveAllPassed(rows.filter((row) => chosen.some(({ name }) => name === row.name))) ? 0 : 1
+  if (!values.table) await runCases(chosen)
+  const rows = readRows(cases, new Fingerprints(readTree()))
+  console.log(
+    `\n${formatTable([...rows.values()], values.long ? 'The long run' : "The candidate's check", values.each)}`,
+  )
+  process.exitCode = haveAllPassed(chosen.map((one) => rows.get(one) as Row)) ? 0 : 1
 }

@@ -1,34 +1,52 @@
-// The parts that search for faults until their time is over.
+// The searches for faults. The candidate's check replays fixed seeds of each, and the long run gives each fresh seeds
+// until its time is over.
 
 import { passes } from '../../../test/processes/differential/check.ts'
 import { serverNames } from '../../../test/processes/differential/database.ts'
 import { diagnoses } from '../../../test/processes/differential/releases/regressions.ts'
 import { biases } from '../../../test/simulation/biases.ts'
 import type { Overrides } from '../../../test/simulation/history-config.ts'
-import type { Command, Part } from './part.ts'
-import { countChaos, countLockedWrites, countPrograms, countRuns, countTests } from './results.ts'
+import type { Case, Command } from './case.ts'
+import { countChaos, countLockedWrites, countPrograms, countRuns, countTests } from './counts.ts'
+import { failedSeeds } from './failed-seeds.ts'
+
+interface Search extends Pick<Case, 'part' | 'entries' | 'needs' | 'runs'> {
+  /** How many seeds the candidate's check replays, in addition to those that have failed. */
+  readonly fixedSeeds: number
+  /** Runs exactly these seeds. */
+  readonly replay: (from: number, seeds: number) => readonly Command[]
+  /** Runs consecutive seeds until the time is over. */
+  readonly search: Case['commands']
+}
+
+/** CI runs seeds below this one, so the candidate's check adds to them. */
+const firstFixedSeed = 1_000_001
+const searchMinutes = 10
+/** A chaos run has one seed, which chooses its faults, so only its duration limits it. */
+const replayedChaosMinutes = 2
 
 /** Most clients use the short path, and meet others that do not. */
 const shortPath = ['shortPath', 0.8] as const
 /** The leader holds the decision of every interactive transaction. Other mixes hold as in production. */
 const manyBatches = ['batches', 2] as const
-const chaosRun = { unit: 'commits', entries: ['test/lab/chaos/chaos.ts'], needs: ['servers'] } as const
+const hooks = ['hooks', 1] as const
+const chaosRun = { entries: ['test/lab/chaos/chaos.ts'], needs: ['servers'] } as const
 
-/** Runs the simulator of the whole system, with an equal share of the time for each mix. */
-function simulator(name: string, mixes: readonly Overrides[]): Part {
-  const commands: Part['commands'] = (seed, minutes) =>
+/** Runs the simulator of the whole system, with the same seeds or an equal share of the time for each mix. */
+function simulator(name: string, fixedSeeds: number, mixes: readonly Overrides[]): Search {
+  const inEachMix = (...range: Command['args']): Command[] =>
     mixes.map((mix) => {
-      const range = ['--from', seed, '--seeds', 1_000_000, '--within', (minutes * 60) / mixes.length]
       const given = Object.entries({ batches: 1, ...Object.fromEntries(mix) })
       const args = [...range, ...given.flatMap((pair) => ['--with', pair.join('=')])]
       return { script: 'simulate', args, count: countRuns }
     })
   return {
-    name: `simulate-${name}`,
-    unit: 'histories',
+    part: `simulate-${name}`,
     entries: ['test/simulation/simulate.ts'],
-    usesSeed: true,
-    commands,
+    fixedSeeds,
+    replay: (from, seeds) => inEachMix('--from', from, '--seeds', seeds),
+    search: (seed, minutes) =>
+      inEachMix('--from', seed, '--seeds', 1_000_000, '--within', (minutes * 60) / mixes.length),
   }
 }
 
@@ -36,9 +54,13 @@ function simulator(name: string, mixes: readonly Overrides[]): Part {
  * Fills the time with batches of consecutive seeds, for a command without a time limit. The speed of each batch gives
  * the size of the next.
  */
-function batches(part: Omit<Part, 'commands'>, least: number, batch: (from: number, seeds: number) => Command): Part {
+function batches(
+  common: Omit<Search, 'replay' | 'search'>,
+  least: number,
+  batch: (from: number, seeds: number) => Command,
+): Search {
   const longestBatchMs = 120_000
-  function* commands(seed: number, minutes: number): Iterable<Command> {
+  function* search(seed: number, minutes: number): Iterable<Command> {
     const endMs = performance.now() + minutes * 60_000
     for (let from = seed, seeds = least; performance.now() < endMs; ) {
       const startMs = performance.now()
@@ -48,19 +70,20 @@ function batches(part: Omit<Part, 'commands'>, least: number, batch: (from: numb
       seeds = Math.max(least, Math.floor((seeds * Math.min(endMs - nowMs, longestBatchMs)) / (nowMs - startMs)))
     }
   }
-  return { ...part, usesSeed: true, commands }
+  return { ...common, search, replay: (from, seeds) => [batch(from, seeds)] }
 }
 
-function chaos(name: string, option: string, ...more: readonly string[]): Part {
-  const commands: Part['commands'] = (seed, minutes) => [
+function chaos(name: string, option: string, ...more: readonly string[]): Search {
+  const search = (seed: number, minutes: number): Command[] => [
     { script: 'chaos', args: [option, minutes, '--seed', seed, ...more], count: countChaos },
   ]
-  return { name: `chaos-${name}`, ...chaosRun, usesSeed: true, commands }
+  const replay = (seed: number): Command[] => search(seed, replayedChaosMinutes)
+  return { part: `chaos-${name}`, ...chaosRun, runs: 'alone', fixedSeeds: 0, search, replay }
 }
 
 /** A test file that takes its first seed from SEED, and the number of seeds from `variable`. */
-function seededTest(name: string, file: string, variable: string): Part {
-  return batches({ name, unit: 'seeds', entries: [file] }, 200, (from, seeds) => ({
+function seededTest(part: string, fixedSeeds: number, file: string, variable: string): Search {
+  return batches({ part, entries: [file], fixedSeeds }, 200, (from, seeds) => ({
     script: 'test',
     args: [file],
     env: { SEED: String(from), [variable]: String(seeds) },
@@ -71,34 +94,44 @@ function seededTest(name: string, file: string, variable: string): Part {
   }))
 }
 
-function differential(name: string, least: number, args: readonly string[], correct: readonly string[] = passes): Part {
+/** Each server has its own process, so a run on all of them uses the whole machine. */
+function differential(name: string, fixedSeeds: number, args: readonly string[]): Search {
   const entries = ['test/processes/differential/differential.ts']
+  const runs = args.includes('--server') ? 'beside-others' : 'alone'
   return batches(
-    { name: `differential-${name}`, unit: 'programs', entries, needs: ['servers'] },
-    least,
+    { part: `differential-${name}`, entries, needs: ['servers'], runs, fixedSeeds },
+    20,
     (from, seeds) => ({
       script: 'differential',
       args: [...args, '--from', from, '--seeds', seeds],
-      count: (output) => countPrograms(output, correct),
+      count: (output) => countPrograms(output, args.includes('--against') ? diagnoses : passes),
     }),
   )
 }
 
-/** All searches. Each check sets its own `searchMinutes`. */
-export const searches: readonly Part[] = [
-  simulator('system', [[], [manyBatches], [manyBatches, shortPath, ['guarded', 0.8]], [manyBatches, ['snapshots', 1]]]),
-  simulator('mixes', [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
-  ...['chains', 'http', 'deadlocks', 'bursts', 'snapshots', 'visibility', 'keys'].map((kind) =>
-    simulator(kind, [[[kind, 1]]]),
+const searches: readonly Search[] = [
+  simulator('system', 25, [
+    [],
+    [hooks],
+    [manyBatches],
+    [manyBatches, shortPath, ['guarded', 0.8]],
+    [manyBatches, ['snapshots', 1]],
+  ]),
+  simulator('mixes', 2, [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
+  ...Object.entries({ chains: 500, http: 250, deadlocks: 250, snapshots: 500, visibility: 250 }).map(([kind, seeds]) =>
+    simulator(kind, seeds, [[[kind, 1]]]),
   ),
-  simulator('short-path', [
+  ...Object.entries({ bursts: 30, keys: 100 }).map(([kind, seeds]) =>
+    simulator(kind, seeds, [[[kind, 1]], [[kind, 1], hooks]]),
+  ),
+  simulator('short-path', 25, [
     [shortPath],
     [shortPath, ['oneShots', 0], ['lone', 0]],
     [shortPath, ['servers', 3]],
     [shortPath, ['backupsPerSecond', 2]],
     ...['chains', 'http', 'deadlocks', 'snapshots'].map((kind): Overrides => [shortPath, [kind, 1]]),
   ]),
-  simulator('servers', [
+  simulator('servers', 20, [
     [['servers', 3]],
     [['servers', 5]],
     [
@@ -114,7 +147,7 @@ export const searches: readonly Part[] = [
   ]),
   ...['raft', 'paxos'].map((consensus) =>
     batches(
-      { name: `simulate-${consensus}`, unit: 'histories', entries: ['packages/raft/test/simulation/simulate.ts'] },
+      { part: `simulate-${consensus}`, entries: ['packages/raft/test/simulation/simulate.ts'], fixedSeeds: 60 },
       10,
       (from, seeds) => ({
         script: 'simulate:raft',
@@ -123,15 +156,15 @@ export const searches: readonly Part[] = [
       }),
     ),
   ),
-  seededTest('simulate-forming', 'packages/server/test/forming-search.test.ts', 'FORMING_SEEDS'),
+  seededTest('simulate-forming', 500, 'packages/server/test/forming-search.test.ts', 'FORMING_SEEDS'),
   ...['strict', 'default'].map((mode) => differential(mode, 30, ['--mode', mode])),
   differential('layers', 30, ['--layers']),
   ...serverNames.map((server) =>
-    differential(`releases-${server}`, 20, ['--against', 'all', '--server', server], diagnoses),
+    differential(`releases-${server}`, server === 'postgres' ? 20 : 0, ['--against', 'all', '--server', server]),
   ),
-  seededTest('differential-http', 'packages/http/test/differential.integration.test.ts', 'HTTP_CASES'),
+  seededTest('differential-http', 2_000, 'packages/http/test/differential.integration.test.ts', 'HTTP_CASES'),
   batches(
-    { name: 'races', unit: 'races', entries: ['test/processes/races/races.ts'], needs: ['servers'] },
+    { part: 'races', entries: ['test/processes/races/races.ts'], needs: ['servers'], fixedSeeds: 45 },
     45,
     (from, seeds) => ({ script: 'races', args: ['--from', from, '--seeds', seeds], count: countRuns }),
   ),
@@ -139,9 +172,32 @@ export const searches: readonly Part[] = [
   chaos('mysql', '--mysql'),
   // Only here can a replica outlive its NATS server, or the reverse.
   chaos('plain-nats', '--calls', '--plain-nats'),
+]
+
+function caseOf({ part, entries, needs = [], runs = 'beside-others' }: Search): Omit<Case, 'name' | 'commands'> {
+  return { part, entries, needs, runs }
+}
+
+function replaysOf(search: Search): Case[] {
+  const { part, fixedSeeds, replay } = search
+  const fixed = { name: `${fixedSeeds} fixed seeds`, commands: () => replay(firstFixedSeed, fixedSeeds) }
+  const failed = (failedSeeds[part] ?? []).map((seed) => ({ name: `seed ${seed}`, commands: () => replay(seed, 1) }))
+  return [...(fixedSeeds > 0 ? [fixed] : []), ...failed].map((one) => ({ ...caseOf(search), ...one }))
+}
+
+/** The cases of the candidate's check: the fixed range of each search, and each seed that has ever failed. */
+export const replays: readonly Case[] = searches.flatMap(replaysOf)
+
+/** A search runs alone, because it gets a fixed time. */
+const fresh = { name: 'fresh seeds', searchMinutes, runs: 'alone' } as const
+
+/** The cases of the long run. */
+export const freshSearches: readonly Case[] = [
+  ...searches.map((search) => ({ ...caseOf(search), ...fresh, usesSeed: true, commands: search.search })),
   {
-    name: 'chaos-locks',
+    part: 'chaos-locks',
     ...chaosRun,
+    ...fresh,
     commands: (_, minutes) => [{ script: 'chaos', args: ['--locks', '--minutes', minutes], count: countLockedWrites }],
   },
 ]

@@ -95,6 +95,12 @@ for (const file of files)
   if (!results.some((result) => result.file === file)) results.push({ file, title: 'did not run', state: 'failed' })
 const expected = differences.filter(({ file }) => files.includes(file))
 for (const { file, reason } of expected) console.log(`Expected to differ: ${file}: ${reason}`)
+// The release check keeps a result for each path.
+for (const path of paths) {
+  const isInPath = ({ file }: { readonly file: string }): boolean => file.includes(path) || !files.includes(file)
+  const own = checkResults(results.filter(isInPath), expected.filter(isInPath))
+  console.log(`${path}: ${own.passed} passed, ${own.problems.length} failed, ${own.skipped} skipped`)
+}
 const { passed, skipped, problems } = checkResults(results, expected)
 console.log([...problems, `${passed} passed, ${problems.length} failed, ${skipped} skipped`].join('\n'))
 process.exitCode = passed > 0 && problems.length === 0 ? 0 : 1

@@ -5,10 +5,15 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
+const packages = ['client', 'http', 'lmdb', 'mysql', 'nestjs', 'participant', 'postgres', 'telemetry', 'testing']
+const packageFolders = packages.map((name) => `packages/${name}/test/`)
+const processFolders = ['test/processes/libraries/', 'test/processes/snapshots/']
+
 /** The tests of the packages that applications import, and of their work with database libraries. */
+export const publicFolders: readonly string[] = [...packageFolders, ...processFolders]
 const candidates = [
-  'packages/{client,http,lmdb,mysql,nestjs,participant,postgres,telemetry,testing}/test/**/*.test.ts',
-  'test/processes/{libraries,snapshots}/*.test.ts',
+  ...packageFolders.map((folder) => `${folder}**/*.test.ts`),
+  ...processFolders.map((folder) => `${folder}*.test.ts`),
 ]
 
 const read = (file: string): string => (existsSync(file) ? readFileSync(file, 'utf8') : '')

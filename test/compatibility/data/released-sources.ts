@@ -29,8 +29,17 @@ export type ReleasedVersion = keyof typeof commits
 
 export const previousVersion: ReleasedVersion = '0.9.0'
 
-/** The releases that have `verdict server` and `startService`. */
-export const versionsWithServers: readonly ReleasedVersion[] = ['0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0']
+const versions = Object.keys(commits) as ReleasedVersion[]
+
+/** Whether to test upgrades from this release. The check of a candidate leaves all but the last two to the long run. */
+export function testsUpgradeFrom(version: ReleasedVersion): boolean {
+  return process.env['ONLY_RECENT_RELEASES'] === undefined || versions.slice(-2).includes(version)
+}
+
+/** The releases to test that have `verdict server` and `startService`. */
+export const versionsWithServers: readonly ReleasedVersion[] = versions.filter(
+  (version) => version !== '0.4.0' && testsUpgradeFrom(version),
+)
 
 /** Whether this clone has a commit. A shallow clone has only the newest ones. */
 export function hasCommit(commit: string): boolean {

@@ -16,7 +16,7 @@ import { version } from '../../../packages/cli/src/version.ts'
 import { ordersPerNotice } from '../../hosts/programs/notices.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
 import { BusyShop } from './busy-shop.ts'
-import { commits, hasCommit, previousVersion, versionsWithServers } from './released-sources.ts'
+import { commits, hasCommit, previousVersion, testsUpgradeFrom, versionsWithServers } from './released-sources.ts'
 
 const options = { timeout: 900_000 }
 
@@ -162,7 +162,7 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits[previousVersio
   },
 )
 
-test.skipIf(!hasCommit(commits['0.4.0']))(
+test.skipIf(!hasCommit(commits['0.4.0']) || !testsUpgradeFrom('0.4.0'))(
   'replicas and services of 0.4.0 are upgraded and rolled back before the format is raised',
   options,
   async () => {

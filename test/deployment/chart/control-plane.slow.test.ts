@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { commits } from '../../compatibility/data/released-sources.ts'
+import { commits, type ReleasedVersion, testsUpgradeFrom } from '../../compatibility/data/released-sources.ts'
 import { chartFolder } from '../files/chart.ts'
 import { ControlPlane, missingPrograms, patiently } from './control-plane.ts'
 import { Release } from './release.ts'
@@ -17,7 +17,7 @@ let plane: ControlPlane
 
 const all = (count: number, state: string): string[] => Array.from({ length: count }, () => state)
 
-function releasedChart(version: keyof typeof commits): string {
+function releasedChart(version: ReleasedVersion): string {
   const folder = join(plane.folder, version)
   const cwd = join(import.meta.dirname, '../../..')
   const input = execFileSync('git', ['archive', `${commits[version]}:infra/deploy/helm`], { cwd })
@@ -178,17 +178,10 @@ describe.skipIf(missingPrograms.length > 0)('the chart on a control plane', { ti
       await release.stallsAt('verdict-1', ['verdict-1'])
     })
 
-    test.each([
-      ['0.4.0', replicas],
-      ['0.5.0', servers],
-      ['0.6.0', servers],
-      ['0.7.0', servers],
-      ['0.8.0', servers],
-      ['0.9.0', servers],
-    ] as const)(
+    test.each((Object.keys(commits) as ReleasedVersion[]).filter(testsUpgradeFrom))(
       'upgrades a release of %s safely while a pod is down, and can roll back to it',
-      async (version, values) => {
-        await using release = await install(3, releasedChart(version), values)
+      async (version) => {
+        await using release = await install(3, releasedChart(version), version === '0.4.0' ? replicas : servers)
         await takeDown(release, 0)
         await upgrade(release, 'new')
         await expectSafeUpdate(release, 3, 0, 'new')

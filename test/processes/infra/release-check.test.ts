@@ -1,84 +1,117 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
-import { fingerprintOf, readTree, type Tree } from '../../../infra/release/check/fingerprint.ts'
-import type { Part } from '../../../infra/release/check/part.ts'
-import { candidateParts, longParts } from '../../../infra/release/check/parts.ts'
+import { type Attempt, appendAttempts, readAttempts } from '../../../infra/release/check/attempt-log.ts'
+import { type Case, type Command, idOf } from '../../../infra/release/check/case.ts'
+import { candidateCases, longCases } from '../../../infra/release/check/cases.ts'
 import {
   countChaos,
   countLockedWrites,
+  countPath,
   countPrograms,
   countRuns,
+  countScenario,
   countTests,
-  formatTable,
   hasPassed,
-  haveAllPassed,
-  type Result,
-  type Row,
-  statusOf,
-} from '../../../infra/release/check/results.ts'
+} from '../../../infra/release/check/counts.ts'
+import { failedSeeds } from '../../../infra/release/check/failed-seeds.ts'
+import { Fingerprints, readTree } from '../../../infra/release/check/fingerprint.ts'
+import { type Job, planJobs, runJob } from '../../../infra/release/check/jobs.ts'
 import { runCommand } from '../../../infra/release/check/run-command.ts'
-import { testFiles } from '../../../infra/test-runner/test-sets.ts'
-import { expandFamilies, shareOf } from '../../hosts/all-scenarios.ts'
+import { formatTable, haveAllPassed, type Row, statusOf } from '../../../infra/release/check/table.ts'
+import { isTimed, testFiles } from '../../../infra/test-runner/test-sets.ts'
+import { expandFamilies } from '../../hosts/all-scenarios.ts'
 
-const good: Result = {
+const good: Attempt = {
+  id: 'first',
+  case: 'part one',
   state: 'passed',
   counts: { passed: 5, failed: 0, skipped: 2 },
+  commit: 'c0ffee',
   fingerprint: 'abc',
+  output: 'one.log',
   searchMinutes: 10,
   minutes: 11.23,
 }
-const row = (result?: Result): Row => ({ name: 'part', unit: 'tests', fingerprint: 'abc', searchMinutes: 10, result })
-
-const tree = readTree()
-const candidate = candidateParts(tree)
-const long = longParts(tree)
-const both = [...candidate, ...long]
-const named = (parts: readonly Part[], ...groups: string[]): Part[] =>
-  parts.filter(({ name }) => groups.some((group) => name.startsWith(group)))
-const argsOf = (parts: readonly Part[], ...groups: string[]): string[] =>
-  named(parts, ...groups).flatMap(({ commands }) => [...commands(1, 0)].flatMap(({ args }) => args.map(String)))
-
-function countsFor(files: Tree, entries: readonly string[], path: string): boolean {
-  const changed = new Map(files).set(path, { text: files.get(path)?.text ?? '', digest: 'changed' })
-  return fingerprintOf(changed, entries) !== fingerprintOf(files, entries)
-}
-
-test.each<[string, Result | undefined]>([
-  ['not run', undefined],
-  ['failed', { ...good, state: 'failed' }],
-  ['timed out', { ...good, state: 'timed out' }],
-  ['unfinished', { ...good, state: 'unfinished' }],
-  ['too short', { ...good, searchMinutes: 9 }],
-  ['too short', { ...good, searchMinutes: 10, minutes: 4 }],
-  ['stale (passed)', { ...good, fingerprint: 'def' }],
-])('the release check fails if one part shows "%s"', (status, result) => {
-  expect(statusOf(row(result))).toBe(status)
-  expect(haveAllPassed([row(good), row(result)])).toBe(false)
+const failed: Attempt = { ...good, state: 'failed' }
+const row = (...attempts: Attempt[]): Row => ({
+  part: 'part',
+  name: 'one',
+  fingerprint: 'abc',
+  searchMinutes: 10,
+  attempts,
 })
 
-test('the release check passes only with at least one part', () => {
-  expect(haveAllPassed([row(good)])).toBe(true)
+const tree = readTree()
+const fingerprints = new Fingerprints(tree)
+const candidate = candidateCases(tree)
+const long = longCases(tree)
+const both = [...candidate, ...long]
+const named = (cases: readonly Case[], ...groups: string[]): Case[] =>
+  cases.filter(({ part }) => groups.some((group) => part.startsWith(group)))
+const commandsOf = (cases: readonly Case[], ...groups: string[]): Command[] =>
+  named(cases, ...groups).flatMap(({ commands }) => [...commands(1, 0)])
+const argsOf = (cases: readonly Case[], ...groups: string[]): string[] =>
+  commandsOf(cases, ...groups).flatMap(({ args }) => args.map(String))
+
+test.each<[string, Attempt[]]>([
+  ['not run', []],
+  ['failed', [failed]],
+  ['failed', [good, failed]],
+  ['timed out', [{ ...good, state: 'timed out' }]],
+  ['unfinished', [good, { ...good, state: 'unfinished' }]],
+  ['too short', [{ ...good, searchMinutes: 9 }]],
+  ['too short', [{ ...good, searchMinutes: 10, minutes: 4 }]],
+  ['stale (passed)', [{ ...good, fingerprint: 'def' }]],
+  ['failed', [failed, { ...good, fingerprint: 'def' }]],
+])('the release check fails if one case shows "%s"', (status, attempts) => {
+  expect(statusOf(row(...attempts))).toBe(status)
+  expect(haveAllPassed([row(good), row(...attempts)])).toBe(false)
+})
+
+test('the release check passes only with at least one case', () => {
+  expect(haveAllPassed([row(good), row(failed, good)])).toBe(true)
   expect(haveAllPassed([])).toBe(false)
 })
 
-test('a fingerprint follows new, changed and deleted files, but neither the index of Git nor results', () => {
+test('the log keeps every attempt, also after a line that a power cut has torn', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-release-'))
+  const log = join(folder.path, 'new', 'attempts.jsonl')
+  const cut: Attempt = { ...good, id: 'second', state: 'unfinished' }
+  const third = { ...good, id: 'third' }
+  expect(readAttempts(log)).toEqual(new Map())
+  for (const attempt of [{ ...cut, id: failed.id }, failed, cut]) appendAttempts(log, [attempt])
+  appendFileSync(log, `\n${JSON.stringify({ ...cut, state: 'passed' }).slice(0, -9)}\0\0`)
+  appendAttempts(log, [third])
+  expect(readAttempts(log)).toEqual(new Map([['part one', [failed, cut, third]]]))
+})
+
+test('the table shows the commit and the attempts, and gives a case that has failed its own line', () => {
+  const rows = [row(good), row(good), row(failed, failed, { ...good, commit: 'decade', seed: 7 }), row()]
+  expect(formatTable(rows, 'The release check').replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
+    '| part | 2 cases | passed | c0ffee | 1 | 10 passed, 0 failed, 4 skipped | 22.5 |',
+    '| part | one | passed | decade | 3 (2 failed) | 5 passed, 0 failed, 2 skipped, from seed 7 | 11.2 |',
+    '| part | one | not run | | | | |',
+    '',
+    '3 of 4 cases have passed. The release check has NOT passed.',
+  ])
+})
+
+test('a fingerprint follows new, changed and deleted files and the commands, but not the index of Git', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-release-'))
   const cwd = folder.path
-  const current = (): string => fingerprintOf(readTree(cwd), [])
+  const current = (command = 'test'): string => new Fingerprints(readTree(cwd)).of([], command)
   execFileSync('git', ['init'], { cwd, stdio: 'ignore' })
-  copyFileSync('.gitignore', join(cwd, '.gitignore'))
   const empty = current()
   writeFileSync(join(cwd, 'source.ts'), 'one')
   const first = current()
   expect(first).not.toBe(empty)
-  mkdirSync(join(cwd, '.release-check'))
-  writeFileSync(join(cwd, '.release-check', 'part.json'), '{}')
   execFileSync('git', ['add', '.'], { cwd })
   expect(current()).toBe(first)
+  expect(current('another command')).not.toBe(first)
   writeFileSync(join(cwd, 'source.ts'), 'two')
   expect(current()).not.toBe(first)
   rmSync(join(cwd, 'source.ts'))
@@ -86,28 +119,110 @@ test('a fingerprint follows new, changed and deleted files, but neither the inde
 })
 
 const pages = ['README.md', 'docs/one.md', 'docs/two.md']
+const programs = ['test/a/programs/one.ts', 'test/b/imported.ts']
+const others = [...programs, 'test/b/data.json', 'test/b/other.test.ts']
+const computed = (text: string): string => text.replace('NAME', `\${name}`)
 
 test.each([
   ['// See docs/one.md.', []],
   ["read('docs/one.md')", ['docs/one.md']],
-  ["read('../docs/one.md')", ['docs/one.md']],
+  ["read('../../docs/one.md')", ['docs/one.md']],
   ["read(root, 'docs', name)", pages],
   ["read(folder, 'README.md')", pages],
-  ["read('test/other.test.ts')", ['test/other.test.ts']],
-  ["run('vitest.mjs', folder)", [...pages, 'test/other.test.ts']],
+  ["const root = join(import.meta.dirname, '..', '..'); join(folder, '..')", []],
+  ["fork(join(import.meta.dirname, 'programs', 'one.ts'))", programs],
+  [computed("fork(join(import.meta.dirname, 'programs', `NAME.ts`))"), programs],
+  [computed('fork(join(root, `test/a/programs/NAME.ts`))'), programs],
+  ['fork(join(import.meta.dirname, program))', programs],
+  ['fork(new URL(program, import.meta.url))', programs],
+  ["read(join(root, 'test', 'b', name))", ['test/b/imported.ts', 'test/b/data.json']],
+  ["glob('test/b/*.json')", ['test/b/imported.ts', 'test/b/data.json']],
+  ["read('test/b/other.test.ts')", ['test/b/other.test.ts']],
+  ["glob('**/*.ts')", [...pages, ...others]],
+  ["run('vitest.mjs', folder)", [...pages, ...others]],
 ])('a test whose helper has %s also depends on %j', (helper, expected) => {
-  const texts: Record<string, string> = { 'test/own.test.ts': "import './helper.ts'", 'test/helper.ts': helper }
-  const always = [...Object.keys(texts), 'packages/a/src/a.ts', 'pnpm-lock.yaml', 'test/program.ts', 'docs/wire.json']
-  const paths = [...always, ...pages, 'test/other.test.ts']
-  const files = new Map(paths.map((path) => [path, { text: texts[path] ?? '', digest: '' }]))
-  expect(paths.filter((path) => countsFor(files, ['test/own.test.ts'], path))).toEqual([...always, ...expected])
+  const texts: Record<string, string> = { 'test/a/own.test.ts': "import './helper.ts'", 'test/a/helper.ts': helper }
+  const always = [...Object.keys(texts), 'packages/a/src/a.ts', 'pnpm-lock.yaml', 'test/package.json', 'docs/wire.json']
+  texts['test/a/programs/one.ts'] = "import '../../b/imported.ts'"
+  const files = new Map([...always, ...pages, ...others].map((path) => [path, { text: texts[path] ?? '', digest: '' }]))
+  expect(new Fingerprints(files).inputsOf(['test/a/own.test.ts'])).toEqual([...always, ...expected])
 })
 
-test('a changed page invalidates the part that runs it, but no search, scenario or other slow test', () => {
-  const stale = candidate.filter(({ entries }) => countsFor(tree, entries, 'docs/guides/outbox.md'))
-  expect(argsOf(stale, 'manual')).toContain('test/processes/readme/after-commit.slow.test.ts')
-  const readsPages = /^(?:alerts|readme|manual|nats|previous)\b/
-  expect(stale.map(({ name }) => name).filter((name) => !readsPages.test(name))).toEqual([])
+const inputs = new Map(candidate.map((one) => [one, fingerprints.inputsOf(one.entries)]))
+
+test.each([
+  ['docs/guides/outbox.md', 'slow test/processes/readme/after-commit.slow.test.ts', /^(?:simulate|differential|hosts)/],
+  [
+    'test/lab/bench/counts/count-work.ts',
+    'slow test/lab/bench/counts/counts.slow.test.ts',
+    /^(?:simulate|differential|chaos)/,
+  ],
+  ['test/simulation/bank.ts', 'simulate-chains seed 264', /^(?:differential|races)|\/recipes\//],
+  ['test/processes/differential/check.ts', 'differential-strict seed 976546219', /^(?:simulate|races)|\/recipes\//],
+  ['infra/release/check/failed-seeds.ts', 'readme-latest', /^(?:simulate|differential|hosts)|\/recipes\//],
+])('a change of %s invalidates %s, but no unrelated case', (path, invalid, unrelated) => {
+  const stale = candidate.filter((one) => inputs.get(one)?.includes(path)).map(idOf)
+  expect(stale).toContainEqual(expect.stringContaining(invalid))
+  expect(stale.filter((id) => unrelated.test(id))).toEqual([])
+})
+
+describe('a batch of test files', () => {
+  const job = named(candidate, 'privileged').slice(0, 3) as unknown as Job
+  const files = job.map((one) => one.name)
+  async function run(exitCode: number | null, ...counts: string[]): Promise<boolean[]> {
+    const output = counts.map((line, at) => `${files[at]}: ${line}`).join('\n')
+    const runAll = async ({ args }: Command) => ({ exitCode, output: args.join() === files.join() ? output : '' })
+    return (await runJob(job, runAll, 0, 0)).map((outcome) => outcome.hasPassed)
+  }
+  const [pass, failure] = ['2 passed, 0 failed', '1 passed, 1 failed']
+
+  test('fails only the file that has failed, or that has no result', async () => {
+    expect(await run(1, pass, failure, pass)).toEqual([true, false, true])
+    expect(await run(0, pass, pass)).toEqual([true, true, false])
+  })
+
+  test.each([1, null])('fails as a whole if no file explains the exit code %s', async (exitCode) => {
+    expect(await run(exitCode, pass, pass, pass)).toEqual([false, false, false])
+  })
+})
+
+test('the test runner prints the counts of each file', () => {
+  const file = 'test/repository/versions.test.ts'
+  const args = ['infra/node_modules/vitest/vitest.mjs', 'run', file]
+  const { stdout } = spawnSync(process.execPath, args, { env: { ...process.env, COUNT_FILES: '1' }, encoding: 'utf8' })
+  expect(countPath(stdout, file).passed).toBeGreaterThan(0)
+  expect(countPath(stdout, file)).toEqual(countTests(stdout))
+})
+
+test('each case is in exactly one job, and one that bounds real time has no other job beside it', () => {
+  for (const cases of [candidate, long]) {
+    const { shared, alone } = planJobs(cases, () => undefined)
+    expect([...shared, ...alone].flat().map(idOf).toSorted()).toEqual([...new Set(cases.map(idOf))].toSorted())
+    expect(shared.flat().filter((one) => isTimed(one.name) || /^(?:hosts|chaos)/.test(one.part))).toEqual([])
+    for (const one of cases.filter(({ runs }) => runs === 'in-batch'))
+      expect([...one.commands(0, 0)].map(({ args }) => args.at(-1))).toEqual([one.name])
+  }
+})
+
+test("the candidate's check runs the same commands whatever the seed and the time", () => {
+  const describeAll = (seed: number, minutes: number): string =>
+    JSON.stringify(candidate.map(({ commands }) => [...commands(seed, minutes)]))
+  expect(describeAll(7, 3)).toBe(describeAll(1, 0))
+  expect(argsOf(candidate, '')).not.toContain('--within')
+})
+
+test.each(Object.entries(failedSeeds))("the candidate's check replays each failed seed of %s", (part, seeds) => {
+  const replayed = candidate.filter((one) => one.part === part)
+  for (const seed of seeds) expect(JSON.stringify(commandsOf(replayed, part))).toMatch(new RegExp(`\\b${seed}\\b`))
+})
+
+test('only the long run upgrades from releases before the last two', () => {
+  const files = argsOf(long, 'old-releases')
+  expect(files).toContain('test/compatibility/data/rolling-upgrade.slow.test.ts')
+  const isLimited = ({ env }: Command): boolean => env?.['ONLY_RECENT_RELEASES'] !== undefined
+  expect(commandsOf(long, 'old-releases').filter(isLimited)).toEqual([])
+  const ofCandidate = commandsOf(candidate, 'slow', 'chart').filter(({ args }) => files.includes(String(args[0])))
+  expect(ofCandidate.filter(isLimited)).toHaveLength(files.length)
 })
 
 test('the requirements fail on a machine that cannot get MySQL', () => {
@@ -117,20 +232,10 @@ test('the requirements fail on a machine that cannot get MySQL', () => {
   expect(status).toBe(1)
 })
 
-test('a skip fails a part, unless the part has checked its servers', () => {
+test('a skip fails a case, unless the case has checked its servers', () => {
   expect([hasPassed(0, good.counts), hasPassed(0, good.counts, true)]).toEqual([false, true])
   expect(both.filter(({ maySkip, needs }) => maySkip && !needs?.includes('servers'))).toEqual([])
   expect(named(both, 'hosts', 'chaos', 'image', 'chart').filter(({ maySkip }) => maySkip)).toEqual([])
-})
-
-test('the table shows counts, seeds, the time that a search was given, and the fingerprint', () => {
-  const table = formatTable([row({ ...good, seed: 7, searchMinutes: 10 }), row()], 'The release check')
-  expect(table.replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
-    '| part | passed | 5 tests, 0 failed, 2 skipped | from 7 | 11.2 (10 given) | abc |',
-    '| part | not run | | | | |',
-    '',
-    '1 of 2 parts have passed. The release check has NOT passed.',
-  ])
 })
 
 test.each([
@@ -155,26 +260,36 @@ test('the summary of each command gives its counts', () => {
   })
   const pairs = 'postgres, pg, strict: 5 equal, 1 hang (1.0 s)\nmysql, knex, strict: 3 equal (0.5 s)'
   expect(countPrograms(pairs, ['equal'])).toEqual(counts)
-})
-
-test('the two checks together run each test that CI leaves out once, and both installers', () => {
-  const files = argsOf(both, 'slow', 'manual', 'chart', 'upgrades', 'trial', 'versions', 'image', 'readme-24', 'npm')
-  expect(files.toSorted()).toEqual(testFiles('slow', 'versions', 'image'))
-  expect(argsOf(both, 'previous')).toEqual(['npm', 'pnpm'])
-})
-
-test.each(['22', '24', 'latest'])("a candidate runs the README's commands and the patches on Node %s", (line) => {
-  const commands = named(candidate, `readme-${line}`, `node-${line}`).flatMap((part) => [...part.commands(1, 0)])
-  expect(commands).toMatchObject([
-    { args: ['test/processes/install/readme-commands.slow.test.ts'], env: { NODE_LINE: line } },
-    { script: 'test:node', args: [line] },
+  const scenarios = 'nats-server\nok      a-b: fine\nFAILED  a-b,a-c: paused\nskipped a:b: no tool'
+  expect(['a-b', 'a-b,a-c', 'a:b', 'a'].map((one) => Object.values(countScenario(scenarios, one)))).toEqual([
+    [1, 0, 0],
+    [0, 1, 0],
+    [0, 0, 1],
+    [0, 0, 0],
   ])
 })
 
+test('the two checks together run each test that CI leaves out once, and both installers', () => {
+  const files = argsOf(both, 'slow', 'chart', 'trial', 'versions', 'image', 'readme-latest', 'npm')
+  expect(files.toSorted()).toEqual(testFiles('slow', 'versions', 'image'))
+  expect(new Set(commandsOf(both, 'previous').map(({ args }) => args[0]))).toEqual(new Set(['npm', 'pnpm']))
+})
+
+test.each(['22', '24', 'latest'])("the README's commands and the patches run on Node %s", (line) => {
+  const readme = named(line === 'latest' ? candidate : long, `readme-${line}`)
+  expect(commandsOf(readme, '')).toMatchObject([
+    { args: ['test/processes/install/readme-commands.slow.test.ts'], env: { NODE_LINE: line } },
+  ])
+  expect(commandsOf(candidate, `node-${line}`)[0]).toMatchObject({
+    script: 'test:node',
+    args: [line, expect.any(String)],
+  })
+})
+
 test.each(['readme-22', 'readme-24', 'readme-latest', 'npm'])(
-  "the candidate's part %s fails if it cannot simulate a new machine",
-  (name) => {
-    expect(named(candidate, name)).toMatchObject([{ maySkip: false }])
+  'the part %s fails if it cannot simulate a new machine',
+  (part) => {
+    expect(named(both, part)).toMatchObject([{ maySkip: false }])
   },
 )
 
@@ -183,21 +298,20 @@ test.each(['ci', 'release'])('the workflow %s requires all servers before it run
 })
 
 test('a new major version of a library cannot block a candidate', () => {
-  const args = argsOf(candidate, '')
+  // The tests of the code that patches Node include one file of this set, which names its major versions.
+  const args = argsOf(
+    candidate.filter(({ part }) => !part.startsWith('node-')),
+    '',
+  )
   expect(testFiles('versions').filter((file) => args.includes(file))).toEqual([])
 })
 
 test.each(['2.9.10', '2.15'])('the two checks together run the NATS tests and all scenarios on %s', (version) => {
   expect(argsOf(both, `nats-${version}`)).toContain('packages/runtime/test/nats-bus.integration.test.ts')
-  expect(argsOf(both, `nats-slow-${version}`)).toContain('test/processes/security/renewal.slow.test.ts')
-  const shares = named(long, `hosts-${version}`)
-  expect(argsOf(shares, '')).toEqual(
-    shares.flatMap((_, index) => ['all', `--nats=${version}`, `--share=${index + 1}/${shares.length}`]),
-  )
-  const all = expandFamilies(['all'])
-  expect(shares.flatMap((_, index) => shareOf(all, index + 1, shares.length))).toEqual(all)
-  const chosen = expandFamilies(argsOf(candidate, `hosts-${version}`).filter((arg) => !arg.startsWith('--')))
-  expect(all).toEqual(expect.arrayContaining(chosen))
+  expect(argsOf(both, `nats-${version}`)).toContain('test/processes/security/renewal.slow.test.ts')
+  const scenariosOf = (cases: readonly Case[]): string[] => named(cases, `hosts-${version}`).map((one) => one.name)
+  expect(scenariosOf(long)).toEqual(expandFamilies(['all']))
+  expect(scenariosOf(long)).toEqual(expect.arrayContaining(scenariosOf(candidate)))
 })
 
 test('the long run has all mutants, and the property tests', () => {
@@ -213,7 +327,7 @@ test.each([
   ['differential', 'strict default layers releases-postgres releases-mysql releases-mariadb http'],
   ['chaos', 'calls mysql plain-nats locks'],
 ])('the long run gives ten minutes to each search of the group %s', (group, names) => {
-  const full = long.filter(({ searchMinutes }) => searchMinutes === 10).map(({ name }) => name)
+  const full = long.filter(({ searchMinutes }) => searchMinutes === 10).map(({ part }) => part)
   expect(full).toEqual(expect.arrayContaining(names.split(' ').map((name) => `${group}-${name}`)))
 })
 
@@ -226,19 +340,19 @@ test("the jobs that publish need the candidate's check", () => {
 
 test('both checks simulate every kind of history', () => {
   const kinds = readFileSync('test/simulation/simulate.ts', 'utf8').match(/(?<=--with )\w+=1/g)
-  for (const parts of [candidate, long])
-    expect(argsOf(parts, 'simulate-')).toEqual(expect.arrayContaining(kinds ?? ['no kinds']))
+  for (const cases of [candidate, long])
+    expect(argsOf(cases, 'simulate-')).toEqual(expect.arrayContaining(kinds ?? ['no kinds']))
 })
 
 test('a search in batches uses all of its time, even if the smallest batch takes minutes', () => {
   let nowMs = 0
   using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
   const firstSeeds: unknown[] = []
-  for (const { args } of long.find(({ name }) => name === 'differential-strict')?.commands(1, 10) ?? []) {
+  for (const { args } of long.find(({ part }) => part === 'differential-strict')?.commands(1, 10) ?? []) {
     firstSeeds.push(args[args.indexOf('--from') + 1])
     nowMs += 4 * 60_000
   }
-  expect(firstSeeds).toEqual([1, 31, 61])
+  expect(firstSeeds).toEqual([1, 21, 41])
 })
 
 test('a command that is stopped fails even if it exits with 0, and its children are stopped too', async () => {

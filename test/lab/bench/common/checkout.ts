@@ -12,7 +12,7 @@ export const root: string = join(import.meta.dirname, '..', '..', '..', '..')
  */
 export function programIn(checkout: string, path: string): string {
   const flat = path.replace(/\/bench\/\w+\//, '/bench/')
-  const oldest = flat.replace(/^test\/(lab|processes)\//, 'test/')
+  const oldest = flat.replace(/(?<=^test\/)(lab|processes)\//, '')
   return [path, flat, oldest].find((candidate) => existsSync(join(checkout, candidate))) ?? path
 }
 

@@ -1,0 +1,178 @@
+// Divides the cases between the check of a release candidate and the long run.
+
+import { expandFamilies } from '../../../test/hosts/all-scenarios.ts'
+import { nodeLines } from '../../servers/node-versions.ts'
+import { testsOfPatches } from '../../test-runner/node-patches.ts'
+import { isTimed, setOf, type TestSet, testFiles, testSets } from '../../test-runner/test-sets.ts'
+import { publicFolders } from '../previous/public-tests.ts'
+import type { Case, Command } from './case.ts'
+import { countPath, countRuns, countScenario } from './counts.ts'
+import type { Tree } from './fingerprint.ts'
+import { freshSearches, replays } from './searches.ts'
+
+const imageNats = '2.15'
+const oldestNats = '2.9.10'
+const mutantShares = 8
+
+/** Tests of the wire protocol, logins, permissions, TLS, clusters and `verdict server`, which configures NATS. */
+const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|^test\/processes\/(?:security|server)\//
+/** The longest of those tests run only in the part `slow`, with the machine's version of NATS. */
+const runsWithOneNats = /\/(?:fleet|moving|recover|recover-postgres|stops|operator-repairs)\.[\w.]*test\.ts$/
+
+/** Tests of CI that are skipped without root or without a system tool. */
+const needsPrivileges = /getuid\?\.|'unshare'|whyNoHosts\(|SmallDisk\.mount|'strace'/
+
+/** Tests that run once for each earlier release. */
+const upgradesFromEachRelease = /\b(?:versionsWithServers|testsUpgradeFrom)\b/
+const recentReleases = { ONLY_RECENT_RELEASES: '1' }
+
+/** Slow tests that have their own part, because they need further programs or belong to the long run. */
+const slowFolders = {
+  chart: 'test/deployment/chart/',
+  trial: 'test/processes/trial/',
+  readme: 'test/processes/install/readme-commands.',
+  npm: 'test/processes/install/npm-versions.',
+}
+
+const allTests = testFiles(...testSets)
+const filesOf = (...sets: readonly TestSet[]): string[] => allTests.filter((file) => sets.includes(setOf(file)))
+const slowFolder = (name: keyof typeof slowFolders): string[] =>
+  filesOf('slow').filter((file) => file.startsWith(slowFolders[name]))
+
+/** The test files of these sets whose path or text matches. */
+function filesMatching(tree: Tree, pattern: RegExp, ...sets: readonly TestSet[]): string[] {
+  return filesOf(...sets).filter((file) => pattern.test(`${file}\n${tree.get(file)?.text}`))
+}
+
+function testCommand(file: string, env: Command['env'] = {}): Command {
+  return { script: 'test', args: [file], env: { ...env, COUNT_FILES: '1' }, count: (output) => countPath(output, file) }
+}
+
+/** One case for each file. Most files of CI take less time than a start of the test runner, so they run in batches. */
+function tests(part: string, files: readonly string[], env?: Command['env'], changes: Partial<Case> = {}): Case[] {
+  if (files.length === 0) throw new Error(`The part ${part} has no test files. Correct its pattern in cases.ts.`)
+  return files.map((file) => {
+    const isOfCi = setOf(file) === 'quick' || setOf(file) === 'integration'
+    return {
+      part,
+      name: file,
+      entries: [file],
+      needs: setOf(file) === 'slow' ? ['servers', 'tools'] : ['servers'],
+      maySkip: true,
+      runs: isOfCi ? 'in-batch' : isTimed(file) ? 'alone' : 'beside-others',
+      commands: () => [testCommand(file, env)],
+      ...changes,
+    }
+  })
+}
+
+/** The README's commands in a clone, on the newest release of a line of Node. They include the quick tests. */
+function readme(line: string): Case[] {
+  const files = slowFolder('readme')
+  const entries = [...files, ...filesOf('quick')]
+  return tests(`readme-${line}`, files, { NODE_LINE: line }, { entries, needs: [], maySkip: false, runs: 'alone' })
+}
+
+/** The tests of the code that patches Node, on the newest release of a line of Node. */
+function patches(line: string): Case[] {
+  return tests(`node-${line}`, testsOfPatches()).map((one) => ({
+    ...one,
+    runs: 'in-batch',
+    commands: () => [{ ...testCommand(one.name), script: 'test:node', args: [line, one.name] }],
+  }))
+}
+
+function natsTests(tree: Tree, version: string): Case[] {
+  const files = filesMatching(tree, dependsOnNats, 'quick', 'integration', 'slow')
+  return tests(
+    `nats-${version}`,
+    files.filter((file) => setOf(file) !== 'slow' || !runsWithOneNats.test(file)),
+    { NATS_VERSION: version },
+  )
+}
+
+/** The test files lie in the previous release's commit, so each case is a folder of them. */
+function previous(installer: string): Case[] {
+  return publicFolders.map((name) => ({
+    part: `previous-${installer}`,
+    name,
+    entries: ['infra/release/previous/main.ts'],
+    needs: ['servers'],
+    maySkip: true,
+    runs: 'in-batch',
+    commands: () => [{ script: 'test:previous', args: [installer, name], count: (output) => countPath(output, name) }],
+  }))
+}
+
+function hosts(version: string, scenarios: readonly string[]): Case[] {
+  return expandFamilies(scenarios).map((name) => ({
+    part: `hosts-${version}`,
+    name,
+    entries: ['test/hosts/hosts.ts'],
+    runs: 'in-batch',
+    commands: () => [
+      { script: 'hosts', args: [`--nats=${version}`, name], count: (output) => countScenario(output, name) },
+    ],
+  }))
+}
+
+function properties(tree: Tree): Case[] {
+  const files = filesMatching(tree, /from 'fast-check'|random-text\.ts/, 'quick', 'integration')
+  return tests('properties', files).map((one) => ({
+    ...one,
+    usesSeed: true,
+    runs: 'beside-others',
+    commands: (seed) => [testCommand(one.name, { SEED: String(seed) })],
+  }))
+}
+
+function mutants(): Case[] {
+  return Array.from({ length: mutantShares }, (_, index) => ({
+    part: `mutants-${index + 1}`,
+    name: 'a share of each list',
+    entries: ['test/mutants/mutants.ts', ...allTests],
+    needs: ['servers'],
+    runs: 'alone',
+    commands: () => [{ script: 'mutants', args: [`--share=${index + 1}/${mutantShares}`], count: countRuns }],
+  }))
+}
+
+/**
+ * What a release candidate must pass. The list is fixed, and no case chooses a seed. The set `versions` is left out,
+ * because any new major version fails it.
+ */
+export function candidateCases(tree: Tree): Case[] {
+  const slow = filesOf('slow').filter((file) => !Object.values(slowFolders).some((folder) => file.startsWith(folder)))
+  const skipsNothing = { maySkip: false }
+  return [
+    ...tests('image', filesOf('image'), {}, skipsNothing),
+    ...tests('chart', slowFolder('chart'), recentReleases, skipsNothing),
+    ...tests('npm', slowFolder('npm'), {}, { ...skipsNothing, needs: [] }),
+    ...tests('slow', slow, recentReleases),
+    ...natsTests(tree, imageNats),
+    ...replays,
+    ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration'), {}, skipsNothing),
+    ...tests('alerts', ['test/repository/alarms.integration.test.ts'], {}, skipsNothing),
+    ...previous('npm'),
+    ...nodeLines.flatMap(patches),
+    ...readme('latest'),
+    ...hosts(imageNats, ['candidate']),
+    ...hosts(oldestNats, ['a-c', 'link-down-leader', 'kill-nats', 'rolling-restart']),
+  ]
+}
+
+/** Everything that the candidate's check leaves out or shortens. */
+export function longCases(tree: Tree): Case[] {
+  return [
+    ...previous('pnpm'),
+    ...nodeLines.filter((line) => line !== 'latest').flatMap(readme),
+    ...tests('versions', filesOf('versions')),
+    ...tests('trial', slowFolder('trial')),
+    ...tests('old-releases', filesMatching(tree, upgradesFromEachRelease, 'slow')),
+    ...natsTests(tree, oldestNats),
+    ...[imageNats, oldestNats].flatMap((version) => hosts(version, ['all'])),
+    ...properties(tree),
+    ...freshSearches,
+    ...mutants(),
+  ]
+}
