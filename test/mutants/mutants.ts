@@ -1,14 +1,4 @@
-/**
- * Removes rules from the sources, one at a time, and checks that a test notices each. `npm run mutants` runs all lists,
- * `npm run mutants -- protocol` one list, and `npm run mutants -- raft image` the mutants with these words.
- *
- * - `--share 2/4` runs the second of four parts, and `--sample SEED` a few mutants of each list.
- * - `--histories only` runs only the simulators, `none` everything else, and `needed` a simulator only for mutants that
- *   have no other catcher.
- * - `--seeds N` gives each simulator N seeds, to find one that catches a mutant again.
- * - `--alone` checks each test separately without a mutant, which finds a test that passes only after other tests.
- * - `--jobs N` runs N mutants at a time.
- */
+// Removes rules from the sources, one at a time, and checks that a test notices each.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import type { Catcher, Mutant } from './mutant.ts'
@@ -17,6 +7,17 @@ import { lists, sampleOf } from './mutant-lists.ts'
 import { MutantRunner } from './mutant-runner.ts'
 import { divide, groupByFile, selectCatchers } from './mutant-selection.ts'
 
+const usage = `npm run mutants -- [LIST] [WORD ...] [--share K/N] [--sample SEED] [--histories H] [--seeds N] [--alone] [--jobs N]
+
+Runs all mutants, those of one list such as "protocol", or those that have all the words, as in "raft image".
+
+--share 2/4    runs the second of four parts
+--sample SEED  runs a few mutants of each list
+--histories H  "only" runs only the simulators, "none" everything else, and "needed" a simulator only for mutants that have no other catcher
+--seeds N      gives each simulator N seeds, to find one that catches a mutant again
+--alone        checks each test separately without a mutant, which finds a test that passes only after other tests
+--jobs N       runs N mutants at a time`
+
 const { positionals, values } = parseArgs({
   options: {
     share: { type: 'string', default: '1/1' },
@@ -24,11 +25,16 @@ const { positionals, values } = parseArgs({
     histories: { type: 'string' },
     seeds: { type: 'string' },
     alone: { type: 'boolean', default: false },
+    help: { type: 'boolean' },
     // More than there are processors, because tests with servers spend much of their time waiting.
     jobs: { type: 'string', default: `${availableParallelism() + 1}` },
   },
   allowPositionals: true,
 })
+if (values.help) {
+  console.log(usage)
+  process.exit(0)
+}
 const jobs = Number(values.jobs)
 if (!(jobs >= 1)) throw new Error(`--jobs must be at least 1, but is "${values.jobs}".`)
 const [first = '', ...others] = positionals

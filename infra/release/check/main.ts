@@ -122,7 +122,13 @@ async function attempt(job: Job): Promise<void> {
   const output = `${idOf(first).replaceAll(/[^\w.]+/g, '-')}.${startMs}.log`
   const started = job.map(
     (one): Attempt => ({
-      ...{ id: randomUUID(), case: idOf(one), state: 'unfinished', counts: noCounts, minutes: 0, commit, output },
+      id: randomUUID(),
+      case: idOf(one),
+      state: 'unfinished',
+      counts: noCounts,
+      minutes: 0,
+      commit,
+      output,
       fingerprint: fingerprintOf(one, atStart),
       ...(one.usesSeed && { seed }),
       ...(one.searchMinutes !== undefined && { searchMinutes }),
