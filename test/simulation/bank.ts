@@ -14,12 +14,13 @@ import {
 } from '@verdict/participant'
 import { encodePayload, type OperationContract, participantName, type TransactionId } from '@verdict/protocol'
 import type { SeededRandom, SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
-import { SimulatedDatabase, type SimulatedSession, SimulatedSqlError, simulatedResource } from '@verdict/testing'
+import { SimulatedDatabase, type SimulatedSession, SimulatedSqlError } from '@verdict/testing'
 import { z } from 'zod'
 import { crashingResource } from './crashing-resource.ts'
 import { defineFaultyOperations, Outage } from './faulty-operations.ts'
 import { Mutex } from './mutex.ts'
 import { type JobStep, observeHandlers, observeStore } from './observed-jobs.ts'
+import { resourceFactory } from './statement-hooks.ts'
 
 /**
  * Accounts of each bank, and the first balance of each. Both are small, so that transactions conflict and are refused.
@@ -233,13 +234,14 @@ export class Bank {
   /** The mutex of each instance's operations, by the instance's name. */
   readonly #mutexes = new Map<string, Mutex>()
   readonly #logins: number
+  readonly #hasHooks: boolean
   readonly #custom: CustomServices | undefined
   #isAway = false
 
   constructor(
     simulation: Simulation,
     name: string,
-    { instances, logins }: { readonly instances: number; readonly logins: number },
+    { instances, logins, hooks = 0 }: { readonly instances: number; readonly logins: number; readonly hooks?: number },
     settings: Partial<ParticipantSettings>,
     custom?: CustomServices,
   ) {
@@ -247,6 +249,7 @@ export class Bank {
     this.name = name
     this.#settings = { callerGoneMs: 2_000, ...settings } // as under startService
     this.#logins = logins
+    this.#hasHooks = hooks > 0
     // The database has its own clock and random numbers, and outlives every instance.
     const machine = simulation.process(`database-${name}`)
     machine.start()
@@ -366,7 +369,7 @@ export class Bank {
   ): Resource<SimulatedSession> {
     const role = this.#logins === 0 ? {} : { role: `login ${random.integer(1, this.#logins)}` }
     const options = { clock, instance: name, reportsLockWaits: this.#custom?.reportsLockWaits === true, ...role }
-    const resource = simulatedResource(this.database, options)
+    const resource = resourceFactory(this.#hasHooks)(this.database, options)
     const finish = resource.finish.bind(resource)
     resource.finish = (branch, ending) =>
       this.isLate(branch.id)

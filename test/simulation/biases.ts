@@ -165,6 +165,18 @@ export const biases = {
     seeds: 15,
     rareSeeds: [300_044],
   },
+  'branches that wait for earlier commits after a lock': {
+    given: [
+      ['hooks', 1],
+      ['clients', 4],
+      ['oneShots', 0],
+      ['lone', 0],
+      ['lateBranch', 0.3],
+      ['transactions', 10],
+    ],
+    from: 500_000,
+    seeds,
+  },
 } as const satisfies Readonly<Record<string, Bias>>
 
 /** Rates for histories of call chains, in which most first calls have two copies that both delegate. */

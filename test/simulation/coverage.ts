@@ -7,6 +7,7 @@ import { BranchStates } from './branch-states.ts'
 import { statesInMessage, statesInParticipantEvent, statesInReplicaEvent } from './observed-states.ts'
 import { readMessage } from './read-message.ts'
 import { replayerName } from './replayer.ts'
+import { countWaits } from './statement-hooks.ts'
 import type { System } from './system.ts'
 
 /**
@@ -27,6 +28,7 @@ export class Coverage {
     const { network } = system.simulation
     network.observe((message) => this.#reach(this.#departed(message)))
     network.observeArrivals((message) => this.#reach(this.#arrived(message)))
+    countWaits(system.simulation, this.reached)
     for (const bank of system.banks) bank.onEvent((_, event) => this.#reach(statesInParticipantEvent(event)))
     system.onEvent((_, event) => this.#reach(statesInReplicaEvent(event)))
   }

@@ -1,6 +1,7 @@
 import type { SeededRandom } from '@verdict/runtime/simulated'
 import type { Workload } from './clients.ts'
 import { drawFaultRates, type FaultRates } from './fault-rates.ts'
+import { hasHooks, hooksName } from './statement-hooks.ts'
 import type { Size } from './system.ts'
 
 /**
@@ -32,7 +33,7 @@ export const batchesName = 'batches'
 
 /** Whether histories of every kind take a value of this name. */
 export function isCommonName(name: string): boolean {
-  return name === serversName || name === shortPathName || name === batchesName
+  return name === serversName || name === shortPathName || name === batchesName || name === hooksName
 }
 
 /** Applies the given values that histories of every kind take. */
@@ -42,6 +43,7 @@ export function withCommonValues(size: Size, given: Overrides = []): Size {
     ...size,
     ...(shortPath && { shortPath }),
     ...(batches && { batches }),
+    ...(hasHooks(given) && { hooks: 1 }),
     ...(servers > 0 && { replicas: servers, hasServers: true }),
   }
 }

@@ -17,6 +17,7 @@ import { keyStates } from './keys/key-checker.ts'
 import { runKeyHistory } from './keys/key-history.ts'
 import { snapshotStates } from './snapshots/snapshot-coverage.ts'
 import { runSnapshotHistory } from './snapshots/snapshot-history.ts'
+import { waitStates } from './statement-hooks.ts'
 import { runVisibilityHistory, visibilityStates } from './visibility/visibility-history.ts'
 
 const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within SECONDS] [--first] [--trace] [--with NAME=VALUE ...]
@@ -33,6 +34,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
   --with N=V set a fault's rate, or a value of the workload or the size (fault-rates.ts, clients.ts, system.ts)
   --with servers=3  give each of so many replicas its own NATS server, and break their links; not for bursts
   --with batches=1  let the leader hold decisions as in production, or with 2 even if no other commit is under way
+  --with hooks=1  give the resources statement hooks as in production, so that branches wait for earlier commits
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
   --with http=1  run histories of HTTP requests instead; further --with set the rates of their faults
   --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults
@@ -47,10 +49,10 @@ const kinds = [
   { name: 'chains', run: runChainHistory, states: chainStates },
   { name: 'http', run: runHttpHistory, states: httpStates },
   { name: 'deadlocks', run: runDeadlockHistory, states: deadlockStates },
-  { name: 'bursts', run: runBurstHistory, states: styles },
+  { name: 'bursts', run: runBurstHistory, states: [...styles, ...waitStates] },
   { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },
   { name: 'visibility', run: runVisibilityHistory, states: visibilityStates },
-  { name: 'keys', run: runKeyHistory, states: keyStates },
+  { name: 'keys', run: runKeyHistory, states: [...keyStates, ...waitStates] },
 ]
 
 const { values, positionals } = parseArgs({

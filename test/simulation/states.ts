@@ -126,6 +126,7 @@ export const states: Readonly<Record<string, readonly string[]>> = {
   R31: ['call passed on'],
   R34: ['stopped', 'undone', 'discarded'].map((how) => `call ${how} by an operator`),
   R37: ['held one decision', 'held several decisions'],
+  R38: ['call waited', 'answered pending', 'answered committed'],
 }
 
 /** States that the seeds of CI may miss, and what leads to them. A long run may reach them. */

@@ -29,6 +29,8 @@ export interface Size {
    * production, which is rare with so few clients and rows. 2 is those of all interactive transactions.
    */
   readonly batches?: number
+  /** Whether the resources have statement hooks as in production (rule R38), above 0. The default is 0. */
+  readonly hooks?: number
   /** Whether the group is on Paxos, above 0, or on Raft, the default. */
   readonly paxos: number
   readonly banks: number

@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { addReached, type Reached, unreached } from '../coverage-report.ts'
+import { waitStates } from '../statement-hooks.ts'
 import { runBurstHistory } from './burst-history.ts'
 import { ringWithQuietRoutes, styles } from './burst-plan.ts'
 
@@ -6,6 +8,17 @@ describe('transactions without a shared row all commit, although they fill every
   test.each(styles)('in a ring of the style %s', async (style) => {
     expect((await runBurstHistory(1, { style })).committed).toBe(48)
     expect((await runBurstHistory(1, { style, given: [['batches', 1]] })).committed).toBe(48)
+  })
+
+  test.each(styles)('in a ring of the style %s, with statement hooks', async (style) => {
+    expect((await runBurstHistory(1, { style, given: [['hooks', 1]] })).committed).toBe(48)
+  })
+
+  test('while branches wait for earlier commits (R38)', async () => {
+    const reached: Reached = new Map()
+    for (const seed of [1, 2, 3, 4])
+      addReached(reached, (await runBurstHistory(seed, { given: [['hooks', 1]] })).reached)
+    expect(unreached(reached, waitStates)).toEqual([])
   })
 
   test.for([

@@ -2,12 +2,14 @@ import { type Transaction, TransactionAborted } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { localInstances } from '@verdict/protocol/internal'
 import { type SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
-import { SimulatedDatabase, type SimulatedSession, simulatedResource } from '@verdict/testing'
+import { SimulatedDatabase, type SimulatedSession } from '@verdict/testing'
 import { Group } from '../attacks/group.ts'
+import type { Reached } from '../coverage-report.ts'
 import { crashingResource } from '../crashing-resource.ts'
 import { describePayload } from '../describe-payload.ts'
 import type { History, HistoryOptions } from '../history.ts'
 import { connectOwner, setShortPathShare } from '../short-path.ts'
+import { countWaits, hasHooks, resourceFactory } from '../statement-hooks.ts'
 import { checkKey, type FinalState, type KeyedRequest, shapes } from './key-checker.ts'
 import { KeyFaults } from './key-faults.ts'
 
@@ -46,12 +48,16 @@ class KeyHistory {
   readonly #databases = new Map<string, SimulatedDatabase>()
   readonly #instances = new Map<string, Instance>()
   readonly #requests: KeyedRequest[] = []
+  readonly #reached: Reached = new Map()
+  readonly #hasHooks: boolean
 
   constructor(simulation: Simulation, given: HistoryOptions['given']) {
     const group = new Group(simulation, 'main', 'n')
     this.#simulation = simulation
     this.#random = simulation.random.fork('keys')
     this.#faults = new KeyFaults(simulation, group, given)
+    this.#hasHooks = hasHooks(given)
+    countWaits(simulation, this.#reached)
     setShortPathShare(simulation, 0.5)
     for (const replica of group.replicas) replica.start()
     this.#startService('orders', callers)
@@ -95,7 +101,7 @@ class KeyHistory {
       hasCommitted: (id) => commits.some(({ name }) => name.id === id),
       hasRow: (service, id) => this.#databases.get(service)?.value(id) !== undefined,
     }
-    const reached = new Map<string, number>()
+    const reached = this.#reached
     for (const requests of Map.groupBy(this.#requests, ({ key }) => key).values())
       for (const name of checkKey(requests, final)) reached.set(name, (reached.get(name) ?? 0) + 1)
     return {
@@ -161,7 +167,7 @@ class KeyHistory {
       if (this.#instances.delete(world.name)) this.#restart(world.name, database, downMs)
     })
     const resource = crashingResource(
-      simulatedResource(database, { clock: world.clock, instance: world.name }),
+      resourceFactory(this.#hasHooks)(database, { clock: world.clock, instance: world.name }),
       crashPoint,
     )
     const write = (id: string, { table }: SimulatedSession) => table.add(id, 1)

@@ -7,9 +7,10 @@ import { defineParticipant } from '@verdict/participant'
 import type { LocalParticipant } from '@verdict/protocol'
 import { currentContext, localInstances } from '@verdict/protocol/internal'
 import { Simulation } from '@verdict/runtime/simulated'
-import { SimulatedDatabase, simulatedResource } from '@verdict/testing'
+import { SimulatedDatabase } from '@verdict/testing'
 import { median } from '../../lab/bench/common/median.ts'
 import { Group } from '../attacks/group.ts'
+import { resourceFactory } from '../statement-hooks.ts'
 
 /** A quarter of the default, so that a history needs a quarter of the transactions. */
 export const capacity = 16
@@ -21,6 +22,16 @@ export interface Visit {
   readonly result: string
 }
 
+/** What decides a history, besides its program. */
+export interface Mix {
+  readonly seed: number
+  /** Whether the resources have statement hooks, so that branches wait for earlier commits (rule R38). */
+  readonly hasHooks: boolean
+}
+
+/** `SEED=7 HOOKS=1` runs the tests of this folder in another mix. */
+export const defaultMix: Mix = { seed: Number(process.env['SEED'] ?? 1), hasHooks: process.env['HOOKS'] === '1' }
+
 export type Program = (shop: Shop) => readonly Promise<Visit | Visit[]>[]
 
 /** Three services on virtual time. `orders` has the client. An order needs `stock`, and a review needs `points`. */
@@ -28,8 +39,8 @@ export class Shop {
   verdict!: Verdict
   /** Connects another client in the process of `orders`. */
   connect!: (owner: string) => Promise<Verdict>
-  readonly #simulation = new Simulation({ seed: Number(process.env['SEED'] ?? 1) })
-  readonly group: Group = new Group(this.#simulation, 'main', 'n', { hasBatches: true })
+  readonly #simulation: Simulation
+  readonly group: Group
   /** Delays or fails the attempts of a service to apply an outcome. */
   beforeFinish: ((service: string) => Promise<void> | undefined) | undefined
   #orders!: LocalParticipant<object>
@@ -37,15 +48,21 @@ export class Shop {
   #stall = { fromMs: 0, untilMs: 0 }
   #rows = 0
 
+  private constructor(seed: number) {
+    this.#simulation = new Simulation({ seed })
+    this.group = new Group(this.#simulation, 'main', 'n', { hasBatches: true })
+  }
+
   static async run<T>(
     program: (shop: Shop) => Promise<T>,
     calledCapacity = capacity,
     onSimulation?: (simulation: Simulation) => void,
+    { seed, hasHooks }: Mix = defaultMix,
   ): Promise<T> {
-    const shop = new Shop()
+    const shop = new Shop(seed)
     onSimulation?.(shop.#simulation)
     try {
-      await shop.#open(calledCapacity)
+      await shop.#open(calledCapacity, hasHooks)
       let isDone = false
       const result = shop.sleep(0).then(() => program(shop))
       void Promise.allSettled([result]).then(() => (isDone = true))
@@ -56,7 +73,7 @@ export class Shop {
     }
   }
 
-  async #open(calledCapacity: number): Promise<void> {
+  async #open(calledCapacity: number, hasHooks: boolean): Promise<void> {
     const simulation = this.#simulation
     for (const replica of this.group.replicas) replica.start()
     const starting = new Set(['orders', 'stock', 'points'])
@@ -64,7 +81,7 @@ export class Shop {
       const service = simulation.process(name, async (world) => {
         const { clock, random } = world
         const database = new SimulatedDatabase({ clock, random, values: {} })
-        const resource = simulatedResource(database, {
+        const resource = resourceFactory(hasHooks)(database, {
           clock,
           instance: name,
           capacity: name === 'orders' ? capacity : calledCapacity,
