@@ -12,13 +12,13 @@ import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { connect } from '@verdict/client'
 import { currentSession, defineParticipant } from '@verdict/participant'
-import { maxHttpBytes } from '@verdict/protocol/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import express from 'express'
 import Fastify from 'fastify'
 import { afterAll, expect, test } from 'vitest'
 import { joinHttp } from '../src/index.ts'
-import { digest, type Received, sendCase, slowly } from './clients.ts'
+import { digest, sendCase, slowly } from './clients.ts'
+import { checkRun, type Exchange, type Visit } from './differential-check.ts'
 import { bytesOf, type Case, frameworks, generateCase, piecesOf } from './generated-requests.ts'
 import { isFromNetwork, listen, reasonOf, trustedCertificate } from './network.ts'
 
@@ -29,14 +29,6 @@ const firstSeed = Number(process.env['SEED'] ?? 1)
  * The only headers that may differ: those of the connection, the time, and the address that a proxy reports (rule H6).
  */
 const differingHeaders = ['connection', 'keep-alive', 'expect', 'date', 'x-forwarded-for']
-
-/** A request as its route has seen it, and how the route has ended. */
-interface Visit {
-  readonly service: string
-  readonly isFromNetwork: boolean
-  readonly saw: { readonly method: string | undefined; readonly [name: string]: unknown }
-  status: number | 'destroyed'
-}
 
 interface Reply {
   readonly status: number
@@ -159,13 +151,7 @@ joinHttp(Object.fromEntries(origins))
 origins.set('undeclared', await listen(cleanup, await serverOf('undeclared')))
 const verdict = cleanup.use(await connect({ owner: 'shop' }))
 
-/** Rule H2, and a route without a complete response. */
-function forbidsCommit({ service, saw, status }: Visit): boolean {
-  if (service === 'undeclared') return false
-  return status === 'destroyed' || status >= (saw.method === 'GET' || saw.method === 'HEAD' ? 500 : 400)
-}
-
-async function observe(one: Case): Promise<{ response: Received | 'failed'; visits: Visit[] }> {
+async function observe(one: Case): Promise<Exchange> {
   current = one
   visits = []
   const response = await sendCase(`${origins.get(serviceOf(one))}/first${one.query}`, one).then(
@@ -181,30 +167,10 @@ async function check(one: Case): Promise<string> {
   const expected = await observe(one)
   let observing: ReturnType<typeof observe> | undefined
   const reason = await reasonOf(verdict.transaction(() => (observing = observe(one))))
-  const actual = await observing
+  const exchange = await observing
   await inProcess.idle()
-  const declared = actual?.visits.filter(({ service }) => service !== 'undeclared') ?? []
-  expect(
-    declared.filter((visit) => visit.isFromNetwork),
-    about,
-  ).toEqual([])
-  for (const [name, resource] of resources) {
-    const written = reason === undefined ? declared.filter(({ service }) => service === name).length : 0
-    expect(resource.value(`${one.seed}`) ?? 0, about).toBe(written)
-  }
-  const [, tooLarge] = /(request|response) to .* has more than \d+ bytes/.exec(reason?.message ?? '') ?? []
-  const bytes = tooLarge === 'request' ? one.bodyBytes : one.replyBytes
-  if (tooLarge !== undefined) {
-    expect(bytes, about).toBeGreaterThan(maxHttpBytes - 8_000) // the headers count too
-    expect(actual?.response, about).toBe('failed')
-    return `${tooLarge} too large`
-  }
-  const seen = (all: readonly Visit[] = []) => all.map(({ service, saw, status }) => ({ service, saw, status }))
-  expect(seen(actual?.visits), about).toEqual(seen(expected.visits))
-  expect(actual?.response, about).toEqual(expected.response)
-  expect(reason !== undefined, `${reason?.message} ${about}`).toBe(expected.visits.some(forbidsCommit))
-  if (reason === undefined) return expected.visits.length > 1 ? 'committed after a redirect' : 'committed'
-  return expected.response === 'failed' ? 'no response' : 'error status'
+  const writes = new Map([...resources].map(([name, resource]) => [name, Number(resource.value(`${one.seed}`) ?? 0)]))
+  return checkRun(one, expected, { exchange, reason, writes }, about)
 }
 
 test(

@@ -7,7 +7,8 @@ const maxExcusedShare = 0.2
 
 /**
  * `serial`: some serial order has the same result. `wrong`: none has. `failed`: a program had an unplanned error.
- * `excused`: a service has logged that a committed program, or its deferred call, stopped waiting.
+ * `excused`: a service has logged that a committed program, or its deferred call, stopped waiting. This excuses
+ * only the values that they have read, so a race with a missing or surplus write is still `wrong`.
  */
 type Kind = 'serial' | 'wrong' | 'failed' | 'excused'
 
@@ -43,18 +44,19 @@ export function failuresOf(findings: readonly Finding[]): string[] {
     .map(({ text }) => text)
 }
 
-function checkRace(seed: number, { programs, delaysMs }: Race, { outcomes, rows, log }: Observation): Finding {
+export function checkRace(seed: number, { programs, delaysMs }: Race, { outcomes, rows, log }: Observation): Finding {
   const reads = new Map<number, readonly number[]>()
   const errors: string[] = []
-  let isExcused = false
-  for (const [program, outcome] of outcomes) {
+  const excused: number[] = []
+  for (const { id: program } of programs) {
+    const outcome = outcomes.get(program) ?? { kind: 'failed', message: 'It has no outcome.' }
     if (outcome.kind === 'failed') errors.push(`program ${program} failed: ${outcome.message}`)
     if (outcome.kind !== 'committed') continue
     reads.set(program, outcome.reads)
-    isExcused ||= log.some((line) => line.includes(`for earlier commits failed in ${outcome.id}`))
+    if (log.some((line) => line.includes(`for earlier commits failed in ${outcome.id}`))) excused.push(program)
   }
-  let kind: Kind = matchesSerialOrder(programs, { reads, rows }) ? 'serial' : 'wrong'
-  if (isExcused) kind = 'excused'
+  let kind: Kind = excused.length > 0 ? 'excused' : 'serial'
+  if (!matchesSerialOrder(programs, { reads, rows }, excused)) kind = 'wrong'
   if (errors.length > 0) kind = 'failed'
   const delays = Object.entries(delaysMs).map(([service, ms]) => `${service} ${ms} ms`)
   const lines = [

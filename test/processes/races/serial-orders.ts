@@ -1,10 +1,10 @@
 // The model: what the programs of a race read and leave behind, if they run one after another.
 import { claimGuards, flatten, type Program, type ServiceName, valueToWrite } from './programs.ts'
 
-/** A row that a program or its deferred call has written. */
+/** A row that a program or its deferred call has written. All programs share `guard` and `claim`, whose program is 0. */
 export interface Row {
   readonly service: ServiceName
-  readonly table: 'entry' | 'cell' | 'report'
+  readonly table: 'entry' | 'cell' | 'report' | 'counter' | 'guard' | 'claim'
   readonly program: number
   readonly amount: number
 }
@@ -23,11 +23,25 @@ export function formatResult({ reads, rows }: Result): string[] {
   ].sort()
 }
 
-/** Whether some order of the programs has this result. */
-export function matchesSerialOrder(programs: readonly Program[], result: Result): boolean {
+/** The values that a program and its deferred call have really read. The model uses them instead of its own. */
+interface ExcusedReads {
+  readonly reads: readonly number[] | undefined
+  readonly report: number | undefined
+}
+
+/**
+ * Whether some order of the programs has this result.
+ * @param excused the programs that may have read any values. Their writes must still follow from those values.
+ */
+export function matchesSerialOrder(programs: readonly Program[], result: Result, excused: readonly number[]): boolean {
+  const readsOf = (id: number): ExcusedReads => ({
+    reads: result.reads.get(id),
+    report: result.rows.find(({ table, program }) => table === 'report' && program === id)?.amount,
+  })
+  const excusedReads = new Map(excused.map((id) => [id, readsOf(id)]))
   const actual = formatResult(result).join('\n')
   const orders = permutations(programs.filter(({ throws }) => !throws))
-  return orders.some((order) => formatResult(runInOrder(order)).join('\n') === actual)
+  return orders.some((order) => formatResult(runInOrder(order, excusedReads)).join('\n') === actual)
 }
 
 function permutations<T>(items: readonly T[]): T[][] {
@@ -35,25 +49,42 @@ function permutations<T>(items: readonly T[]): T[][] {
   return items.flatMap((item, index) => permutations(items.toSpliced(index, 1)).map((rest) => [item, ...rest]))
 }
 
-function runInOrder(programs: readonly Program[]): Result {
+function runInOrder(programs: readonly Program[], excused: ReadonlyMap<number, ExcusedReads>): Result {
   const rows = new Set<Row>()
-  const reads = new Map(programs.map((program, index) => [program.id, runProgram(program, rows, index === 0)]))
+  const reads = new Map(
+    programs.map((program, index) => [program.id, runProgram(program, rows, index === 0, excused.get(program.id))]),
+  )
   return { reads, rows: [...rows] }
 }
 
 const sum = (rows: readonly Row[]): number => rows.reduce((total, { amount }) => total + amount, 0)
 
 /** Changes `rows`, and returns what the program reads. */
-function runProgram({ id: program, owner, steps, job }: Program, rows: Set<Row>, isFirst: boolean): number[] {
+function runProgram(
+  { id: program, owner, steps, job }: Program,
+  rows: Set<Row>,
+  isFirst: boolean,
+  excused?: ExcusedReads,
+): number[] {
   const select = (service: ServiceName, table: Row['table']): Row[] =>
     [...rows].filter((row) => row.service === service && row.table === table)
-  const actions = flatten(owner, steps)
-  const mayWrite = isFirst || !actions.some(([, action]) => claimGuards.some((guard) => guard === action))
+  const increment = (service: ServiceName, table: Row['table'], program: number): void => {
+    const old = select(service, table).filter((row) => row.program === program)
+    for (const row of old) rows.delete(row)
+    rows.add({ service, table, program, amount: sum(old) + 1 })
+  }
   const reads: number[] = []
-  for (const [service, action] of actions) {
+  const read = (found: readonly Row[]): number => reads.push(excused?.reads?.[reads.length] ?? sum(found))
+  let mayWrite = true
+  for (const [service, action] of flatten(owner, steps)) {
     const written = { service, program, amount: valueToWrite({ program, reads, mayWrite }) }
-    if (action === 'sum-entries') reads.push(sum(select(service, 'entry')))
-    else if (action === 'read-cell') reads.push(sum(select(service, 'cell')))
+    if (claimGuards.some((guard) => guard === action)) {
+      mayWrite = isFirst
+      if (mayWrite) increment(service, 'claim', 0)
+    } else if (action === 'update' || action === 'upsert' || action === 'function') increment(service, 'guard', 0)
+    else if (action === 'unrelated-update') increment(service, 'counter', program)
+    else if (action === 'sum-entries') read(select(service, 'entry'))
+    else if (action === 'read-cell') read(select(service, 'cell'))
     else if (action === 'add-entry' && mayWrite) rows.add({ ...written, table: 'entry' })
     else if (action === 'write-cell' && mayWrite) {
       for (const old of select(service, 'cell')) rows.delete(old)
@@ -61,7 +92,7 @@ function runProgram({ id: program, owner, steps, job }: Program, rows: Set<Row>,
     }
   }
   if (job !== undefined) {
-    const amount = sum(select(job.reads, 'entry').filter((row) => row.program === program))
+    const amount = excused?.report ?? sum(select(job.reads, 'entry').filter((row) => row.program === program))
     rows.add({ service: job.service, table: 'report', program, amount })
   }
   return reads

@@ -48,6 +48,7 @@ const tables = [
   'create table entry (id serial primary key, race int, program int, amount int)',
   'create table report (id serial primary key, race int, program int, amount int)',
 ]
+const observedTables = ['entry', 'cell', 'report', 'counter', 'guard', 'claim'] as const
 const takeTurn = 'update guard set turn = turn + 1 where race = id'
 const postgresSetup = [`create function take_turn(id int) returns int language sql as $$ ${takeTurn} returning 1 $$`]
 const mysqlSetup = [
@@ -100,6 +101,7 @@ export class System {
     const race = this.#lastRace
     for (const { name, database, delay } of this.#services) {
       delay.commitDelayMs = delaysMs[name] ?? 0
+      await database.query('update counter set runs = 0')
       await database.query(`insert into guard values (${race}, 0)`)
       await database.query(`insert into cell values (${race}, 0, 0)`)
     }
@@ -113,7 +115,7 @@ export class System {
       const listPrepared = isPostgres(name) ? 'select gid from pg_prepared_xacts' : 'xa recover'
       await until(async () => (await database.query(listPrepared)).length === 0)
     }
-    const rows = await Promise.all((['entry', 'cell', 'report'] as const).map((table) => this.#select(race, table)))
+    const rows = await Promise.all(observedTables.map((table) => this.#select(race, table)))
     return { outcomes, rows: rows.flat(), log: this.#log.splice(0) }
   }
 
@@ -144,7 +146,7 @@ export class System {
   }
 
   async #select(race: number, table: Row['table']): Promise<Row[]> {
-    const text = `select program, amount from ${table} where race = ${race} and program > 0`
+    const text = selectOf(table, race)
     const rows: Row[] = []
     for (const { name, database } of this.#services)
       for (const { program, amount } of await database.query(text))
@@ -168,6 +170,14 @@ export class System {
       await instance.start()
     }
   }
+}
+
+/** Selects the rows that the programs of a race have written. */
+function selectOf(table: Row['table'], race: number): string {
+  if (table === 'counter') return 'select program, runs as amount from counter where runs > 0'
+  if (table === 'guard') return `select 0 as program, turn as amount from guard where race = ${race} and turn > 0`
+  if (table === 'claim') return `select 0 as program, 1 as amount from claim where race = ${race}`
+  return `select program, amount from ${table} where race = ${race} and program > 0`
 }
 
 /** Returns the release, with a folder in which `service.ts` imports it. */

@@ -1,6 +1,6 @@
 // What the tests of the guides to libraries put around a code block to make it a service.
 import { expect } from 'vitest'
-import type { Result } from './harness/recipes.ts'
+import { expectRowsAsReported, type Result } from './harness/recipes.ts'
 
 /** A program in which the code finds an Express `app`, and the names that the guides take for granted. */
 export function webService(code: string): string {
@@ -29,8 +29,10 @@ export function withOrderRoute(code: string): string {
 }
 
 /** Asserts that the replies agree with the number of stored orders, of which there can be at most `limit`. */
-export function expectTrueReplies({ fault, replies }: Result, orders: number, limit: number = replies.length): void {
+export function expectTrueReplies(result: Result, orders: number, limit: number = result.replies.length): void {
+  const { fault, replies } = result
   if (fault === 'in doubt') {
+    expectRowsAsReported(result, orders)
     expect(replies).toMatchObject([{ body: { code: 'in-doubt' } }])
     return
   }

@@ -1,7 +1,7 @@
 // The quickstart's shop, as the setting for recipes that sell an item. Each round has its own item.
 import { expect } from 'vitest'
 import { file } from './harness/manual.ts'
-import type { Result, Round } from './harness/recipes.ts'
+import { expectRowsAsReported, type Result, type Round } from './harness/recipes.ts'
 import type { SystemOptions } from './harness/system.ts'
 
 /** The quickstart's databases, with further tables. */
@@ -44,10 +44,13 @@ export async function countRows({ system, round }: Round, database: string, tabl
 export async function checkOrders(result: Result): Promise<number> {
   const { fault, replies } = result
   const sold = await countRows(result, 'orders', 'orders')
+  expectRowsAsReported(result, sold)
   if (fault === 'in doubt') expect(replies).toMatchObject([{ body: { code: 'in-doubt' } }])
   else {
     expect(sold, JSON.stringify(replies)).toBe(fault === 'abort' ? 0 : 1)
     expect(replies.filter(({ status }) => status < 300)).toHaveLength(sold)
+    const errors = replies.filter(({ status }) => status === 500)
+    expect(errors, 'errors that are neither a refusal nor an outage').toEqual([])
   }
   return sold
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { advice, block } from './harness/manual.ts'
-import { type Recipe, runRecipe, testRecipes } from './harness/recipes.ts'
+import { expectRowsAsReported, type Recipe, runRecipe, testRecipes } from './harness/recipes.ts'
 import { awaitCalls, createPool, serveHandlers } from './outbox/programs.ts'
 import { HttpReceiver } from './outbox/receivers.ts'
 
@@ -61,14 +61,25 @@ async function buy(cents, cart = cents) { ${block('docs/guides/outbox.md', 'othe
 const handlers = { buy: ({ amounts }) => Promise.all(amounts.map((cents) => buy(cents))) }
 ${serveHandlers}`
 
+/** Each round has its own amount, by which the check finds its orders. */
+const centsOf = (round: number): number => declinedCents + 1_000 * round
+
 const charging: Recipe = {
   promise: 'each committed order is charged once, or cancelled if its card is declined',
   writes: ['orders', 'cards'],
   prepare: ({ system }) => awaitCalls(system, 'cards', 'orders'),
-  request: ({ system }) => system.post('checkout', '/buy', { amounts: [900, declinedCents] }),
-  async check({ system }) {
+  // The reply is that of the order whose card is accepted.
+  async request({ system, round }) {
+    const buy = (cents: number) => system.post('checkout', '/buy', { amounts: [cents] })
+    const [accepted] = await Promise.all([buy(centsOf(round)), buy(declinedCents)])
+    return accepted
+  },
+  async check(result) {
+    const { system, round } = result
     await awaitCalls(system, 'cards', 'orders')
     const rows = await system.database('orders').query('select * from orders order by id')
+    expectRowsAsReported(result, rows.filter(({ cents }) => cents === centsOf(round)).length)
+    expect(rows.map(({ cents }) => cents)).toContain(declinedCents)
     expect(rows).toMatchObject(rows.map(({ cents }) => ({ state: cents === declinedCents ? 'declined' : null })))
     const paid = rows.filter(({ state }) => state === null).map(({ id, cents }) => ({ order: id, cents }))
     expect(await system.database('cards').query('select order_id as "order", cents from payments order by 1')).toEqual(
@@ -83,6 +94,7 @@ const expiring: Recipe = {
   writes: ['orders', 'cards'],
   request: ({ system, round }) => system.post('orders', '/expire', { order: round }),
   async check({ system, round, replies }) {
+    expect(replies.filter(({ status }) => status !== 201)).toEqual([])
     await awaitCalls(system, 'orders')
     expect(await system.database('orders').query(`select from expiries where id = ${round}`)).toHaveLength(
       replies.length,

@@ -5,7 +5,7 @@ import { query } from '../../../infra/servers/query.ts'
 import { type KafkaServer, startKafka } from '../readme/kafka.ts'
 import type { Row } from './harness/database.ts'
 import { advice, block, file } from './harness/manual.ts'
-import { testRecipes } from './harness/recipes.ts'
+import { expectRowsAsReported, testRecipes } from './harness/recipes.ts'
 import { awaitCalls, moduleOf, serveHandlers } from './outbox/programs.ts'
 import { HttpReceiver, type Stream, startStream } from './outbox/receivers.ts'
 
@@ -100,8 +100,9 @@ const running = testRecipes(
       // A fault must meet the commit of the order, and not that of an earlier call.
       prepare: ({ system }) => awaitCalls(system, 'orders'),
       request: ({ system, round }) => system.post('orders', '/order', { sku: `${round}` }),
-      async check({ system }) {
-        await awaitCalls(system, 'orders')
+      async check(result) {
+        await awaitCalls(result.system, 'orders')
+        expectRowsAsReported(result, (await ask(`select from orders where sku = '${result.round}'`)).length)
         const committed = ordersIn(await ask('select id as "order" from orders'))
         const records = new Map((await kafka.read()).map(({ headers, value }) => [headers, JSON.parse(value)]))
         await expect.poll(() => ordersIn(emails())).toEqual(committed)

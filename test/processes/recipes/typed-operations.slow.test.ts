@@ -82,10 +82,10 @@ const running = testRecipes(
       request: ({ system, round }, customer) =>
         system.post('orders', customer === 1 ? '/submit' : '/ordered', { round }),
       async check(result) {
-        const [row] = await result.system
+        const charges = await result.system
           .database('payments')
           .query(`select * from charges where account = 'anna-${result.round}'`)
-        await expectSold(result, Number(row?.['cents'] ?? 0) / 900)
+        await expectSold(result, charges.reduce((sum, { cents }) => sum + Number(cents), 0) / 900)
       },
     },
     {

@@ -4,6 +4,7 @@ import { promisify } from 'node:util'
 import { beforeAll, expect, test } from 'vitest'
 import { commits, hasCommit } from '../../../compatibility/data/released-sources.ts'
 import { loadingOf, releases, type Version } from '../releases/packed.ts'
+import { isWorse, passes } from './check.ts'
 import { generate } from './generator.ts'
 import type { Result } from './worker.ts'
 
@@ -33,21 +34,18 @@ beforeAll(async () => {
   results = await runOn('sources')
 }, timeoutMs)
 
-test('no client uses the settings of another one without an abort or a warning', () => {
-  const silent = results.filter(({ finding }) => finding === 'silent')
-  expect(silent.map(withProgram)).toEqual([])
+test('each program is atomic, and no client uses the settings of another one without an abort or a warning', () => {
+  const failures = results.filter(({ finding }) => !passes.some((pass) => pass === finding))
+  expect(failures.map(withProgram)).toEqual([])
 })
 
 test.skipIf(!hasCommit(commits[last]))(`no program does worse than on ${last}`, { timeout: timeoutMs }, async () => {
-  const worstFirst: readonly unknown[] = ['silent', 'warned', 'refused', 'equal']
   const before = await runOn(last)
-  const isWorse = (now: Result, old: Result | undefined): boolean =>
-    worstFirst.indexOf(now.finding) < worstFirst.indexOf(old?.finding)
   const worse: Result[] = []
   // A busy machine can cause a timeout on either version, so a difference must repeat.
-  for (const { seed } of results.filter((result, at) => isWorse(result, before[at]))) {
+  for (const { seed } of results.filter((result, at) => isWorse(result.finding, before[at]?.finding))) {
     const [[now], [old]] = [await runOn('sources', seed, 1), await runOn(last, seed, 1)]
-    if (now && isWorse(now, old)) worse.push(now)
+    if (now && isWorse(now.finding, old?.finding)) worse.push(now)
   }
   expect(worse.map(withProgram)).toEqual([])
 })

@@ -6,22 +6,28 @@ import { follow, postgres, postgresJs } from '@verdict/postgres'
 import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import createSql from 'postgres'
-import { startService } from 'verdict'
+import { startService, TransactionAborted } from 'verdict'
 import { startPostgres } from '../../../../infra/servers/postgres.ts'
+import { compare, type Failure, type Finding, format, type Observation, type TransactionRun } from './check.ts'
 import { generate, type Program, tenants } from './generator.ts'
 
 export interface Result {
   readonly seed: number
-  /** `warned` and `silent` mean that the program committed with another result than on the pool. */
-  readonly finding: 'equal' | 'refused' | 'warned' | 'silent'
+  readonly finding: Finding
   readonly expected: string
   readonly actual: string
+  readonly failure: Failure | undefined
 }
 
 interface Client {
   query(text: string): Promise<readonly { readonly seen?: string }[]>
   release(): void
 }
+
+/** The budget is short, because a BEGIN that cannot get its turn waits for most of it. */
+const shortBudgetMs = 1_000
+/** A busy machine can spend the short budget, so a program hangs only if it also spends this one. */
+const longBudgetMs = 10_000
 
 const state = `concat(current_user, '/', current_setting('search_path'), '/', current_setting('app.tenant', true), '/',
   current_setting('app.actor', true))`
@@ -88,32 +94,45 @@ async function interpret({ library, steps }: Program): Promise<string[]> {
   }
 }
 
-/** Adds the committed writes to the reads, and deletes them. */
-async function observe({ library }: Program, seen: readonly string[]): Promise<string> {
-  const rows = await admins[library]<{ seen: string }[]>`delete from log returning seen`
-  return [...seen, ...rows.map((row) => `wrote ${row.seen}`).sort()].join(' | ')
+/** Returns the committed rows, and deletes them. */
+async function takeRows({ library }: Program): Promise<Observation['rows']> {
+  return await admins[library]<Observation['rows'][number][]>`
+    with log as (delete from log returning 'log' as table, seen),
+      deferring as (delete from deferring returning 'deferring', ''),
+      setting as (delete from setting returning 'setting', '')
+    table log union all table deferring union all table setting`
 }
 
 let warnings = 0
 subscribe('verdict:pool-difference', () => void warnings++)
 
-async function check(seed: number): Promise<Result> {
-  const program = generate(seed)
-  const run = (): Promise<string[]> => interpret(program)
-  const expected = await observe(program, await run())
-  for (const client of await Promise.all(Array.from({ length: pool.idleCount }, () => pool.connect())))
-    await client.query('discard all').finally(() => client.release())
+async function runInTransaction(program: Program, budgetMs: number): Promise<TransactionRun> {
   warnings = 0
-  // A BEGIN that cannot get its turn waits for most of the budget.
-  const limits = { wait: 'applied', budgetMs: 1_000 } as const
-  const seen = await (program.library === 'pg'
+  const run = (): Promise<string[]> => interpret(program)
+  const limits = { wait: 'applied', budgetMs } as const
+  const ending = await (program.library === 'pg'
     ? ofPg.transaction(run, limits)
     : ofPostgresJs.transaction((tx) => tx.local(ofPostgresJs, run), limits)
-  ).then(({ value }) => value, String)
+  ).then(
+    ({ value }) => ({ reads: value, failure: undefined }),
+    (error: unknown) => ({ reads: [], failure: failureOf(error) }),
+  )
   await verdict.idle()
-  const actual = await observe(program, typeof seen === 'string' ? [seen] : seen)
-  if (typeof seen === 'string') return { seed, expected, actual, finding: actual === seen ? 'refused' : 'silent' }
-  return { seed, expected, actual, finding: actual === expected ? 'equal' : warnings > 0 ? 'warned' : 'silent' }
+  return { ...ending, rows: await takeRows(program), warnings }
+}
+
+function failureOf(error: unknown): Failure {
+  return { reasonCode: error instanceof TransactionAborted ? error.reason.code : undefined, message: String(error) }
+}
+
+async function check(seed: number): Promise<Result> {
+  const program = generate(seed)
+  const onPool = { reads: await interpret(program), rows: await takeRows(program) }
+  for (const client of await Promise.all(Array.from({ length: pool.idleCount }, () => pool.connect())))
+    await client.query('discard all').finally(() => client.release())
+  let run = await runInTransaction(program, shortBudgetMs)
+  if (compare(onPool, run) === 'hang') run = await runInTransaction(program, longBudgetMs)
+  return { seed, finding: compare(onPool, run), expected: format(onPool), actual: format(run), failure: run.failure }
 }
 
 const [from = 1, seeds = 1] = process.argv.slice(2).map(Number)

@@ -1,6 +1,7 @@
 // Runs recipes under all faults, and checks their promises.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { comesTrue } from '../../../../infra/servers/until.ts'
+import { findAcceptedFalsifications } from './falsify.ts'
 import { type Fault, type FaultKind, faultsOf } from './faults.ts'
 import { type Reply, System, type SystemOptions } from './system.ts'
 
@@ -32,7 +33,10 @@ export interface Recipe {
   readonly prepare?: (round: Round) => Promise<unknown>
   /** Customers 1 and 2 compete for the rows of a round. The first request of a round must succeed without a fault. */
   readonly request: (round: Round, customer: number) => Promise<Reply>
-  /** Asserts the promise. All outcomes have been applied, but deferred calls may still be running. */
+  /**
+   * Asserts the promise. All outcomes have been applied, but deferred calls may still be running. The round without a
+   * fault is checked again with falsified rows and replies, which must fail (`falsify.ts`).
+   */
   readonly check: (result: Result) => Promise<void>
 }
 
@@ -51,7 +55,9 @@ export function testRecipes(options: SystemOptions, recipes: readonly Recipe[]):
       for (const fault of faultsOf(writes, isOnePhase).filter(({ kind }) => !(kind in without)))
         test(fault.title, async ({ onTestFailed }) => {
           onTestFailed(() => console.error(system.logs))
-          await runRecipe(system, recipe, fault)
+          const result = await runRecipe(system, recipe, fault)
+          if (fault.kind === 'none')
+            expect(await findAcceptedFalsifications(recipe, result), 'what the check accepts').toEqual([])
         })
     })
   }
@@ -59,7 +65,7 @@ export function testRecipes(options: SystemOptions, recipes: readonly Recipe[]):
 }
 
 /** Runs a recipe under one fault. It fails if the promise is broken, a service exits, or the recipe stops working. */
-export async function runRecipe(system: System, recipe: Recipe, fault: Fault): Promise<void> {
+export async function runRecipe(system: System, recipe: Recipe, fault: Fault): Promise<Result> {
   await awaitSuccess(system, recipe)
   const round = await beginRound(system, recipe)
   const replies: Result['replies'][number][] = []
@@ -67,11 +73,23 @@ export async function runRecipe(system: System, recipe: Recipe, fault: Fault): P
     replies.push({ ...(await recipe.request(round, customer)), customer })
   }
   await fault.run(system, send)
+  const errors = replies.filter(({ status }) => status >= 300)
+  if (fault.kind === 'none') expect(errors, 'errors without a fault').toEqual([])
   await awaitSuccess(system, recipe)
   if (recipe.isRepeated) for (const { customer } of replies.filter(({ status }) => status >= 500)) await send(customer)
   await system.settle()
-  await recipe.check({ ...round, fault: fault.kind, replies })
+  const result = { ...round, fault: fault.kind, replies }
+  await recipe.check(result)
   expectNoExit(system)
+  return result
+}
+
+/** Asserts that there is one row for each success, at most one for each doubt, and none for any other reply. */
+export function expectRowsAsReported({ replies }: Result, rows: number): void {
+  const successes = replies.filter(({ status }) => status < 300).length
+  const doubts = replies.filter(({ body }) => Object(body).code === 'in-doubt').length
+  expect(rows, JSON.stringify(replies)).toBeGreaterThanOrEqual(successes)
+  expect(rows, JSON.stringify(replies)).toBeLessThanOrEqual(successes + doubts)
 }
 
 let lastRound = 0

@@ -1,0 +1,76 @@
+// The oracle of differential.integration.test.ts.
+import { type Reason, reasonCodes } from '@verdict/protocol'
+import { maxHttpBytes } from '@verdict/protocol/internal'
+import { expect } from 'vitest'
+import type { Received } from './clients.ts'
+import type { Case } from './generated-requests.ts'
+
+/** A request as its route has seen it, and how the route has ended. */
+export interface Visit {
+  readonly service: string
+  readonly isFromNetwork: boolean
+  readonly saw: { readonly method: string | undefined; readonly [name: string]: unknown }
+  status: number | 'destroyed'
+}
+
+/** What the caller and the routes have seen of one request. */
+export interface Exchange {
+  readonly response: Received | 'failed'
+  readonly visits: readonly Visit[]
+}
+
+/** A request in a transaction. */
+export interface TransactionRun {
+  /** Undefined if the callback has not run. */
+  readonly exchange: Exchange | undefined
+  /** Undefined if the transaction has committed. */
+  readonly reason: Pick<Reason, 'code' | 'message'> | undefined
+  /** How many writes have committed in each service that has a database. */
+  readonly writes: ReadonlyMap<string, number>
+}
+
+/** Rule H2, and a route without a complete response. */
+function forbidsCommit({ service, saw, status }: Visit): boolean {
+  if (service === 'undeclared') return false
+  return status === 'destroyed' || status >= (saw.method === 'GET' || saw.method === 'HEAD' ? 500 : 400)
+}
+
+/** The abort must be due to the failed route, because a hang or an unexpected error would abort the transaction too. */
+function reasonFor({ status }: Visit): object {
+  const code = status === 'destroyed' || status >= 500 ? reasonCodes.operationFailed : `http-${status}`
+  const cause = status === 'destroyed' ? 'closed the connection' : `${status}, so the transaction was rolled back`
+  return { code, message: expect.stringContaining(cause) }
+}
+
+/**
+ * Asserts that a request in a transaction has the result that it had on the network, and returns its kind of outcome.
+ * @param about names the case in a failure
+ */
+export function checkRun(
+  { bodyBytes, replyBytes }: Pick<Case, 'bodyBytes' | 'replyBytes'>,
+  expected: Exchange,
+  { exchange: actual, reason, writes }: TransactionRun,
+  about: string,
+): string {
+  const declared = actual?.visits.filter(({ service }) => service !== 'undeclared') ?? []
+  expect(
+    declared.filter((visit) => visit.isFromNetwork),
+    about,
+  ).toEqual([])
+  for (const [name, count] of writes)
+    expect(count, about).toBe(reason === undefined ? declared.filter(({ service }) => service === name).length : 0)
+  const [, tooLarge] = /(request|response) to .* has more than \d+ bytes/.exec(reason?.message ?? '') ?? []
+  if (tooLarge !== undefined) {
+    const bytes = tooLarge === 'request' ? bodyBytes : replyBytes
+    expect(bytes, about).toBeGreaterThan(maxHttpBytes - 8_000) // the headers count too
+    expect(actual?.response, about).toBe('failed')
+    return `${tooLarge} too large`
+  }
+  const seen = (all: readonly Visit[] = []) => all.map(({ service, saw, status }) => ({ service, saw, status }))
+  expect(seen(actual?.visits), about).toEqual(seen(expected.visits))
+  expect(actual?.response, about).toEqual(expected.response)
+  const failed = expected.visits.find(forbidsCommit)
+  expect(reason && { code: reason.code, message: reason.message }, about).toEqual(failed && reasonFor(failed))
+  if (reason === undefined) return expected.visits.length > 1 ? 'committed after a redirect' : 'committed'
+  return expected.response === 'failed' ? 'no response' : 'error status'
+}
