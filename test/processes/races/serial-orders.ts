@@ -1,7 +1,7 @@
 // The model: what the programs of a race read and leave behind, if they run one after another.
 import { claimGuards, flatten, type Program, type ServiceName, valueToWrite } from './programs.ts'
 
-/** A row that a program or its deferred call has written. All programs share `guard` and `claim`, whose program is 0. */
+/** A row that a program or its deferred call has written. The shared rows `guard` and `claim` have the program 0. */
 export interface Row {
   readonly service: ServiceName
   readonly table: 'entry' | 'cell' | 'report' | 'counter' | 'guard' | 'claim'

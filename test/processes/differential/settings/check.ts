@@ -20,7 +20,7 @@ export interface TransactionRun extends Observation {
   readonly warnings: number
 }
 
-/** The findings that pass, from the best to the worst. `warned` means that other settings were seen than on the pool. */
+/** The findings that pass, from the best. `warned` means that other settings were seen than on the pool. */
 export const passes = ['equal', 'refused', 'warned'] as const
 
 /** `silent` is like `warned`, but without a warning. `not atomic` means that a row is missing or surplus. */
