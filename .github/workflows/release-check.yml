@@ -48,7 +48,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240 # the longest part runs all scenarios on separate hosts
     # The tests download servers from Debian's mirror, and need root for namespaces, mounts and loop devices.
     container:
       image: node:24-bookworm

@@ -1,4 +1,4 @@
-import type { Reporter, SerializedError, TestModule } from 'vitest/node'
+import type { Reporter, TestModule } from 'vitest/node'
 
 const otherSets = `These were the quick tests. To run others:
   npm run test:integration   the rest of the tests that CI runs
@@ -14,15 +14,12 @@ export default class ClosingLine implements Reporter {
     this.#namesOtherSets = namesOtherSets
   }
 
-  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
-    // The release check keeps a result for each file. An error that belongs to no known file fails all of them.
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+    // The release check keeps a result for each file. An unhandled error fails all of them, because files share
+    // processes, so it may come from an earlier file than the one that was running.
     if (process.env['COUNT_FILES'] !== undefined)
-      for (const module of modules) {
-        const own = unhandledErrors.filter(({ VITEST_TEST_PATH: path }) =>
-          modules.every((other) => other === module || other.moduleId !== path),
-        )
-        console.log(`${module.relativeModuleId}: ${describe(count([module], own))}`)
-      }
+      for (const module of modules)
+        console.log(`${module.relativeModuleId}: ${describe(count([module], unhandledErrors))}`)
     const counts = count(modules, unhandledErrors)
     if (counts.skipped > 0 && counts.passed + counts.failed === 0)
       console.log('No test has run: either no title matches, or this machine lacks something that the tests need.')

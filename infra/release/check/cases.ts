@@ -92,11 +92,12 @@ function natsTests(tree: Tree, version: string): Case[] {
 }
 
 /** The test files lie in the previous release's commit, so each case is a folder of them. */
-function previous(installer: string): Case[] {
+function previous(tree: Tree, installer: string): Case[] {
+  const harness = [...tree.keys()].filter((path) => path.startsWith('infra/release/previous/'))
   return publicFolders.map((name) => ({
     part: `previous-${installer}`,
     name,
-    entries: ['infra/release/previous/main.ts'],
+    entries: [...harness, 'infra/release/pack.ts'],
     needs: ['servers'],
     maySkip: true,
     runs: 'in-batch',
@@ -153,7 +154,7 @@ export function candidateCases(tree: Tree): Case[] {
     ...replays,
     ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration'), {}, skipsNothing),
     ...tests('alerts', ['test/repository/alarms.integration.test.ts'], {}, skipsNothing),
-    ...previous('npm'),
+    ...previous(tree, 'npm'),
     ...nodeLines.flatMap(patches),
     ...readme('latest'),
     ...hosts(imageNats, ['candidate']),
@@ -164,7 +165,7 @@ export function candidateCases(tree: Tree): Case[] {
 /** Everything that the candidate's check leaves out or shortens. */
 export function longCases(tree: Tree): Case[] {
   return [
-    ...previous('pnpm'),
+    ...previous(tree, 'pnpm'),
     ...nodeLines.filter((line) => line !== 'latest').flatMap(readme),
     ...tests('versions', filesOf('versions')),
     ...tests('trial', slowFolder('trial')),

@@ -13,9 +13,11 @@ const page = /^docs\/pictures\/|^(?:docs\/.*|[^/]+|.*\/(?:README|DESIGN))\.md$/
 /** The install test copies the folder `project` with its tests, so they are helpers. */
 const testFile = /^(?!.*\/project\/)(?:packages|services|test)\/.*\.test\.ts$/
 const testCode = /^(?:test\/[^/]+|(?:packages|services)\/[^/]+\/test|infra\/release\/(?:check|previous)|\.github)\//
-/** The product names pages in its messages, `pack.ts` only copies them, and recorded data names nothing. */
-const notSearched = /^(?:packages|services)\/[^/]+\/src\/|^infra\/release\/pack\.ts$|(?<!\.[cm]?[jt]s)$/
+/** The product names pages in its messages, the paths in `previous` lie in another commit, and data names nothing. */
+const notSearched = /^(?:packages|services)\/[^/]+\/src\/|^infra\/release\/previous\/|(?<!\.[cm]?[jt]s)$/
 
+/** A computed path that leads to the product, and so not to the tests of a package. */
+const pathToProduct = /\b(?:packages|services)\/[^/'"`\s]+\/(?:src\b|package\.json)/g
 const commentLine = /^\s*(?:\/\/|\/?\*).*$/gm
 /** A quoted path, up to its end or to the part that is computed. `'..'` counts only from the file's own location. */
 const quotedPath =
@@ -26,7 +28,7 @@ const betweenSegments = /(?<=\b(?:join|resolve)\([^()]*[\w./-])', ['`](?=[\w.$-]
 const computesFromOwnFolder = /import\.meta\.dirname(?!, ')|(?<!', )import\.meta\.url|import\.meta\.filename/
 /** Signs that code reads pages without giving their whole paths. The console shows pages to a browser. */
 const readsAnyPage = /\.md['"`$]|['"`/]docs['"`/]|\bstartChromium\b/
-/** Signs that code runs tests, or reads files by a pattern that begins at the root. */
+/** Signs that test code runs other tests, or reads files by a pattern that begins at the root. */
 const readsAnyFile = /['"`](?:\*\*\/\*(?!\.md)|\{[\w,]+\}\/)|\.test\.ts['"`]|\bvitest(?:\.mjs|\/node)|['"]vitest['"],/
 
 /** Reads all files that Git does not ignore, whether or not they are committed. */
@@ -109,7 +111,7 @@ export class Fingerprints {
     const text = this.#tree.get(file)?.text
     if (text === undefined) throw new Error(`A case of the release check names ${file}, which does not exist.`)
     if (notSearched.test(file)) return { files: [], alsoReaches: 'nothing' }
-    const code = text.replaceAll(commentLine, '').replaceAll(betweenSegments, '/')
+    const code = text.replaceAll(commentLine, '').replaceAll(betweenSegments, '/').replaceAll(pathToProduct, '')
     const files = computesFromOwnFolder.test(code) ? this.#helpersIn(dirname(file)) : []
     const unresolved = code.replaceAll(quotedPath, (quoted, written: string, end: string) => {
       const isWhole = /['"`]/.test(end)
@@ -121,7 +123,7 @@ export class Fingerprints {
       // A bare name such as README.md may be joined to any folder.
       return found.length > 0 && path.includes('/') ? '' : quoted
     })
-    if (readsAnyFile.test(unresolved)) return { files, alsoReaches: 'everything' }
+    if (kindOf(file) !== 'product' && readsAnyFile.test(unresolved)) return { files, alsoReaches: 'everything' }
     return { files, alsoReaches: readsAnyPage.test(unresolved) ? 'all pages' : 'nothing' }
   }
 

@@ -71,14 +71,14 @@ function fail(problem: string): never {
 
 function casesNamed(word: string): Case[] {
   const ofParts = cases.filter(({ part }) => part === word || part.startsWith(`${word}-`))
-  const found = ofParts.length > 0 ? ofParts : cases.filter(({ name }) => name.startsWith(word))
+  const found = ofParts.length > 0 ? ofParts : cases.filter((one) => one.name.startsWith(word) || idOf(one) === word)
   return found.length > 0 ? found : fail(`No part or case is called ${word}. --table --each lists them.`)
 }
 
 /** The commands are part of it, so that another range of seeds or another option needs a new pass. */
-function fingerprintOf({ entries, commands }: Case, fingerprints: Fingerprints): string {
+function fingerprintOf({ entries, commands, maySkip }: Case, fingerprints: Fingerprints): string {
   const [first] = commands(1, 1)
-  return fingerprints.of(entries, [first, ...commands(1, 0)])
+  return fingerprints.of(entries, [maySkip, first, ...commands(1, 0)])
 }
 
 function readRows(chosen: readonly Case[], fingerprints: Fingerprints): Map<Case, Row> {
@@ -107,6 +107,7 @@ function withRequirements(chosen: readonly Case[]): Case[] {
       execFileSync(process.execPath, args, { stdio: 'inherit' })
       return false
     } catch {
+      process.exitCode = 1
       return true
     }
   })
@@ -151,8 +152,13 @@ async function attempt(job: Job): Promise<void> {
     return { ...start, counts, minutes, fingerprint, state: hasPassed ? 'passed' : unsuccessful }
   })
   appendAttempts(log, ended)
-  for (const { case: name, state } of ended)
-    console.log(state === 'passed' ? `passed: ${name}` : `${state.toUpperCase()}: ${name}. See ${options.log}`)
+  for (const { case: name, state, fingerprint } of ended) {
+    if (state !== 'passed') console.log(`${state.toUpperCase()}: ${name}. See ${options.log}`)
+    else
+      console.log(
+        fingerprint === 'changed' ? `STALE: ${name}. Its files have changed during this run.` : `passed: ${name}`,
+      )
+  }
 }
 
 async function runCases(chosen: readonly Case[]): Promise<void> {
@@ -182,9 +188,8 @@ else if (values.list) console.log([...new Set(chosen.map(({ part }) => part))].j
 else {
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupted.abort())
   if (!values.table) await runCases(chosen)
-  const rows = readRows(cases, new Fingerprints(readTree()))
-  console.log(
-    `\n${formatTable([...rows.values()], values.long ? 'The long run' : "The candidate's check", values.each)}`,
-  )
-  process.exitCode = haveAllPassed(chosen.map((one) => rows.get(one) as Row)) ? 0 : 1
+  const rows = [...readRows(chosen, new Fingerprints(readTree())).values()]
+  const whole = values.long ? 'The long run' : "The candidate's check"
+  console.log(`\n${formatTable(rows, positionals.length === 0 ? whole : 'This selection', values.each)}`)
+  if (!haveAllPassed(rows)) process.exitCode = 1
 }

@@ -13,7 +13,7 @@ import { failedSeeds } from './failed-seeds.ts'
 interface Search extends Pick<Case, 'part' | 'entries' | 'needs' | 'runs'> {
   /** How many seeds the candidate's check replays, in addition to those that have failed. */
   readonly fixedSeeds: number
-  /** Runs exactly these seeds. */
+  /** Runs these seeds, and always the same ones. */
   readonly replay: (from: number, seeds: number) => readonly Command[]
   /** Runs consecutive seeds until the time is over. */
   readonly search: Case['commands']
@@ -83,7 +83,8 @@ function chaos(name: string, option: string, ...more: readonly string[]): Search
 
 /** A test file that takes its first seed from SEED, and the number of seeds from `variable`. */
 function seededTest(part: string, fixedSeeds: number, file: string, variable: string): Search {
-  return batches({ part, entries: [file], fixedSeeds }, 200, (from, seeds) => ({
+  const least = 200
+  const search = batches({ part, entries: [file], fixedSeeds }, least, (from, seeds) => ({
     script: 'test',
     args: [file],
     env: { SEED: String(from), [variable]: String(seeds) },
@@ -92,6 +93,8 @@ function seededTest(part: string, fixedSeeds: number, file: string, variable: st
       return { ...counts, passed: counts.passed > 0 && counts.failed === 0 ? seeds : 0 }
     },
   }))
+  // These tests also require that their seeds reach certain states, which a single seed cannot.
+  return { ...search, replay: (from, seeds) => search.replay(from, Math.max(least, seeds)) }
 }
 
 /** Each server has its own process, so a run on all of them uses the whole machine. */

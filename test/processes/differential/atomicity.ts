@@ -1,7 +1,7 @@
 // The part of the oracle that no exemption excuses. It needs no run on a pool, because it compares the rows and calls
 // of a committed transaction with what was reported to the program's own code.
 
-import { everyStep, type Kind, type Program, type Step } from './programs.ts'
+import type { Kind, Program, Step } from './programs.ts'
 
 /** What the steps of one run have returned, by their ids. A step that failed or was not reached has no entry. */
 export type Results = Readonly<Record<number, unknown>>
@@ -52,32 +52,35 @@ function innerScope(step: Step, results: Results, scope: Scope, parent?: Step): 
   }
 }
 
-/** The cells whose final value may depend on what the program has read. */
-function computedCells({ strands }: Program): number[] {
-  return everyStep(strands.flat()).flatMap(({ kind, cell }) => (kind === 'lock' ? cell : kind === 'guard' ? 0 : []))
+/** What a step adds to which cell, whatever the program has read. */
+function additionOf({ kind, variant, cell, id }: Step): { readonly cell: number; readonly amount: number }[] {
+  if (kind === 'guard' && (variant === 'update' || variant === 'upsert')) return [{ cell: 0, amount: 1 }]
+  return kind === 'add' ? [{ cell, amount: id }] : []
 }
 
-/** The effects that these committed runs of a program must leave, without those that have computed values. */
-function expectedEffects(program: Program, runs: readonly Results[]): string[] {
-  const scope = { mustSucceed: true, isUndone: false }
-  const steps = runs.flatMap((results) => committedSteps(program.strands.flat(), results, scope))
-  const ofFrame = [...(program.isTwoPhase ? ['call 0'] : []), ...(program.returnsQuery ? ['note 0'] : [])]
-  const additions = steps.filter(({ kind, cell }) => kind === 'add' && !computedCells(program).includes(cell))
+/** The cells whose value is computed from a read. It is only certain that they have changed. */
+function computedCells(steps: readonly Step[]): string[] {
+  return [...new Set(steps.flatMap(({ kind, cell }) => (kind === 'lock' ? `cell ${cell}` : [])))]
+}
+
+function effectsOf(steps: readonly Step[]): string[] {
+  const computed = computedCells(steps)
+  const additions = Map.groupBy(steps.flatMap(additionOf), ({ cell }) => `cell ${cell}`)
   return [
-    ...runs.flatMap(() => ofFrame),
     ...steps.flatMap(({ kind, id }) => (effectNames[kind] ?? []).map((name) => `${name} ${id}`)),
-    ...[...Map.groupBy(additions, ({ cell }) => cell)].map(
-      ([cell, all]) => `cell ${cell} = ${all.reduce((sum, { id }) => sum + id, 1)}`,
+    ...computed,
+    ...[...additions].flatMap(([cell, all]) =>
+      computed.includes(cell) ? [] : `${cell} = ${all.reduce((sum, { amount }) => sum + amount, 1)}`,
     ),
   ]
 }
 
-/** Leaves out the ledger and the cells that have computed values, and the invoice to which a line refers. */
-function withoutComputedValues(program: Program, effects: readonly string[]): string[] {
-  const computed = ['ledger ', ...computedCells(program).map((cell) => `cell ${cell} `)]
+/** Leaves out the ledger, the values of computed cells, and the invoice to which a line refers. */
+function withoutComputedValues(steps: readonly Step[], effects: readonly string[]): string[] {
+  const computed = computedCells(steps)
   return effects
-    .filter((effect) => !computed.some((start) => effect.startsWith(start)))
-    .map((effect) => effect.replace(/ of invoice \d+$/, ''))
+    .filter((effect) => !effect.startsWith('ledger '))
+    .map((effect) => computed.find((cell) => effect.startsWith(`${cell} = `)) ?? effect.replace(/ of invoice \d+$/, ''))
 }
 
 /** The items of `all` that remain when each item of `others` has cancelled one. */
@@ -98,7 +101,11 @@ export function findBrokenAtomicity(
   runs: readonly Results[],
   effects: readonly string[],
 ): string | undefined {
-  const [expected, found] = [expectedEffects(program, runs), withoutComputedValues(program, effects)]
+  const scope = { mustSucceed: true, isUndone: false }
+  const steps = runs.flatMap((results) => committedSteps(program.strands.flat(), results, scope))
+  const ofEachRun = [...(program.isTwoPhase ? ['call 0'] : []), ...(program.returnsQuery ? ['note 0'] : [])]
+  const expected = [...runs.flatMap(() => ofEachRun), ...effectsOf(steps)]
+  const found = withoutComputedValues(steps, effects)
   const [missing, surplus] = [without(expected, found), without(found, expected)]
   if (missing.length + surplus.length === 0) return undefined
   return `missing: [${missing.join(', ')}], surplus: [${surplus.join(', ')}]`

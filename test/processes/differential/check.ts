@@ -3,7 +3,7 @@ import type { TransactionAborted } from '@verdict/client'
 import { reasonCodes } from '@verdict/protocol'
 import { allowedDifference, isOverlapWarning, mayWaitForItself } from './allowed-differences.ts'
 import { findBrokenAtomicity } from './atomicity.ts'
-import { lockTimeoutMs, type Unit } from './interpreter.ts'
+import { isBug, lockTimeoutMs, type Unit } from './interpreter.ts'
 import { mayCommitWrongly } from './known-cases.ts'
 import { cellKinds, contains, everyStep, isRace, type Program } from './programs.ts'
 import type { BranchRun, Ending, Observation, RaceRun, Subject } from './subject.ts'
@@ -100,7 +100,7 @@ async function checkRun(subject: Subject, program: Program, run: BranchRun): Pro
         detail: `expected [${expected.join(', ')}], found [${run.effects.join(', ')}]`,
       }
   } else if (program.aborts) {
-    return { finding: 'wrong result', detail: 'The transaction was committed although the program aborts it.' }
+    return { finding: 'not atomic', detail: 'The transaction was committed although the program aborts it.' }
   } else {
     const broken = findBrokenAtomicity(program, [run.results], run.effects)
     if (broken !== undefined) return { finding: 'not atomic', detail: [broken, ...warnings].join('\n    ') }
@@ -127,7 +127,7 @@ async function checkRace(subject: Subject, program: Program, run: RaceRun): Prom
   const committed = endings.filter(({ outcome }) => outcome === 'committed').map(({ results }) => results)
   const broken = findBrokenAtomicity(program, committed, effects)
   if (broken !== undefined) return { finding: 'not atomic', detail: `${broken}, where ${detail}` }
-  if (debits.length === 0 && possible.length > 0) return { finding: 'wrong result', detail }
+  if (debits.length === 0 && possible.length > 0) return { finding: 'not atomic', detail }
   if (debits.length > 1 && !mayCommitWrongly(program, warnings, subject.mode === 'strict')) {
     // The shrinker may have removed the guard.
     const isUnguarded = debitsIn(await subject.raceOnPool(program)).length > 1
@@ -140,7 +140,7 @@ async function checkRace(subject: Subject, program: Program, run: RaceRun): Prom
 }
 
 function isAbort(error: unknown): boolean {
-  return (error as { code?: unknown }).code === 'transaction-aborted'
+  return (error as { code?: unknown }).code === 'transaction-aborted' && !isBug(error)
 }
 
 function isConflict(error: unknown): boolean {

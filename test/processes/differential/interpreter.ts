@@ -50,6 +50,15 @@ export const lockTimeoutMs = 300
 /** What a transaction with `throws` throws. */
 class PlannedError extends Error {}
 
+/** The error of an operation reaches its caller only as text. */
+const messageOfBug =
+  /\b(?:Type|Reference|Range|Invariant)Error\b|Broken invariant|is not a function|Cannot read propert/
+
+/** Whether an error or one of its causes comes from a bug in JavaScript, which no refusal or failed statement does. */
+export function isBug(error: unknown): boolean {
+  return Boolean(error) && (messageOfBug.test(String(error)) || isBug(Object(error).cause))
+}
+
 /** Runs one program once, and records what its code observes. */
 export class Interpreter {
   /** What each step has returned, by its id. A step that was not reached has no entry. */
@@ -144,7 +153,7 @@ export class Interpreter {
       return 'committed'
     } catch (error) {
       // The loser of a race must report the conflict, so that its transaction aborts.
-      if (this.#environment.racer && !(error instanceof PlannedError)) throw error
+      if (isBug(error) || (this.#environment.racer && !(error instanceof PlannedError))) throw error
       if (this.#isSerial) this.notified.length = notifiedBefore
       return error instanceof PlannedError ? 'thrown' : 'failed'
     }
@@ -323,7 +332,8 @@ export class Interpreter {
       })
       return unlock()
     },
-    caught: (step, scope) => this.#runInner(step, scope).catch(() => 'failed'),
+    caught: (step, scope) =>
+      this.#runInner(step, scope).catch((error: unknown) => (isBug(error) ? Promise.reject(error) : 'failed')),
 
     add: ({ id, cell }, scope) => this.#send(scope, `update cell set v = v + ${id} where id = ${cell}`),
     read: ({ cell }, scope) => this.#select(scope, `select v from cell where id = ${cell}`),

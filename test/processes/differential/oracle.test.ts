@@ -96,7 +96,13 @@ describe.each<[string, Mode, string, string]>([
   )
 
   test('does not excuse an unexpected error', async () => {
-    expect(await check({ outcome: 'refused', error: new TypeError('a bug') })).toBe('unexpected error')
+    for (const error of [new Error('no abort'), { ...abort, cause: new Error('', { cause: new TypeError('a bug') }) }])
+      expect(await check({ outcome: 'refused', error })).toBe('unexpected error')
+  })
+
+  test('does not excuse the commit of a program that aborts', async () => {
+    const subject = subjectOf(mode, { warnings: [warning], effects: whole })
+    expect(await checkProgram(subject, { ...parse(text), aborts: true })).toMatchObject({ finding: 'not atomic' })
   })
 })
 
@@ -113,6 +119,9 @@ test.each<[string, BranchRun['results'], string[]]>([
   ['late.afterOutcome(note)', { 1: null, 2: null }, ['note 2']],
   ['alternate(manual(note) manual(note throw))', { 3: null, 5: null }, ['note 3']],
   ['declined', {}, []],
+  ['add0 transaction(lock0)', { 2: 'committed' }, ['cell 0 = 77']],
+  ['add0 transaction(lock0 throw)', { 2: 'thrown', 3: 2 }, ['cell 0 = 2']],
+  ['transaction(guard.update guard.upsert guard.forUpdate)', { 1: 'committed' }, ['cell 0 = 3']],
 ])('%s with the results %j must leave exactly %j', async (code, results, effects) => {
   const program = parse(`local, pool at read-committed: ${code}`)
   const check = async (found: string[]): Promise<Finding> =>
@@ -147,7 +156,7 @@ describe('the exemption of a race', () => {
 
   test('excuses no debit of the loser, no lost debit and no unexpected error', async () => {
     expect(await check([won, lost], [...ofFirst, 'ledger 1 = -30'])).toBe('trace after an abort')
-    expect(await check([won, lost], ['note 1', 'call 0'])).toBe('wrong result')
+    expect(await check([won, lost], ['note 1', 'call 0'])).toBe('not atomic')
     expect(await check([won, { ...lost, error: new TypeError('a bug') }], ofFirst)).toBe('unexpected error')
   })
 })
