@@ -112,6 +112,8 @@ export class Fingerprints {
     if (text === undefined) throw new Error(`A case of the release check names ${file}, which does not exist.`)
     if (notSearched.test(file)) return { files: [], alsoReaches: 'nothing' }
     const code = text.replaceAll(commentLine, '').replaceAll(betweenSegments, '/').replaceAll(pathToProduct, '')
+    // The tools name folders and patterns to build the product, and use test code only by its whole path.
+    const isTestCode = kindOf(file) !== 'product'
     const files = computesFromOwnFolder.test(code) ? this.#helpersIn(dirname(file)) : []
     const unresolved = code.replaceAll(quotedPath, (quoted, written: string, end: string) => {
       const isWhole = /['"`]/.test(end)
@@ -119,11 +121,11 @@ export class Fingerprints {
       // A bare word such as 'test' is rarely a path from the root.
       const candidates = path === '' ? [] : [join(dirname(file), path), ...(/[/.]/.test(path) ? [path] : [])]
       const found = candidates.filter((candidate) => this.#tree.has(candidate))
-      files.push(...found, ...candidates.flatMap((candidate) => this.#helpersIn(candidate)))
+      files.push(...found, ...(isTestCode ? candidates : []).flatMap((candidate) => this.#helpersIn(candidate)))
       // A bare name such as README.md may be joined to any folder.
       return found.length > 0 && path.includes('/') ? '' : quoted
     })
-    if (kindOf(file) !== 'product' && readsAnyFile.test(unresolved)) return { files, alsoReaches: 'everything' }
+    if (isTestCode && readsAnyFile.test(unresolved)) return { files, alsoReaches: 'everything' }
     return { files, alsoReaches: readsAnyPage.test(unresolved) ? 'all pages' : 'nothing' }
   }
 
