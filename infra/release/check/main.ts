@@ -13,13 +13,14 @@ import { noCounts } from './counts.ts'
 import { Fingerprints, readTree } from './fingerprint.ts'
 import { type Job, planJobs, type Run, runJob } from './jobs.ts'
 import { runCommand } from './run-command.ts'
+import { shareMachine } from './share-machine.ts'
 import { formatTable, haveAllPassed, lastAttemptOf, type Row, statusOf } from './table.ts'
 
 const maxJobMinutes = 40
 /** Leaves a search time to start its servers, and to finish its last history or its audit. */
 const maxSearchMinutes = 25
-/** Slow tests wait for about a third of their time. */
-const defaultJobs = Math.ceil(availableParallelism() * 1.5)
+/** More would overload the machine when they all stop waiting at the same moment. */
+const defaultJobs = 3 * availableParallelism() + 1
 
 const usage = `npm run test:release -- [--long] [NAME ...] [--again] [--jobs N] [--minutes N] [--seed N] [--list | --table] [--each]
 
@@ -30,7 +31,7 @@ Every attempt is logged in RELEASE_CHECK_FOLDER. Default: verdict/release-check 
 
 --long       uses the cases of the long run instead
 --again      also runs the cases that have passed
---jobs N     how many cases run beside each other, unless they must run alone. Default: ${defaultJobs}
+--jobs N     the most cases that run beside each other while processors are idle. Default: ${defaultJobs}
 --minutes N  the time for each search of the long run, at most ${maxSearchMinutes}. Less than its default does not count as passed
 --seed N     the first seed in the long run. Default: a random one, or the seed of the last attempt if that did not pass
 --list       only prints the names of the parts
@@ -167,12 +168,8 @@ async function runCases(chosen: readonly Case[]): Promise<void> {
   const { shared, alone } = planJobs(withRequirements(due), (one) => lastAttemptOf(rows.get(one) as Row)?.minutes)
   console.log(`${due.length} of ${chosen.length} cases have to run. The log is ${log}.`)
   const startMs = Date.now()
-  const queue = shared.values()
-  await Promise.all(
-    Array.from({ length: Number(values.jobs) }, async () => {
-      for (const job of queue) await attempt(job)
-    }),
-  )
+  const jobs = shared.map((job) => () => attempt(job))
+  await shareMachine(jobs, { least: availableParallelism(), most: Number(values.jobs) })
   for (const job of alone) await attempt(job)
   console.log(`This run took ${((Date.now() - startMs) / 60_000).toFixed(1)} minutes.`)
 }

@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { appendFileSync, mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { describe, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { type Attempt, appendAttempts, readAttempts } from '../../../infra/release/check/attempt-log.ts'
@@ -21,6 +22,7 @@ import { failedSeeds } from '../../../infra/release/check/failed-seeds.ts'
 import { Fingerprints, readTree } from '../../../infra/release/check/fingerprint.ts'
 import { type Job, planJobs, runJob } from '../../../infra/release/check/jobs.ts'
 import { runCommand } from '../../../infra/release/check/run-command.ts'
+import { shareMachine } from '../../../infra/release/check/share-machine.ts'
 import { formatTable, haveAllPassed, type Row, statusOf } from '../../../infra/release/check/table.ts'
 import { isTimed, testFiles } from '../../../infra/test-runner/test-sets.ts'
 import { expandFamilies } from '../../hosts/all-scenarios.ts'
@@ -202,6 +204,23 @@ test('each case is in exactly one job, and one that bounds real time has no othe
     for (const one of cases.filter(({ runs }) => runs === 'in-batch'))
       expect([...one.commands(0, 0)].map(({ args }) => args.at(-1))).toEqual([one.name])
   }
+})
+
+test.each([
+  [0.1, 2],
+  [0.9, 4],
+])('with an idle share of %s, %i jobs run beside each other, and all run', async (idleShare, expected) => {
+  const counts: number[] = []
+  let running = 0
+  const job = async (): Promise<void> => {
+    running += 1
+    counts.push(running)
+    for (let turn = 0; turn < 20; turn += 1) await setImmediate()
+    running -= 1
+  }
+  const jobs = Array.from({ length: 9 }, () => job)
+  await shareMachine(jobs, { least: 2, most: 4, measureIdleShare: () => setImmediate(idleShare) })
+  expect([counts.length, Math.max(...counts), running]).toEqual([9, expected, 0])
 })
 
 test("the candidate's check runs the same commands whatever the seed and the time", () => {
