@@ -216,6 +216,8 @@ describe.each([
 
       await sql(copy, `set global server_id = 99; ${source}${isAuto ? ', source_auto_position = 1' : ''}`)
       await run('mysql --defaults-file="$COPY" < "$DUMP"')
+      // With several workers, the status may show the error of one that has only stopped because of another.
+      if (isMysql) await sql(copy, 'set global replica_parallel_workers = 1')
       await sql(copy, 'start replica')
       await expect.poll(replicaError, minute).toBe(1397)
 
