@@ -6,7 +6,7 @@ export const failedSeeds: Readonly<Record<string, readonly number[]>> = {
   'simulate-system': [68, 5_004_718, 6_000_065, 6_000_325, 7_230_928, 9_101_589, 9_108_978],
   'simulate-mixes': [300_003, 90_427_523],
   'simulate-chains': [264, 417_880_518, 417_887_597],
-  'simulate-bursts': [8_800_022],
+  'simulate-bursts': [1_000_029, 8_800_022],
   'simulate-snapshots': [511_939_922, 511_947_034],
   'simulate-short-path': [605_616_075, 773_393_114],
   'simulate-servers': [704_416_591],
