@@ -81,6 +81,18 @@ test('the share of an owner does not keep its higher ranks from their slots', as
   expect(await arrive(64, 1)).toHaveLength(1)
 })
 
+test('the slots of an owner do not keep its higher rank waiting behind a busy owner', async () => {
+  const { arrive, queue, pass } = instanceWith(12, 3)
+  expect(await arrive(9, 0)).toHaveLength(9)
+  const busy = await arrive(20, 0, 'other')
+  expect(await arrive(1, 1, 'other')).toHaveLength(1)
+  const higher = await arrive(2, 1)
+  expect([busy.length, higher.length]).toEqual([3, 0])
+  for (const item of busy.slice(0, 2)) queue.release(item)
+  await pass(1)
+  expect([busy.length, higher.length]).toEqual([4, 1])
+})
+
 test.each([
   [0, 1],
   [1, 0],

@@ -100,9 +100,19 @@ export function fitsRank(room: Room, shares: readonly Share[], rank: number): bo
 }
 
 /**
- * Whether a further branch leaves enough of the free slots to other owners. The owner's lower ranks must not keep a
- * rank from its first slot.
+ * Whether a share above the lowest rank holds no slot. The owner's other ranks must not keep it from its first one,
+ * because their transactions may be waiting for this rank at other instances, and then never free their slots.
  */
-export function fitsOwner(free: number, shares: readonly Share[], { owner, rank, held }: Share): boolean {
-  return heldBy(shares, owner) < maxShareOfFree * free || (rank > 0 && held === 0)
+function lacksFirstSlot({ rank, held }: Share): boolean {
+  return rank > 0 && held === 0
+}
+
+/** Whether a further branch leaves enough of the free slots to other owners. */
+export function fitsOwner(free: number, shares: readonly Share[], share: Share): boolean {
+  return heldBy(shares, share.owner) < maxShareOfFree * free || lacksFirstSlot(share)
+}
+
+/** The slots that count against a share when several wait for one slot. The share with the fewest gets it. */
+export function countedAgainst(shares: readonly Share[], share: Share): number {
+  return lacksFirstSlot(share) ? 0 : heldBy(shares, share.owner)
 }
