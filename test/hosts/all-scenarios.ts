@@ -18,8 +18,12 @@ export const namedScenarios: Scenarios = {
 
 /** What the check of a release candidate runs. Scenarios of one layout are adjacent, so that they share a site. */
 const candidateScenarios = [
-  // The followers a and b are interchangeable, so b is only needed for the link between them.
-  ...singleFaults.filter((fault) => !/\bb\b/.test(fault) || /^a[-:]b$/.test(fault)),
+  // Each kind of link to the leader c is cut. The link from a follower is also cut in each direction alone.
+  'a-c',
+  'a:c',
+  'c:a',
+  'orders-c',
+  'stock-c',
   'link-down-leader',
   'majority-without-leader',
   'frozen-leader',

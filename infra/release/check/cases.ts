@@ -34,6 +34,24 @@ const slowFolders = {
   npm: 'test/processes/install/npm-versions.',
 }
 
+/**
+ * Slow tests that only the long run has, so that the candidate's check fits into two hours. They test Verdict together
+ * with other products and tools, or they test the test tools themselves.
+ */
+const slowOfLongRun = [
+  'test/processes/recipes/',
+  'test/processes/changing/',
+  'test/processes/rollouts/',
+  'test/processes/rehearsal/',
+  'test/processes/console/',
+  'test/processes/telemetry/',
+  'test/processes/install/test-runners.',
+  'test/processes/races/',
+  'test/processes/differential/',
+  'test/lab/',
+  'test/mutants/',
+]
+
 const allTests = testFiles(...testSets)
 const filesOf = (...sets: readonly TestSet[]): string[] => allTests.filter((file) => sets.includes(setOf(file)))
 const slowFolder = (name: keyof typeof slowFolders): string[] =>
@@ -91,6 +109,15 @@ function natsTests(tree: Tree, version: string): Case[] {
   )
 }
 
+/** Divides the slow files that have no part of their own. The candidate's check runs a NATS test in its `nats` part. */
+function slowFiles(tree: Tree): { readonly candidate: readonly string[]; readonly long: readonly string[] } {
+  const isIn = (folders: readonly string[], file: string): boolean => folders.some((folder) => file.startsWith(folder))
+  const ofLongRun = [...slowOfLongRun, ...natsTests(tree, imageNats).map(({ name }) => name)]
+  const files = filesOf('slow').filter((file) => !isIn(Object.values(slowFolders), file))
+  const { candidate = [], long = [] } = Object.groupBy(files, (file) => (isIn(ofLongRun, file) ? 'long' : 'candidate'))
+  return { candidate, long }
+}
+
 /** The test files lie in the previous release's commit, so each case is a folder of them. */
 function previous(tree: Tree, installer: string): Case[] {
   const harness = [...tree.keys()].filter((path) => path.startsWith('infra/release/previous/'))
@@ -143,13 +170,12 @@ function mutants(): Case[] {
  * because any new major version fails it.
  */
 export function candidateCases(tree: Tree): Case[] {
-  const slow = filesOf('slow').filter((file) => !Object.values(slowFolders).some((folder) => file.startsWith(folder)))
   const skipsNothing = { maySkip: false }
   return [
     ...tests('image', filesOf('image'), {}, skipsNothing),
     ...tests('chart', slowFolder('chart'), recentReleases, skipsNothing),
     ...tests('npm', slowFolder('npm'), {}, { ...skipsNothing, needs: [] }),
-    ...tests('slow', slow, recentReleases),
+    ...tests('slow', slowFiles(tree).candidate, recentReleases),
     ...natsTests(tree, imageNats),
     ...replays,
     ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration'), {}, skipsNothing),
@@ -158,7 +184,7 @@ export function candidateCases(tree: Tree): Case[] {
     ...nodeLines.flatMap(patches),
     ...readme('latest'),
     ...hosts(imageNats, ['candidate']),
-    ...hosts(oldestNats, ['a-c', 'link-down-leader', 'kill-nats', 'rolling-restart']),
+    ...hosts(oldestNats, ['kill-nats', 'rolling-restart']),
   ]
 }
 
@@ -169,6 +195,7 @@ export function longCases(tree: Tree): Case[] {
     ...nodeLines.filter((line) => line !== 'latest').flatMap(readme),
     ...tests('versions', filesOf('versions')),
     ...tests('trial', slowFolder('trial')),
+    ...tests('slow', slowFiles(tree).long),
     ...tests('old-releases', filesMatching(tree, upgradesFromEachRelease, 'slow')),
     ...natsTests(tree, oldestNats),
     ...[imageNats, oldestNats].flatMap((version) => hosts(version, ['all'])),

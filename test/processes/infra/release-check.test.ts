@@ -150,7 +150,8 @@ test.each([
   expect(new Fingerprints(files).inputsOf(['test/a/own.test.ts'])).toEqual([...always, ...expected])
 })
 
-const inputs = new Map(candidate.map((one) => [one, fingerprints.inputsOf(one.entries)]))
+const fixedCases = [...candidate, ...named(long, 'slow')]
+const inputs = new Map(fixedCases.map((one) => [one, fingerprints.inputsOf(one.entries)]))
 
 test.each([
   ['docs/guides/outbox.md', 'slow test/processes/readme/after-commit.slow.test.ts', /^(?:simulate|differential|hosts)/],
@@ -163,7 +164,7 @@ test.each([
   ['test/processes/differential/check.ts', 'differential-strict seed 976546219', /^(?:simulate|races)|\/recipes\//],
   ['infra/release/check/failed-seeds.ts', 'readme-latest', /^(?:simulate|differential|hosts)|\/recipes\//],
 ])('a change of %s invalidates %s, but no unrelated case', (path, invalid, unrelated) => {
-  const stale = candidate.filter((one) => inputs.get(one)?.includes(path)).map(idOf)
+  const stale = fixedCases.filter((one) => inputs.get(one)?.includes(path)).map(idOf)
   expect(stale).toContainEqual(expect.stringContaining(invalid))
   expect(stale.filter((id) => unrelated.test(id))).toEqual([])
 })
