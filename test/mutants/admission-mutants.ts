@@ -20,9 +20,18 @@ export const admissionMutants: readonly Mutant[] = [
   {
     fault: 'admission lets the share of an owner block its higher ranks',
     package: 'participant',
-    code: ' || (rank > 0 && held === 0)',
+    code: ' || lacksFirstSlot(share)',
     replacement: '',
     caughtBy: [test('participant/ranks', 'the share of an owner does not keep its higher ranks from their slots')],
+  },
+  {
+    fault: 'admission lets other owners overtake a higher rank without a slot',
+    package: 'participant',
+    code: 'lacksFirstSlot(share) ? 0 : ',
+    replacement: '',
+    caughtBy: [
+      test('participant/ranks', 'the slots of an owner do not keep its higher rank waiting behind a busy owner'),
+    ],
   },
   {
     fault: 'admission ignores the branches that parallel calls open during a wait',

@@ -76,7 +76,12 @@ export async function checkResultOnly(subject: Subject, program: Program): Promi
   }
   const run = await subject.runInBranch(program, budgetOf(subject, program))
   const runOnPool: Subject['runOnPool'] = async (...call) => ({ ...(await subject.runOnPool(...call)), layerCalls: [] })
-  const result = await checkRun({ ...subject, runOnPool }, program, { ...run, warnings: [], layerCalls: [] })
+  const result = await checkRun(
+    { ...subject, runOnPool },
+    program,
+    { ...run, warnings: [], layerCalls: [] },
+    run.warnings,
+  )
   return unexcused(result, run.warnings)
 }
 
@@ -88,7 +93,13 @@ function budgetOf({ mode, traits }: Subject, program: Program): number | undefin
   return mode === 'strict' && mayWaitForItself(program, traits) ? shortBudgetMs : undefined
 }
 
-async function checkRun(subject: Subject, program: Program, run: BranchRun): Promise<CheckResult> {
+/** @param reported all warnings of the run, including those that must not excuse a wrong result */
+async function checkRun(
+  subject: Subject,
+  program: Program,
+  run: BranchRun,
+  reported = run.warnings,
+): Promise<CheckResult> {
   const { outcome, error, warnings } = run
   if (outcome !== 'committed') {
     if (!isAbort(error)) return { finding: 'unexpected error', detail: String(error) }
@@ -102,7 +113,7 @@ async function checkRun(subject: Subject, program: Program, run: BranchRun): Pro
   } else if (program.aborts) {
     return { finding: 'not atomic', detail: 'The transaction was committed although the program aborts it.' }
   } else {
-    const broken = findBrokenAtomicity(program, [run.results], run.effects)
+    const broken = findBrokenAtomicity(program, [run.results], run.effects, reported)
     if (broken !== undefined) return { finding: 'not atomic', detail: [broken, ...warnings].join('\n    ') }
     const isExempt = mayCommitWrongly(program, warnings, subject.mode === 'strict')
     const detail = isExempt ? undefined : await compareWithPool(subject, program, run)

@@ -131,6 +131,18 @@ test.each<[string, BranchRun['results'], string[]]>([
   for (const id of [1, 2, 3, 4, 5]) expect(await check([...effects, `note ${id}`])).toBe('not atomic')
 })
 
+test('the warning about a dropped afterCommit callback excuses nothing else, and nothing in strict mode', async () => {
+  const program = parse('local, pool at read-committed: call notify | manual(throw)')
+  const dropped = 'afterCommit was called while a transaction was open. Verdict drops the callback.'
+  const check = async (mode: Subject['mode'], effects: string[], warnings = [dropped]): Promise<Finding> =>
+    (await checkProgram(subjectOf(mode, { results: { 3: 'thrown' }, effects, warnings }), program)).finding
+  expect(await check('default', ['call 1'])).toBe('warned')
+  expect(await check('strict', ['call 1'])).toBe('wrong result')
+  expect(await check('default', ['call 1'], ['Another warning'])).toBe('not atomic')
+  expect(await check('default', [])).toBe('not atomic')
+  expect(await check('default', ['call 1', 'notify 2', 'notify 2'])).toBe('not atomic')
+})
+
 describe('the exemption of a race', () => {
   const program = parse(
     'local, pool at serializable, branch at read-committed, two-phase: note client(defaults.serializable(own(withdraw.statement)))',
