@@ -1,5 +1,5 @@
 // The check of sockets with the real clients of Redis, mail and MySQL, and the check of queues below an ORM.
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -49,14 +49,14 @@ const transact = (work: () => unknown): Promise<unknown> => verdict.transaction(
 const escapesIn = (work: () => unknown): Promise<string[]> => escapesOf(() => transact(work))
 const report = (text: string): unknown[] => [expect.stringMatching(`${text} at \\S+clients.slow.test.ts:\\d+`)]
 
-test("a rehearsal makes the README's report", async () => {
+test('a rehearsal reports the command, the client, the line and the remedy', async () => {
   const source = `exports.announce = (redis) => async () => {${'\n'.repeat(40)}  await redis.publish('placed', 1)\n}`
   writeFileSync(project.path('orders.js'), source)
   const run = (): Promise<unknown> => transact(load('./orders.js').announce(redis))
   const { escapes } = await rehearse({ reset() {}, run, check() {} })
-  expect(escapes).toHaveLength(1)
-  const readme = readFileSync(join(import.meta.dirname, '../../../README.md'), 'utf8')
-  expect(readme.replaceAll('\n', ' ')).toContain(escapes[0]?.replace(/\S+orders\.js/, 'orders.js'))
+  expect(escapes.map((text) => text.replace(/\S+orders\.js/, 'orders.js'))).toEqual([
+    'A transaction sent PUBLISH through ioredis at orders.js:41:15. An abort does not undo that, and a retry repeats it. Move the call into afterCommit(() => …), or use tx.after if it must not be lost. If it only reads, or may outlive an abort, wrap it in outside(() => …).',
+  ])
 })
 
 test('only the commands and scripts of Redis that write are reported', async () => {
