@@ -31,6 +31,11 @@ export const differences: readonly Difference[] = [
     isSkipped: true,
   },
   {
+    file: 'packages/participant/test/exit-code.integration.test.ts',
+    titles: ['after a rejection outside any transaction', 'a rejection of code that a transaction has left running'],
+    reason: 'Their program imports the private name surviveRejectionsOf.',
+  },
+  {
     file: 'packages/participant/test/idle-process.test.ts',
     titles: ['a listener of beforeExit that'],
     reason: 'Their program imports the private name whenIdle.',
