@@ -13,6 +13,8 @@ import { freshSearches, replays } from './searches.ts'
 const imageNats = '2.15'
 const oldestNats = '2.9.10'
 const mutantShares = 8
+/** CI has run all tests on a release of this line of Node. */
+const lineOfCi = '24'
 
 /** Tests of the wire protocol, logins, permissions, TLS, clusters and `verdict server`, which configures NATS. */
 const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|^test\/processes\/(?:security|server)\//
@@ -181,7 +183,7 @@ export function candidateCases(tree: Tree): Case[] {
     ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration'), {}, skipsNothing),
     ...tests('alerts', ['test/repository/alarms.integration.test.ts'], {}, skipsNothing),
     ...previous(tree, 'npm'),
-    ...nodeLines.flatMap(patches),
+    ...nodeLines.filter((line) => line !== lineOfCi).flatMap(patches),
     ...readme('latest'),
     ...hosts(imageNats, ['candidate']),
     ...hosts(oldestNats, ['kill-nats', 'rolling-restart']),
@@ -192,6 +194,7 @@ export function candidateCases(tree: Tree): Case[] {
 export function longCases(tree: Tree): Case[] {
   return [
     ...previous(tree, 'pnpm'),
+    ...patches(lineOfCi),
     ...nodeLines.filter((line) => line !== 'latest').flatMap(readme),
     ...tests('versions', filesOf('versions')),
     ...tests('trial', slowFolder('trial')),

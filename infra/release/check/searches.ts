@@ -101,7 +101,7 @@ function seededTest(part: string, fixedSeeds: number, file: string, variable: st
 function differential(name: string, fixedSeeds: number, args: readonly string[]): Search {
   const entries = ['test/processes/differential/differential.ts']
   const runs = args.includes('--server') ? 'beside-others' : 'alone'
-  return batches(
+  const search = batches(
     { part: `differential-${name}`, entries, needs: ['servers'], runs, fixedSeeds },
     20,
     (from, seeds) => ({
@@ -110,6 +110,9 @@ function differential(name: string, fixedSeeds: number, args: readonly string[])
       count: (output) => countPrograms(output, args.includes('--against') ? diagnoses : passes),
     }),
   )
+  // Packing each release takes most of a replay's time.
+  const env = { ONLY_RECENT_RELEASES: '1' }
+  return { ...search, replay: (from, seeds) => search.replay(from, seeds).map((command) => ({ ...command, env })) }
 }
 
 const searches: readonly Search[] = [

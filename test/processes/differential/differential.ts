@@ -3,6 +3,7 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { parseArgs } from 'node:util'
+import { testsUpgradeFrom } from '../../compatibility/data/released-sources.ts'
 import { runCampaign } from './campaign.ts'
 import { isAvailable, type ServerName, serverNames, startServer } from './database.ts'
 import { layersFor } from './layers.ts'
@@ -128,7 +129,9 @@ if (values.help) {
   console.log(usage)
   process.exit(0)
 }
-const against = (values.against ?? []).flatMap((name) => (name === 'all' ? releases : [releaseNamed(name)]))
+const against = (values.against ?? []).flatMap((name) =>
+  name === 'all' ? releases.filter(testsUpgradeFrom) : [releaseNamed(name)],
+)
 const candidate = values.candidate === undefined ? 'sources' : releaseNamed(values.candidate)
 const chosenStarts = starts.filter((start) => start === (values.mode ?? start))
 if (chosenStarts.length === 0) fail('--mode must be strict, default or service.')
