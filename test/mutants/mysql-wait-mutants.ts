@@ -32,6 +32,12 @@ export const mysqlWaitMutants: readonly Mutant[] = [
     'a duplicate key and a read at SERIALIZABLE count as locks',
   ),
   mutant(
+    'counts a write behind a view as no change',
+    'this.#isUnchanged = hasWrite === false',
+    'this.#isUnchanged = true',
+    'a branch votes unchanged only if nothing has written',
+  ),
+  mutant(
     'lists only the branches of its instance',
     'if (known.length < names.size) return undefined',
     '',

@@ -1,4 +1,4 @@
-import { attack, type Catcher, inFile, type Mutant } from './mutant.ts'
+import { attack, type Catcher, inFile, type Mutant, test } from './mutant.ts'
 
 function mutant(home: string, fault: string, code: string, replacement: string, catcher: Catcher): Mutant {
   return { fault: `R38: ${fault}`, package: home, code, replacement, caughtBy: [catcher] }
@@ -6,22 +6,97 @@ function mutant(home: string, fault: string, code: string, replacement: string, 
 
 const scripted = (name: string): Catcher => attack('visibility', name)
 const inHistories = inFile('test/simulation/visibility/visibility-histories', 'show what earlier holders committed')
+const afterCalls = inFile('test/simulation/visibility/visibility-histories', 'show what was decided before')
+const withOption = (title: string): Catcher => test('testing/wait-for-commits', title)
+const stuckCommit = scripted('a stuck commit delays a call for 200 ms')
 
-/** The waits for earlier commits after a lock (rule R38). */
+/** The waits for earlier commits after a call or a lock (rule R38). */
 export const visibilityMutants: readonly Mutant[] = [
-  mutant('client', 'a lease does not count as a lock', "hasLease ? 'lock' : 'work'", "'work'", inHistories),
+  mutant('participant', 'a called service does not wait', "waitsBriefly ? 'after-calls'", "false ? ''", afterCalls),
+  mutant(
+    'participant',
+    "the default is 'after-locks'",
+    "options.waitForCommits ?? 'after-calls'",
+    "options.waitForCommits ?? 'after-locks'",
+    withOption('beside a stuck commit: warns'),
+  ),
+  mutant(
+    'client',
+    "the caller's branch does not wait after a call",
+    "news === 'lock' ? 'after-locks' : 'after-calls'",
+    "news === 'lock' ? 'after-locks' : undefined",
+    withOption('whose error is caught: warns'),
+  ),
+  mutant(
+    'client',
+    "the caller's branch does not wait if it opens after a call",
+    "isOwn && news === 'work'",
+    'false',
+    withOption('a local branch that opens after a call waits'),
+  ),
+  mutant(
+    'participant',
+    "the caller's branch waits before its first call",
+    ' && name !== localOperation',
+    '',
+    withOption('whose error is caught: does not wait'),
+  ),
+  mutant(
+    'participant',
+    "a called service ignores the transaction's 'after-locks'",
+    'call.onlyAfterLocks !== true && ',
+    '',
+    scripted('a called service sees a decided commit without any lock'),
+  ),
+  mutant('participant', 'a call waits as long as a lock', "'after-calls': 200", "'after-calls': 1_000", stuckCommit),
+  mutant(
+    'participant',
+    'calls use up the patience of a waiter with a lock',
+    'awaitedBy(waits.filter(holdsLock))',
+    'awaitedBy(waits)',
+    test('participant/commit-waits', 'which leaves the others their second'),
+  ),
+  mutant(
+    'participant',
+    'a pause of the process ends a wait',
+    'if (lateMs >= minPauseMs) this.#pausedMs += lateMs',
+    '',
+    scripted('a pause of the process does not use up'),
+  ),
+  mutant(
+    'coordinator',
+    'a waiter waits for a branch that has changed nothing',
+    'this.#deliveries.isUnchanged(id, held.token)',
+    'false',
+    scripted('if it has certainly changed nothing'),
+  ),
+  mutant(
+    'coordinator',
+    'a waiter skips every branch that is held back',
+    'this.#deliveries.isUnchanged(id, held.token)',
+    'true',
+    scripted('does not release locks that protect unapplied changes'),
+  ),
+  mutant(
+    'postgres',
+    'a write behind a view counts as no change',
+    "and mode not in ('AccessShareLock', 'RowShareLock', 'SIReadLock')",
+    'and false',
+    test('postgres/preparing', 'does not vote unchanged'),
+  ),
+  mutant('client', 'a lease does not count as a lock', "hasLease ? 'lock' : 'nothing'", "'nothing'", inHistories),
   mutant(
     'client',
     'a branch that opens after a lock does not wait',
-    "if (mayHaveLocked) this.#allNews = 'lock'",
-    '',
+    "this.#allNews = mayHaveLocked ? 'lock' : 'work'",
+    "this.#allNews = 'work'",
     scripted('a waiter applies an overdue outcome'),
   ),
   mutant(
     'client',
     'a branch that was open before a lock does not wait',
-    "mayHaveLocked ? 'lock' : 'work'",
-    "'work'",
+    "this.#news.set(participant, mayHaveLocked ? 'lock' : 'work')",
+    "this.#news.set(participant, 'work')",
     scripted('the wait of a branch that was open before'),
   ),
   mutant(
@@ -64,8 +139,8 @@ export const visibilityMutants: readonly Mutant[] = [
   mutant(
     'client',
     'with always, a local branch waits only after locks',
-    "news === 'work' && (countsReads || this.#option === 'always')",
-    'false',
+    "if (news === 'nothing') return undefined",
+    "if (news !== 'lock') return undefined",
     scripted('waits again after a plain read in another service'),
   ),
   mutant(
@@ -134,8 +209,8 @@ export const visibilityMutants: readonly Mutant[] = [
   mutant(
     'participant',
     'a resource without hooks ignores always',
-    "!isLocal : this.#mode === 'always'",
-    '!isLocal : false',
+    "isLocal : this.#mode !== 'always'",
+    'isLocal : true',
     scripted('without watchStatements waits before an operation'),
   ),
   mutant(
@@ -148,8 +223,8 @@ export const visibilityMutants: readonly Mutant[] = [
   mutant(
     'participant',
     'always continues at the bound',
-    "const isStrict = this.#mode === 'always'",
-    'const isStrict = false',
+    "this.#mode === 'always' ? this.#mode : this.#needed",
+    'this.#needed',
     scripted('a stuck branch aborts a reader that has no lock'),
   ),
   mutant(
@@ -169,8 +244,8 @@ export const visibilityMutants: readonly Mutant[] = [
   mutant(
     'participant',
     'a stuck branch delays every waiter',
-    'isHopeless && !waiter.isStrict',
-    'false',
+    '|| isHopeless(wait, listingMs)',
+    '',
     scripted('and delays only the first waiters'),
   ),
   mutant(
@@ -232,10 +307,10 @@ export const visibilityMutants: readonly Mutant[] = [
   ),
   mutant(
     'participant',
-    'always skips the branches of a leader that cannot be asked',
-    '({ isStrict }) => !isStrict',
-    '() => true',
-    scripted('gets no numbered inquiry after an election'),
+    'always gives up on a leader that cannot be asked',
+    "if (kind === 'always') return false",
+    '',
+    test('participant/commit-waits', 'whose leader cannot be asked'),
   ),
   mutant(
     'participant',

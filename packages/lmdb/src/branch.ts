@@ -114,7 +114,7 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     if (result.kind !== 'prepared') this.#release()
     this.#onEnd()
     const locksOnly = result.kind === 'prepared' && this.#transaction.writes.size === 0 && !changesCalls
-    return locksOnly ? { ...result, locksOnly } : result
+    return locksOnly ? { ...result, locksOnly, unchanged: true } : result
   }
 
   async commit(note: CommitNote): Promise<CommitResult> {

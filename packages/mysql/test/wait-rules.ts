@@ -13,7 +13,9 @@ import { type MysqlSession, mysql } from '../src/index.ts'
 const schema = `set global log_bin_trust_function_creators = 1; create database waits; use waits;
   create table cell (id int primary key, v int);
   create database waits_log; create table waits_log.sent (v int) engine = myisam;
-  create function twice(n int) returns int deterministic return 2 * n; create procedure nothing() do 1`
+  create function twice(n int) returns int deterministic return 2 * n; create procedure nothing() do 1;
+  create function bump() returns int modifies sql data begin update cell set v = v + 1 where id = 1; return 1; end;
+  create view bumping as select bump()`
 
 const read = 'select v from cell where id = 1'
 const leaveTrace = 'insert into waits_log.sent values (1)'
@@ -62,6 +64,19 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
     }
 
     const traces = async (): Promise<unknown> => (await admin.query('select * from waits_log.sent'))[0]
+
+    test.for([
+      [`${read} for update`, true],
+      ['select twice(v) from cell for update', true],
+      ['select bump()', undefined],
+      ['select * from bumping', undefined],
+    ] as const)('a branch votes unchanged only if nothing has written: %s', async ([text, unchanged]) => {
+      const [{ branch, sql }, note] = [await open(), makeNote()]
+      await sql.query(text)
+      const vote = await branch.prepare(note)
+      expect(await resource.finish(note, 'discarded')).toBe('done')
+      expect(vote).toEqual({ kind: 'prepared', locksOnly: true, unchanged })
+    })
 
     test('statements report whether they may have locked a row', async () => {
       const { db, hooks } = await open()

@@ -1,16 +1,16 @@
 import type { TransactionId } from '@verdict/protocol'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { CommitWaits, type WaitEvent, type Waiter } from '../src/visibility/core/commit-waits.ts'
+import { CommitWaits, type WaitEvent, type Waiter, type WaitKind } from '../src/visibility/core/commit-waits.ts'
 
 const idOf = (name: string) => name as TransactionId
-const began = (name: string, isStrict = false, untilMs = 60_000): WaitEvent<Waiter> => ({
+const began = (name: string, kind: WaitKind = 'after-locks', limitMs = 60_000): WaitEvent<Waiter> => ({
   kind: 'began',
-  waiter: { id: idOf(name), untilMs, isStrict },
+  waiter: { id: idOf(name), kind, limitMs },
 })
 const listed = (...names: string[]): WaitEvent<Waiter> => ({
   kind: 'listed',
-  branches: names.map((name) => ({ id: idOf(name), isLocal: false })),
+  branches: names.map((name) => ({ id: idOf(name), isLocal: false, canAsk: name !== 'of-old-leader' })),
 })
 const ids = [idOf('stuck')]
 
@@ -41,9 +41,32 @@ test('a stuck branch delays waiters for one second in total, except strict ones'
   expect(at(999, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
   expect(at(1_000, { kind: 'timer' })).toEqual(['a gave-up'])
   expect(at(2_000, began('b'), listed('stuck'))).toEqual(['list', 'b gave-up'])
-  expect(at(2_000, began('c', true, 3_000), listed('stuck'))).toEqual(['list'])
+  expect(at(2_000, began('c', 'always', 1_000), listed('stuck'))).toEqual(['list', 'inquire'])
   expect(at(3_000, { kind: 'timer' })).toEqual(['c gave-up'])
-  expect(at(4_000, { kind: 'leader-changed' }, began('d'), listed('stuck'))).toEqual(['list'])
+  expect(at(4_000, { kind: 'leader-changed' }, began('d'), listed('stuck'))).toEqual(['list', 'inquire'])
+})
+
+test('a stuck branch delays waiters without a lock for 200 ms in total, which leaves the others their second', () => {
+  const at = newWaits()
+  at(0, began('a', 'after-calls'), listed('stuck'))
+  expect(at(199, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
+  expect(at(200, { kind: 'timer' })).toEqual(['a gave-up'])
+  expect(at(300, began('b', 'after-calls'), listed('stuck'))).toEqual(['list', 'b gave-up'])
+  at(300, began('c'), listed('stuck'))
+  expect(at(1_299, { kind: 'timer' }, listed('stuck'))).not.toContain('c gave-up')
+  expect(at(1_300, { kind: 'timer' })).toEqual(['c gave-up'])
+})
+
+test('only a waiter that may hold a lock asks the leader at once', () => {
+  expect(newWaits()(0, began('a'), listed('undecided'))).toEqual(['list', 'inquire'])
+  expect(newWaits()(0, began('a', 'always'), listed('undecided'))).toEqual(['list', 'inquire'])
+  expect(newWaits()(0, began('a', 'after-calls'), listed('undecided'))).toEqual(['list'])
+})
+
+test('a waiter soon gives up on a branch whose leader cannot be asked, unless it is strict', () => {
+  const at = newWaits()
+  at(0, began('a'), listed(), began('b'), listed('of-old-leader'), began('c', 'always'), listed('of-old-leader'))
+  expect(at(20, { kind: 'timer' }).filter((effect) => effect.endsWith('-up'))).toEqual(['b gave-up'])
 })
 
 test('a branch that was prepared long ago gets a quarter of a second', () => {
@@ -55,16 +78,17 @@ test('a branch that was prepared long ago gets a quarter of a second', () => {
 
 test('the next waiter asks at once about a branch that was undecided', () => {
   const at = newWaits()
-  at(0, began('a'), listed('stuck'))
-  at(20, { kind: 'timer' }, listed('stuck'))
-  expect(at(21, { kind: 'not-committed', inquiry: 3, ids })).toEqual(['a caught-up'])
-  expect(at(22, began('b'), listed('stuck'))).toEqual(['list', 'inquire'])
+  at(0, began('a', 'after-calls'), listed('stuck'))
+  at(60, { kind: 'timer' }, listed('stuck'))
+  expect(at(61, { kind: 'not-committed', inquiry: 3, ids })).toEqual(['a caught-up'])
+  expect(at(62, began('b', 'after-calls'), listed('stuck'))).toEqual(['list', 'inquire'])
 })
 
 test('only a strict waiter outlasts a list that fails or hangs', () => {
   const at = newWaits()
-  expect(at(0, began('a'), began('b', true), { kind: 'list-failed' })).toEqual(['list', 'a gave-up'])
+  expect(at(0, began('a'), began('b', 'always'), { kind: 'list-failed' })).toEqual(['list', 'a gave-up'])
   expect(at(50, { kind: 'timer' })).toEqual(['list'])
+  expect(at(250, began('d', 'after-calls'))).toEqual(['d gave-up'])
   expect(at(1_050, began('c'), listed())).toEqual(['c gave-up', 'b caught-up'])
 })
 
@@ -90,8 +114,8 @@ test('a waiter catches up only after earlier commits are applied, however late r
       if (what === 'prepare' && prepared.size < 2) prepared.add(id)
       if (what === 'decide' && chosen) committed.add(chosen)
       if (what === 'apply' && chosen && prepared.delete(chosen) && n < 25) send({ kind: 'finished', id: chosen })
-      if (what === 'begin')
-        send({ kind: 'began', waiter: { id, untilMs: 1e6, isStrict: n < 25, needs: [...committed] } })
+      const kind = n < 17 ? 'always' : n < 34 ? 'after-locks' : 'after-calls'
+      if (what === 'begin') send({ kind: 'began', waiter: { id, kind, limitMs: 1e6, needs: [...committed] } })
       if (what === 'list') send(lists.pop())
       if (what === 'answer') send(answers[n % answers.length])
       if (what === 'tick') send({ kind: 'timer' })

@@ -134,7 +134,7 @@ test.each([
   const branch = await opened(resource)
   await branch.session.sql.query(statement)
   const note = makeNote()
-  expect(await branch.prepare(note)).toEqual({ kind: 'prepared', locksOnly: true })
+  expect(await branch.prepare(note)).toEqual({ kind: 'prepared', locksOnly: true, unchanged: true })
   const locks =
     "select from pg_locks where locktype = 'advisory' or mode = 'ShareLock' and relation = 'remote'::regclass"
   const isHeld = async (): Promise<boolean> => (await testDb.sql(locks)).length > 0

@@ -12,6 +12,7 @@ interface Options {
   readonly joinInCallback?: WaitForCommits
   readonly joinInOperation?: WaitForCommits
   readonly locks?: true
+  readonly reads?: true
 }
 
 const option = (waitForCommits: WaitForCommits | undefined) => (waitForCommits ? { waitForCommits } : {})
@@ -25,7 +26,10 @@ async function shopWithStuckPayment(options: Options) {
   const orders = defineParticipant({
     name: 'orders',
     resource: memoryResource(),
-    operations: { lock: (_: undefined, { table }) => table.add('order', 1) },
+    operations: {
+      lock: (_: undefined, { table }) => table.add('order', 1),
+      read: (_: undefined, { table }) => table.peek('order'),
+    },
   })
   const resource = memoryResource()
   const payments = defineParticipant({
@@ -54,8 +58,14 @@ async function shopWithStuckPayment(options: Options) {
 }
 
 test.for<readonly [Options, string]>([
-  [{}, 'does not wait'],
+  [{}, 'warns'],
+  [{ transaction: 'after-locks' }, 'does not wait'],
+  [{ client: 'after-locks' }, 'does not wait'],
+  [{ service: 'after-locks' }, 'does not wait'],
+  [{ service: 'never', transaction: 'after-calls' }, 'does not wait'],
+  [{ client: 'never', transaction: 'after-calls' }, 'warns'],
   [{ locks: true }, 'warns'],
+  [{ locks: true, transaction: 'after-locks', service: 'after-locks' }, 'warns'],
   [{ locks: true, transaction: 'never' }, 'does not wait'],
   [{ locks: true, client: 'never' }, 'does not wait'],
   [{ locks: true, service: 'never' }, 'does not wait'],
@@ -76,6 +86,10 @@ test.for<readonly [Options, string]>([
 
 test.for<readonly [Options, string]>([
   [{}, 'does not wait'],
+  [{ reads: true }, 'warns'],
+  [{ reads: true, transaction: 'after-locks' }, 'does not wait'],
+  [{ reads: true, service: 'after-locks' }, 'does not wait'],
+  [{ reads: true, service: 'always', transaction: 'after-calls' }, 'warns'],
   [{ locks: true }, 'warns'],
   [{ transaction: 'always' }, 'lock-timeout'],
   [{ service: 'always' }, 'lock-timeout'],
@@ -86,6 +100,7 @@ test.for<readonly [Options, string]>([
     (tx) =>
       tx.local(payments, async ({ table }) => {
         if (options.locks) await tx.on<typeof orders>('orders').lock()
+        if (options.reads) await tx.on<typeof orders>('orders').read()
         await table.peek('payment').catch(() => undefined)
       }),
     option(options.transaction),
@@ -93,7 +108,17 @@ test.for<readonly [Options, string]>([
   expect(await observe(reading)).toBe(expected)
 })
 
+test('a local branch that opens after a call waits', async () => {
+  const { client, orders, payments, observe } = await shopWithStuckPayment({})
+  const reading = client.transaction(async (tx) => {
+    await tx.on<typeof orders>('orders').read()
+    await tx.local(payments, ({ table }) => table.peek('payment'))
+  })
+  expect(await observe(reading)).toBe('warns')
+})
+
 test.for<readonly [Options, string]>([
+  [{}, 'does not wait'],
   [{ client: 'always' }, 'does not wait'],
   [{ service: 'always' }, 'lock-timeout'],
 ])('a submit with %o beside a stuck commit: %s', async ([options, expected]) => {

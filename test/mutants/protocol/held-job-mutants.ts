@@ -41,7 +41,7 @@ export const heldJobMutants: readonly ProtocolMutant[] = [
     rule: 'R39',
     fault: 'held jobs: an unconfirmed start is not counted',
     package: 'participant',
-    code: 'if (!isConfirmed() && this.#canAsk(id))',
+    code: 'if (!isConfirmed() && this.#groups.has(groupOf(id)))',
     replacement: 'if (false)',
     caughtBy: [attack('held-jobs', 'is counted when it starts unconfirmed after 5 s')],
   },

@@ -5,9 +5,9 @@ import pg from 'pg'
 export interface Database extends AsyncDisposable {
   readonly pool: object
   readonly query: (text: string) => Promise<readonly Readonly<Record<string, unknown>>[]>
-  /** Returns whether the statement has inserted a row. */
-  readonly insert: (text: string) => Promise<boolean>
-  /** Like `insert`, but catches a unique violation. */
+  /** Returns whether the statement has changed one row. */
+  readonly change: (text: string) => Promise<boolean>
+  /** Like `change`, but catches a unique violation. */
   readonly tryInsert: (text: string) => Promise<boolean>
 }
 
@@ -26,7 +26,7 @@ function openPostgres(connectionString: string): Database {
   return {
     pool,
     query: async (text) => (await pool.query(text)).rows,
-    insert: async (text) => (await pool.query(text)).rowCount === 1,
+    change: async (text) => (await pool.query(text)).rowCount === 1,
     async tryInsert(text) {
       const client = await pool.connect()
       try {
@@ -47,7 +47,7 @@ function openMysql(uri: string): Database {
   return {
     pool,
     query: async (text) => (await pool.query<RowDataPacket[]>(text))[0],
-    insert: async (text) => (await pool.query<ResultSetHeader>(text))[0].affectedRows === 1,
+    change: async (text) => (await pool.query<ResultSetHeader>(text))[0].affectedRows === 1,
     tryInsert: (text) => pool.query(text).then(() => true, falseIfDuplicate),
     [Symbol.asyncDispose]: () => pool.end(),
   }

@@ -3,6 +3,7 @@ import {
   claimGuards,
   flatten,
   type Guard,
+  hiddenGuards,
   isPostgres,
   type PlacedAction,
   type Program,
@@ -14,13 +15,18 @@ import {
 } from './programs.ts'
 
 /** Far longer than a call takes on a busy machine, but shorter than the time after which a branch stops waiting. */
-const slowCommitMs = 200
+const slowCommitMs = { afterLock: 200, afterCall: 70 }
 
 /** The seeds take these in turn, so that a short run has all of them. `row` mixes the guards of a row. */
-export const guardKinds = [...rowGuards, ...claimGuards, 'advisory-lock', 'lease', 'row'] as const
+export const guardKinds = [...claimGuards, 'advisory-lock', 'lease', 'row', ...rowGuards, ...hiddenGuards] as const
 type GuardKind = (typeof guardKinds)[number]
 
 export const guardKindOf = (seed: number): GuardKind => guardKinds[seed % guardKinds.length] ?? 'row'
+
+export const isHidden = (kind: GuardKind): boolean => hiddenGuards.some((guard) => guard === kind)
+
+/** A foreign key takes a shared lock, which the other servers may release at the vote. */
+export const needsPostgres = (kind: GuardKind): boolean => kind === 'advisory-lock' || kind === 'foreign-key'
 
 const tables = [
   { read: 'sum-entries', write: 'add-entry' },
@@ -40,13 +46,13 @@ interface Layout {
 export function generateRace(seed: number): Race {
   const random = new SeededRandom(seed, 'race')
   const kind = guardKindOf(seed)
-  const guardService = random.pick(kind === 'advisory-lock' ? serviceNames.filter(isPostgres) : serviceNames)
+  const guardService = random.pick(needsPostgres(kind) ? serviceNames.filter(isPostgres) : serviceNames)
   const dataService = random.pick(serviceNames.filter((name) => name !== guardService))
   const layout = { kind, guardService, dataService, table: random.pick(tables) }
   const delaysMs = Object.fromEntries(serviceNames.map((name) => [name, random.pick([0, 0, 5, 40])]))
   return {
     programs: Array.from({ length: random.integer(2, 4) }, (_, index) => generateProgram(random, layout, index + 1)),
-    delaysMs: { ...delaysMs, [dataService]: slowCommitMs },
+    delaysMs: { ...delaysMs, [dataService]: isHidden(kind) ? slowCommitMs.afterCall : slowCommitMs.afterLock },
   }
 }
 
@@ -55,13 +61,14 @@ function generateProgram(random: SeededRandom, layout: Layout, id: number): Prog
   const anyService = (): ServiceName => random.pick([guardService, dataService, ...serviceNames])
   const extras = (): PlacedAction[] =>
     random.chance(0.5) ? [[anyService(), random.pick(Object.values(random.pick(tables)))]] : []
-  const guards: readonly Guard[] = kind === 'lease' ? [] : [kind === 'row' ? random.pick(rowGuards) : kind]
+  const guard = drawGuard(random, kind, id)
   const actions: PlacedAction[] = []
   while (random.chance(0.4)) actions.push([anyService(), random.pick(['open', 'unrelated-update'] as const)])
-  for (const guard of guards) actions.push([guardService, guard])
+  if (guard !== undefined) actions.push([guardService, guard])
   actions.push(...extras(), [dataService, table.read], ...extras(), [dataService, table.write], ...extras())
   const hasJob = random.chance(0.25)
   if (hasJob) actions.push([dataService, 'add-entry'])
+  if (kind === 'version' || kind === 'plain-read') actions.push([guardService, 'check-version'])
   // Each service has its own names for leases.
   const owner = kind === 'lease' ? guardService : anyService()
   return {
@@ -70,7 +77,7 @@ function generateProgram(random: SeededRandom, layout: Layout, id: number): Prog
     steps: nest(random, actions, [owner]),
     hasLease: kind === 'lease',
     hasKey: random.chance(0.3),
-    throws: id > 2 && random.chance(0.3),
+    throws: id > 2 && kind !== 'plain-read' && random.chance(0.3),
     ...(hasJob && { job: { service: anyService(), reads: dataService } }),
     options: {
       // By default, the holder of a lease waits until its commit is applied, which leaves no race.
@@ -78,6 +85,13 @@ function generateProgram(random: SeededRandom, layout: Layout, id: number): Prog
       ...(random.chance(0.1) && { waitForCommits: 'always' }),
     },
   }
+}
+
+function drawGuard(random: SeededRandom, kind: GuardKind, id: number): Guard | undefined {
+  if (kind === 'lease') return undefined
+  // Two shared locks would not exclude each other.
+  if (kind === 'foreign-key') return id === 2 ? kind : 'for-update'
+  return kind === 'row' ? random.pick(rowGuards) : kind
 }
 
 /**

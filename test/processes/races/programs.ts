@@ -10,10 +10,19 @@ export const isPostgres = (service: ServiceName): boolean => service.startsWith(
 export const rowGuards = ['for-update', 'update', 'upsert', 'function'] as const
 /** These insert the same key. Only the program that succeeds may write, because the others hold no lock. */
 export const claimGuards = ['caught-duplicate', 'ignored-duplicate'] as const
-export type Guard = (typeof rowGuards | typeof claimGuards)[number] | 'advisory-lock'
+/**
+ * No statement of these looks like a lock before the data is read. `trigger` and `foreign-key` are plain inserts.
+ * `version` reads a version column, which `check-version` compares later. `plain-read` repeats the transaction until it
+ * sees that the program before it has committed.
+ */
+export const hiddenGuards = ['trigger', 'foreign-key', 'version', 'plain-read'] as const
+export type Guard = (typeof rowGuards | typeof claimGuards | typeof hiddenGuards)[number] | 'advisory-lock'
 
 /** One statement. `open` and `unrelated-update` begin a branch before the guard, and do not affect the result. */
-export type Action = Guard | 'open' | 'unrelated-update' | 'sum-entries' | 'add-entry' | 'read-cell' | 'write-cell'
+export type Action =
+  | (Guard | 'check-version')
+  | ('open' | 'unrelated-update')
+  | ('sum-entries' | 'add-entry' | 'read-cell' | 'write-cell')
 
 export interface Call {
   readonly service: ServiceName
@@ -55,6 +64,10 @@ export interface Variables {
   readonly program: number
   readonly reads: readonly number[]
   readonly mayWrite: boolean
+  /** The version that the program has read. */
+  readonly version?: number
+  /** Whether the transaction must be rolled back and run again. */
+  readonly mustRepeat?: boolean
 }
 
 /** The value that a program writes. It depends on all earlier reads, so a stale read also leaves wrong rows. */

@@ -4,13 +4,13 @@ import { checkRaces, failuresOf, seedRange } from './check.ts'
 import { generateRace, withDefaultWaits } from './generator.ts'
 import { allParts, System } from './system.ts'
 
-const usage = `npm run races -- [--seeds 100] [--from 1] [--old] [--verbose]
+const usage = `npm run races -- [--seeds 100] [--from 1] [--old 0.9.0] [--verbose]
 
 Races generated programs on PostgreSQL, MariaDB and MySQL, and exits with 1 unless their results match a serial order.
 
 --seeds    the number of races, each of which takes about a second
 --from     the first seed
---old      runs release 0.8.0 instead of the sources, which fails
+--old      runs release 0.8.0 or 0.9.0 instead of the sources, which fails
 --verbose  prints every race, and not only the failures
 `
 
@@ -18,7 +18,7 @@ const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
-    old: { type: 'boolean', default: false },
+    old: { type: 'string' },
     verbose: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -26,11 +26,11 @@ const { values } = parseArgs({
 
 async function run(seeds: readonly number[]): Promise<void> {
   await using end = new AsyncDisposableStack()
-  const system = await System.start(end, values.old ? allParts : [])
+  const system = await System.start(end, values.old ? allParts : [], values.old === '0.9.0' ? values.old : '0.8.0')
   const findings = await checkRaces(
     system,
     seeds,
-    values.old ? (seed) => withDefaultWaits(generateRace(seed)) : generateRace,
+    values.old === '0.8.0' ? (seed) => withDefaultWaits(generateRace(seed)) : generateRace,
   )
   const failures = failuresOf(findings)
   for (const text of values.verbose ? findings.map((finding) => finding.text) : failures) console.log(text)
@@ -40,7 +40,10 @@ async function run(seeds: readonly number[]): Promise<void> {
 }
 
 if (values.help) console.log(usage)
-else if (/^\d+$/.test(values.from) && /^[1-9]\d*$/.test(values.seeds))
+else if (![undefined, '0.8.0', '0.9.0'].includes(values.old)) {
+  console.error(`--old must be 0.8.0 or 0.9.0.\n\n${usage}`)
+  process.exitCode = 2
+} else if (/^\d+$/.test(values.from) && /^[1-9]\d*$/.test(values.seeds))
   await run(seedRange(Number(values.from), Number(values.seeds)))
 else {
   console.error(`--from and --seeds must be whole numbers, and --seeds must be 1 or more.\n\n${usage}`)

@@ -1,5 +1,5 @@
 // The model: what the programs of a race read and leave behind, if they run one after another.
-import { claimGuards, flatten, type Program, type ServiceName, valueToWrite } from './programs.ts'
+import { type Action, claimGuards, flatten, type Program, type ServiceName, valueToWrite } from './programs.ts'
 
 /** A row that a program or its deferred call has written. The shared rows `guard` and `claim` have the program 0. */
 export interface Row {
@@ -57,6 +57,8 @@ function runInOrder(programs: readonly Program[], excused: ReadonlyMap<number, E
   return { reads, rows: [...rows] }
 }
 
+const incrementsGuard: readonly Action[] = ['update', 'upsert', 'function', 'trigger', 'check-version']
+
 const sum = (rows: readonly Row[]): number => rows.reduce((total, { amount }) => total + amount, 0)
 
 /** Changes `rows`, and returns what the program reads. */
@@ -81,7 +83,7 @@ function runProgram(
     if (claimGuards.some((guard) => guard === action)) {
       mayWrite = isFirst
       if (mayWrite) increment(service, 'claim', 0)
-    } else if (action === 'update' || action === 'upsert' || action === 'function') increment(service, 'guard', 0)
+    } else if (incrementsGuard.includes(action)) increment(service, 'guard', 0)
     else if (action === 'unrelated-update') increment(service, 'counter', program)
     else if (action === 'sum-entries') read(select(service, 'entry'))
     else if (action === 'read-cell') read(select(service, 'cell'))

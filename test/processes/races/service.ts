@@ -1,4 +1,4 @@
-// One instance of a service, which begins programs and runs their steps. It also runs on release 0.8.0.
+// One instance of a service, which begins programs and runs their steps. It also runs on releases from 0.8.0.
 import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import { json } from 'node:stream/consumers'
@@ -56,8 +56,9 @@ const budgetMs = 60_000
 const lockTimeoutMs = 30_000
 
 const { name, port, databaseUrl, urls } = JSON.parse(process.argv[2] ?? '') as InstanceOptions
-const { pool, query, insert, tryInsert } = openDatabase(databaseUrl)
+const { pool, query, change, tryInsert } = openDatabase(databaseUrl)
 const plannedError = new Error('The program throws on purpose.')
+const repeatError = new Error('Another program was first.')
 /** For each race, resolves with its lease when the programs before have ended. */
 const nextTurns = new Map<number, Promise<Lease>>()
 
@@ -71,6 +72,11 @@ function statementOf(action: Action, race: number, variables: Variables): string
     update: `update guard set turn = turn + 1 where race = ${race}`,
     upsert: `insert into guard values (${race}, 0) ${onConflict} turn = guard.turn + 1`,
     function: `select take_turn(${race})`,
+    trigger: `insert into event values (${race})`,
+    'foreign-key': `insert into note values (${race})`,
+    version: `select turn as amount from guard where race = ${race}`,
+    'plain-read': `select turn as amount from guard where race = ${race}`,
+    'check-version': `update guard set turn = turn + 1 where race = ${race} and turn = ${variables.version}`,
     'advisory-lock': `select pg_advisory_xact_lock(${race})`,
     'caught-duplicate': `insert into claim values (${race})`,
     'ignored-duplicate': isPostgres(name)
@@ -91,7 +97,13 @@ async function sumOf(select: string): Promise<number> {
 async function runAction(action: Action, race: number, variables: Variables): Promise<Variables> {
   const text = statementOf(action, race, variables)
   if (action === 'caught-duplicate') return { ...variables, mayWrite: await tryInsert(text) }
-  if (action === 'ignored-duplicate') return { ...variables, mayWrite: await insert(text) }
+  if (action === 'ignored-duplicate') return { ...variables, mayWrite: await change(text) }
+  if (action === 'version') return { ...variables, version: await sumOf(text) }
+  if (action === 'plain-read') {
+    const version = await sumOf(text)
+    return { ...variables, version, mustRepeat: version !== variables.program - 1 }
+  }
+  if (action === 'check-version') return { ...variables, mustRepeat: !(await change(text)) }
   if (action === 'sum-entries' || action === 'read-cell')
     return { ...variables, reads: [...variables.reads, await sumOf(text)] }
   if (variables.mayWrite) await query(text)
@@ -110,6 +122,7 @@ async function runSteps(
 ): Promise<Variables> {
   let { variables } = work
   for (const step of work.steps) {
+    if (variables.mustRepeat) break
     if (typeof step === 'string') variables = await runAction(step, work.race, variables)
     else {
       const inner = { race: work.race, steps: step.steps, variables }
@@ -121,11 +134,17 @@ async function runSteps(
   return variables
 }
 
-async function runProgram({ race, ...program }: ProgramInRace, lease?: Lease): Promise<Outcome> {
+async function runProgram(
+  { race, ...program }: ProgramInRace,
+  lease?: Lease,
+  untilMs = performance.now() + budgetMs,
+): Promise<Outcome> {
   const { id, steps, job } = program
   const callback = async (tx: Transaction): Promise<readonly number[]> => {
     const variables = { program: id, reads: [], mayWrite: true }
-    const { reads } = await runSteps({ race, steps, variables }, (service, work) => tx.on<Peer>(service).run(work))
+    const call = (service: ServiceName, work: Work): Promise<Variables> => tx.on<Peer>(service).run(work)
+    const { reads, mustRepeat } = await runSteps({ race, steps, variables }, call)
+    if (mustRepeat) throw repeatError
     if (job !== undefined) tx.after<Peer>(job.service).report({ race, program: id, reads: job.reads })
     if (program.throws) throw plannedError
     return reads
@@ -140,8 +159,9 @@ async function runProgram({ race, ...program }: ProgramInRace, lease?: Lease): P
     })
     return { kind: 'committed', id: receipt.id, reads: value }
   } catch (error) {
-    const isPlanned = error === plannedError || Object(error).cause === plannedError
-    return isPlanned ? { kind: 'threw' } : { kind: 'failed', message: String(error) }
+    const is = (thrown: Error): boolean => error === thrown || Object(error).cause === thrown
+    if (is(repeatError) && performance.now() < untilMs) return await runProgram({ race, ...program }, lease, untilMs)
+    return is(plannedError) ? { kind: 'threw' } : { kind: 'failed', message: String(error) }
   }
 }
 

@@ -17,7 +17,10 @@ import { isPostgres, type Program, plainProgram, type Race, type ServiceName, se
 import type { Row } from './serial-orders.ts'
 import type { InstanceOptions, Outcome } from './service.ts'
 
-/** A part of the system that can run release 0.8.0, the last one that does not wait for commits. */
+/** 0.8.0 does not wait for commits, and 0.9.0 waits only after a statement that looks like a lock. */
+export type OldRelease = '0.8.0' | '0.9.0'
+
+/** A part of the system that can run an old release. */
 export type Part = ServiceName | 'coordinator'
 export const allParts: readonly Part[] = ['coordinator', ...serviceNames]
 
@@ -42,6 +45,8 @@ interface Service {
 const tables = [
   'create table guard (race int primary key, turn int)',
   'create table claim (race int primary key)',
+  'create table event (race int)',
+  'create table note (race int, foreign key (race) references guard (race))',
   'create table counter (program int primary key, runs int)',
   'insert into counter values (1, 0), (2, 0), (3, 0), (4, 0)',
   'create table cell (race int primary key, program int, amount int)',
@@ -50,11 +55,17 @@ const tables = [
 ]
 const observedTables = ['entry', 'cell', 'report', 'counter', 'guard', 'claim'] as const
 const takeTurn = 'update guard set turn = turn + 1 where race = id'
-const postgresSetup = [`create function take_turn(id int) returns int language sql as $$ ${takeTurn} returning 1 $$`]
+const countEvent = 'update guard set turn = turn + 1 where race = new.race'
+const postgresSetup = [
+  `create function take_turn(id int) returns int language sql as $$ ${takeTurn} returning 1 $$`,
+  `create function count_event() returns trigger language plpgsql as $$ begin ${countEvent}; return new; end $$`,
+  'create trigger counted after insert on event for each row execute function count_event()',
+]
 const mysqlSetup = [
   'set global transaction isolation level read committed',
   'set global log_bin_trust_function_creators = 1',
   `create function take_turn(id int) returns int modifies sql data begin ${takeTurn}; return 1; end`,
+  `create trigger counted after insert on event for each row ${countEvent}`,
 ]
 
 /** Whether this machine has all the servers. */
@@ -68,11 +79,15 @@ export class System {
   #lastRace = 0
 
   /** Starts all processes, which run until `end` is disposed. */
-  static async start(end: AsyncDisposableStack, oldParts: readonly Part[] = []): Promise<System> {
+  static async start(
+    end: AsyncDisposableStack,
+    oldParts: readonly Part[] = [],
+    version: OldRelease = '0.8.0',
+  ): Promise<System> {
     const system = new System()
     const cluster = end.use(await Cluster.create(['a']))
     const current = { ...currentRelease, folder: import.meta.dirname }
-    const old = oldParts.length === 0 ? current : checkOutOldRelease(join(cluster.folder, 'old'))
+    const old = oldParts.length === 0 ? current : checkOutOldRelease(join(cluster.folder, 'old'), version)
     const releaseOf = (part: Part): typeof old => (oldParts.includes(part) ? old : current)
     const postgres = end.use(await startPostgres())
     const coordinator = releaseOf('coordinator')
@@ -181,8 +196,8 @@ function selectOf(table: Row['table'], race: number): string {
 }
 
 /** Returns the release, with a folder in which `service.ts` imports it. */
-function checkOutOldRelease(root: string): Release & { readonly folder: string } {
-  const release = checkOutPreviousRelease(root, commits['0.8.0'])
+function checkOutOldRelease(root: string, version: OldRelease): Release & { readonly folder: string } {
+  const release = checkOutPreviousRelease(root, commits[version])
   const folder = join(root, 'races')
   cpSync(import.meta.dirname, folder, { recursive: true })
   symlinkSync(join(import.meta.dirname, '..', '..', 'node_modules', 'mysql2'), join(root, 'node_modules', 'mysql2'))

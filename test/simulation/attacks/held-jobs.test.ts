@@ -129,7 +129,9 @@ describe.each(['this release', '0.8.0'])('R39: with a leader of %s', (release) =
     expect(stage.beta.failures.some(({ call }) => call !== undefined)).toBe(ms > 12_000)
     apply()
     await stage.until(() => stage.beta.balance('a') === 110)
-    expect([stage.wire.has('awaitVisible'), unconfirmed(stage.beta)]).toEqual([release !== '0.8.0', 0])
+    // A leader of 0.8.0 cannot confirm a commit, so both jobs are counted.
+    const expected = release === '0.8.0' ? [false, 2] : [true, 0]
+    expect([stage.wire.has('awaitVisible'), unconfirmed(stage.beta)]).toEqual(expected)
   })
 })
 

@@ -11,7 +11,9 @@ import { type Cast, gate, Stage } from './stage.ts'
 import type { Held, Sent } from './wire.ts'
 
 // A transfer moves 10 from alpha to beta under the key `a`. A read at beta returns 110 with it, and 100 without it.
+// The services have `'after-locks'` unless a test says otherwise, so that no wait after a call hides a missed lock.
 
+const afterCalls = { waitForCommits: 'after-calls' } as const
 const always = { waitForCommits: 'always' } as const
 const isNumbered = ({ message }: Sent): boolean => 'n' in message && message.n !== undefined
 const waitersInquiries = ({ wire }: Stage): Sent[] => wire.all('inquiry').filter(isNumbered)
@@ -214,12 +216,12 @@ test('R38: the inquiry of a waiter neither resumes nor aborts a commit', async (
   expect(stage.group.record(stage.wire.idOf('call'))).toBeUndefined()
 })
 
-test('R7, R38: the inquiry of a waiter does not release locks that protect unapplied changes', async () => {
-  const stage = await setStage()
+/** Commits a transaction whose branch at alpha holds only a lock, which it keeps until beta receives the outcome. */
+async function holdBackAlpha(stage: Stage, vote: { readonly unchanged?: true }): Promise<Held> {
   // The simulated resource does not report that a branch holds only locks.
   stage.wire.rewrite('vote from alpha', (message) =>
     message.type === 'vote' && message.vote.kind === 'prepared'
-      ? { ...message, vote: { ...message.vote, locksOnly: true } }
+      ? { ...message, vote: { ...message.vote, locksOnly: true, ...vote } }
       : message,
   )
   const outcome = stage.wire.hold('outcome to beta')
@@ -230,6 +232,20 @@ test('R7, R38: the inquiry of a waiter does not release locks that protect unapp
     }),
   )
   await stage.until(() => outcome.messages.length > 0)
+  return outcome
+}
+
+test('R7, R38: a waiter skips a branch that is held back, if it has certainly changed nothing', async () => {
+  const stage = await setStage({}, { instances: 2 })
+  await holdBackAlpha(stage, { unchanged: true })
+  const waiter = stage.client.begin((verdict) => verdict.transaction((tx) => glance(tx, 'alpha'), always))
+  await stage.until(() => waiter.done, 50)
+  expect([waiter.value?.value, stage.alpha.database.prepared().length]).toEqual([100, 1])
+})
+
+test('R7, R38: the inquiry of a waiter does not release locks that protect unapplied changes', async () => {
+  const stage = await setStage()
+  const outcome = await holdBackAlpha(stage, {})
   const waiter = stage.client.begin((verdict) => verdict.transaction((tx) => glance(tx, 'alpha'), always))
   await stage.pass(800)
   expect(waitersInquiries(stage).length).toBeGreaterThan(2)
@@ -256,7 +272,10 @@ test.each(['an election', 'a restart'])(
     else await stage.newLeader(stage.group.crashLeader())
     await stage.until(() => stage.beta.serving.size === 1)
     await commitAtAlpha(stage)
-    expect(await resultOf(stage, lockAndRead(stage))).toBe(100)
+    const reader = lockAndRead(stage)
+    await stage.until(() => reader.done, 100)
+    expect([reader.value?.value, stage.beta.stoppedWaiting]).toEqual([100, [reader.id]])
+    expect(String(stage.beta.failures.at(-1)?.error)).toContain('The coordinator runs a release before 0.9')
     expect(await resultOf(stage, lockAndRead(stage, 'a', always))).toBe('lock-timeout')
     expect(waitersInquiries(stage)).toEqual([])
   },
@@ -271,10 +290,10 @@ test('R38: a late announcement of an earlier leader without reportsVisibility do
   expect(await resultOf(stage, lockAndRead(stage))).toBe(110)
 })
 
-test.each(['after-locks', 'always'] as const)(
+test.each(['after-calls', 'after-locks', 'always'] as const)(
   'R38: a reader with %s passes a prepared submit that waits for its lock',
   async (waitForCommits) => {
-    const stage = await setStage()
+    const stage = await setStage(afterCalls)
     const prepared = gate()
     const work = async (tx: Transaction): Promise<number> => {
       await tx.on<ServiceContract>('alpha').reserve({ key: 'a' })
@@ -302,6 +321,55 @@ test('R38: an unrelated stuck branch fails nothing by default, and delays only t
   await stage.until(() => readers.every(({ done }) => done), 40)
   expect(readers.map(({ result }) => result)).toEqual(readers.map(() => 'committed'))
   expect(stage.beta.stoppedWaiting.toSorted()).toEqual(readers.map(({ id }) => id).toSorted())
+})
+
+const plainRead = ({ client }: Stage, options: TransactionOptions = {}) =>
+  client.begin((verdict) => verdict.transaction((tx) => glance(tx), options))
+
+test('R38: a called service sees a decided commit without any lock', async () => {
+  const stage = await setStage(afterCalls)
+  await commitAtAlpha(stage)
+  expect(await resultOf(stage, plainRead(stage, { waitForCommits: 'after-locks' }))).toBe(100)
+  expect(await resultOf(stage, plainRead(stage))).toBe(110)
+  expect(stage.beta.stoppedWaiting).toEqual([])
+  // A participant of 0.9.0 would refuse a new value, and an owner of 0.9.0 sends neither field.
+  expect(Object.keys(stage.wire.all('call').at(-1)?.message ?? {}).filter((key) => /wait|lock/i.test(key))).toEqual([])
+})
+
+test('R38: a later call sees a commit that was decided after the first', async () => {
+  const stage = await setStage(afterCalls)
+  const committed = gate()
+  const work = async (tx: Transaction) => [await glance(tx), await committed.passed.then(() => glance(tx))]
+  const reader = stage.client.begin((verdict) => verdict.transaction(work))
+  await stage.until(() => stage.wire.has('result from beta'))
+  await commitAtAlpha(stage)
+  committed.open()
+  expect(await resultOf(stage, reader)).toEqual([100, 110])
+})
+
+test('R38: a stuck commit delays a call for 200 ms and only once, but a call after a lock for a second', async () => {
+  const stage = await setStage(afterCalls)
+  await commitAtAlpha(stage)
+  stage.beta.refuseToEnd(stage.wire.idOf('call'))
+  const waitOf = async (reader: ReturnType<typeof plainRead>): Promise<number> => {
+    await stage.until(() => reader.done)
+    expect(stage.beta.stoppedWaiting.at(-1)).toBe(reader.id)
+    return reader.value?.receipt.cost?.waits?.['earlier-commits'] ?? 0
+  }
+  expect(await waitOf(plainRead(stage))).toBeCloseTo(200, -1)
+  expect(await waitOf(plainRead(stage))).toBeLessThan(60)
+  expect(await waitOf(lockAndRead(stage, 'b'))).toBeGreaterThan(750)
+})
+
+test('R38: a pause of the process does not use up the time of a wait', async () => {
+  const stage = await setStage(afterCalls)
+  await commitAtAlpha(stage)
+  const reader = plainRead(stage)
+  await stage.until(() => waitersInquiries(stage).length > 0)
+  stage.beta.instances[0]?.pause()
+  await stage.pass(500)
+  stage.beta.instances[0]?.resume()
+  expect([await resultOf(stage, reader), stage.beta.stoppedWaiting]).toEqual([110, []])
 })
 
 test('R38: with always, a stuck branch aborts a reader that has no lock', async () => {

@@ -27,6 +27,8 @@ export class VisibilityChecker {
   readonly #predecessors = new Map<PlannedTransaction, readonly PlannedTransaction[]>()
   /** For each transaction, the commits that it can know of without a lock. */
   readonly #known = new Map<PlannedTransaction, Set<string>>()
+  /** The transactions that have made a call. */
+  readonly #callers = new Set<PlannedTransaction>()
   readonly #committed = new Set<string>()
   readonly #transactions = new Map<TransactionId, PlannedTransaction>()
   readonly #stopped: { readonly at: string; readonly waiter: PlannedTransaction | undefined }[] = []
@@ -47,6 +49,13 @@ export class VisibilityChecker {
   onBegin(transaction: PlannedTransaction, id: TransactionId): void {
     this.#transactions.set(id, transaction)
     this.#known.set(transaction, new Set(this.#committed))
+  }
+
+  /** From now on, each read of the transaction must show the commits that are already decided. */
+  onCall(transaction: PlannedTransaction): void {
+    if (this.#plan.waitForCommits !== 'after-calls') return
+    this.#callers.add(transaction)
+    for (const name of this.#committed) this.#known.get(transaction)?.add(name)
   }
 
   onGuard(transaction: PlannedTransaction): void {
@@ -74,7 +83,9 @@ export class VisibilityChecker {
   async read(reader: PlannedTransaction, at: string, peek: (key: string) => Promise<unknown>): Promise<void> {
     const known = this.#known.get(reader)
     const holders = (this.#predecessors.get(reader) ?? []).map(({ name }) => name)
-    const expected = [...holders, ...((this.#isStrict(reader, at) && known) || [])]
+    const hasWaited = this.#isStrict(reader, at) || this.#callers.has(reader)
+    const expected = [...holders, ...((hasWaited && known) || [])]
+    if (this.#callers.has(reader) && reader.guard === 'none' && !reader.isStrict) this.reach('read after a call')
     const names = this.#plan.transactions.map(({ name }) => name)
     const values = await Promise.all(names.map(peek))
     const found = names.filter((_, index) => values[index] !== undefined)

@@ -16,7 +16,7 @@ export const styles = [
   'submit',
 ] as const
 
-/** With `none`, only `waitForCommits: 'always'` protects the reads. */
+/** With `none`, only `'after-calls'` or `'always'` protects the reads. */
 export const guards = ['lock', 'update', 'lease', 'none'] as const
 
 /** The highest rate of each fault, for each commit of a branch or for each message. */
@@ -59,7 +59,9 @@ export interface PlannedTransaction {
 
 export interface VisibilityPlan {
   readonly instances: number
-  /** A service that has the option `'always'`. */
+  /** The option of the services. `'after-locks'` shows whether locks are noticed, which the default would hide. */
+  readonly waitForCommits: 'after-calls' | 'after-locks'
+  /** A service that has the option `'always'` instead. */
   readonly strictService: string | undefined
   readonly transactions: readonly PlannedTransaction[]
   readonly rates: ReadonlyMap<string, number>
@@ -83,7 +85,10 @@ export function drawVisibilityPlan(random: SeededRandom, given: Overrides = []):
     const process = `${home}-${random.integer(1, instances)}`
     return { ...shape, process, steps: drawSteps(random, shape), delayMs: random.between(0, spanMs) }
   })
-  return { instances, strictService: random.chance(0.3) ? random.pick(services) : undefined, transactions, rates }
+  const common = { instances, strictService: random.chance(0.3) ? random.pick(services) : undefined, rates }
+  if (random.chance(rates.get('afterLocks') ?? 0.4)) return { ...common, waitForCommits: 'after-locks', transactions }
+  const relaxed = transactions.map((planned) => ({ ...planned, isStrict: planned.isStrict && random.chance(0.3) }))
+  return { ...common, waitForCommits: 'after-calls', transactions: relaxed }
 }
 
 /** Transactions that one process runs in turn. If there are several, they share one lease. */

@@ -67,14 +67,14 @@ export class VisibilityService {
     const on: On = tx.on.bind(tx)
     const ownSession = async () => (await currentContext().transaction?.ownBranch(own))?.session as SimulatedSession
     this.#checker.onBegin(planned, tx.id)
-    if (style === 'calls') for (const step of steps) await send(planned, [step], on)
+    if (style === 'calls') for (const step of steps) await this.#send(planned, [step], on)
     else if (style === 'own-branch') await this.#runSteps(planned, steps, on, ownSession)
     else if (style === 'local')
       await tx.local(own, (session) => this.#runSteps(planned, steps, on, async () => session))
     else if (style === 'parallel') {
-      await send(planned, steps.slice(0, 1), on)
-      await Promise.all(steps.slice(1).map((step) => send(planned, [step], on)))
-    } else await send(planned, steps, on)
+      await this.#send(planned, steps.slice(0, 1), on)
+      await Promise.all(steps.slice(1).map((step) => this.#send(planned, [step], on)))
+    } else await this.#send(planned, steps, on)
   }
 
   /** Runs the steps of this service in its session, and sends the others to their services. */
@@ -86,8 +86,8 @@ export class VisibilityService {
   ): Promise<void> {
     for (const [index, step] of steps.entries()) {
       if (step.at === this.#name) await this.#runStep(planned, step, await session())
-      else if (planned.style.endsWith('chain')) return await send(planned, steps.slice(index), on)
-      else await send(planned, [step], on)
+      else if (planned.style.endsWith('chain')) return await this.#send(planned, steps.slice(index), on)
+      else await this.#send(planned, [step], on)
     }
   }
 
@@ -100,9 +100,10 @@ export class VisibilityService {
     if (action !== 'write') await this.#checker.read(planned, at, (key) => table.peek(key))
     if (action !== 'read') await table.put(planned.name, 1)
   }
-}
 
-async function send({ name, style }: PlannedTransaction, steps: readonly Step[], on: On): Promise<void> {
-  const { at } = steps[0] as Step
-  await (style.startsWith('http') ? post(at, { name, steps }) : on<Contract>(at).run({ name, steps }))
+  async #send(planned: PlannedTransaction, steps: readonly Step[], on: On): Promise<void> {
+    const [{ name, style }, { at }] = [planned, steps[0] as Step]
+    this.#checker.onCall(planned)
+    await (style.startsWith('http') ? post(at, { name, steps }) : on<Contract>(at).run({ name, steps }))
+  }
 }

@@ -5,7 +5,7 @@ import type { Waits } from './cost.ts'
 /** What the other branches have done since a branch last waited. */
 type News = 'nothing' | 'work' | 'lock'
 
-/** Tracks which branches of a transaction must wait for earlier commits, because of locks elsewhere (rule R38). */
+/** Tracks which branches of a transaction must wait for earlier commits, because of work elsewhere (rule R38). */
 export class LockTracker {
   #option: WaitForCommits | undefined
   #acceptsOldReleases = false
@@ -18,7 +18,7 @@ export class LockTracker {
   constructor(option: WaitForCommits | undefined, hasLease: boolean, waits: Waits | undefined) {
     this.#waits = waits
     this.#option = option
-    this.#allNews = hasLease ? 'lock' : 'work'
+    this.#allNews = hasLease ? 'lock' : 'nothing'
   }
 
   /** Gives the rest of the transaction the option `'always'`. */
@@ -39,13 +39,19 @@ export class LockTracker {
   noteWork(at: ParticipantName | undefined, mayHaveLocked: boolean): void {
     for (const [participant, news] of this.#news)
       if (participant !== at && news !== 'lock') this.#news.set(participant, mayHaveLocked ? 'lock' : 'work')
-    if (mayHaveLocked) this.#allNews = 'lock'
+    if (this.#allNews !== 'lock') this.#allNews = mayHaveLocked ? 'lock' : 'work'
   }
 
-  /** Returns the field `waitForCommits` for the next call to a participant. */
-  forCall(participant: ParticipantName): WaitForCommits | undefined {
-    const wait = this.#takeWait(participant, false)
-    return this.#option === 'always' || this.#option === 'never' ? this.#option : wait
+  /**
+   * Returns the wait for the next call to a participant.
+   * @param isOwn whether the call only lets the caller's code use a branch, which then asks before each statement
+   */
+  forCall(participant: ParticipantName, isOwn: boolean): WaitForCommits | undefined {
+    const news = this.#takeNews(participant)
+    if (isOwn && news === 'work') this.#news.set(participant, news)
+    if (this.#option === 'always' || this.#option === 'never') return this.#option
+    if (news === 'lock') return 'after-locks'
+    return this.#option === 'after-locks' ? undefined : 'after-calls'
   }
 
   /**
@@ -69,18 +75,24 @@ export class LockTracker {
   beside(participant: ParticipantName): OtherBranches {
     return {
       option: this.#option,
-      takeWait: (countsReads) => this.#takeWait(participant, countsReads),
+      takeWait: () => this.#takeWait(participant),
       noteWork: (mayHaveLocked) => this.noteWork(participant, mayHaveLocked),
       noteHiddenLocks: () => void this.#withHiddenLocks.add(participant),
       noteWait: (waitedMs) => this.noteWait(waitedMs),
     }
   }
 
-  #takeWait(participant: ParticipantName, countsReads: boolean): WaitForCommits | undefined {
+  #takeWait(participant: ParticipantName): WaitForCommits | undefined {
+    const news = this.#takeNews(participant)
+    if (news === 'nothing') return undefined
+    if (this.#option === 'always' || this.#option === 'never') return this.#option
+    return news === 'lock' ? 'after-locks' : 'after-calls'
+  }
+
+  #takeNews(participant: ParticipantName): News {
     for (const other of this.#withHiddenLocks) this.noteWork(other, true)
     const news = this.#news.get(participant) ?? this.#allNews
     this.#news.set(participant, 'nothing')
-    const isNeeded = news === 'lock' || (news === 'work' && (countsReads || this.#option === 'always'))
-    return isNeeded ? (this.#option ?? 'after-locks') : undefined
+    return news
   }
 }

@@ -1,5 +1,6 @@
 import { groupOf, type TransactionId } from '@verdict/protocol'
 import { BoundedMap, backoffMs, inRootContext, invariant, withTimeLimit } from '@verdict/runtime/internal'
+import { oldLeader } from '../visibility/earlier-commits.ts'
 import type { OutboxHost } from './host.ts'
 
 /** How long jobs wait for other services. An email must still leave while one of them is down. */
@@ -33,7 +34,7 @@ export interface Wait {
 /** Finds out whether the branches of a transaction have applied its commit, so that its jobs may start (rule R39). */
 export class Confirmations {
   readonly #host: OutboxHost
-  readonly #canAsk: (id: TransactionId) => boolean
+  readonly #groups: ReadonlySet<string>
   readonly #waits = new Map<TransactionId, Wait>()
   /** The result of each recent wait: a confirmation, or the time at which the wait timed out. */
   readonly #results: BoundedMap<TransactionId, 'confirmed' | number>
@@ -48,7 +49,7 @@ export class Confirmations {
   /** @param groups those that the instance knows. An operator may have moved a job from a group that is gone. */
   constructor(host: OutboxHost, groups: ReadonlySet<string>) {
     this.#host = host
-    this.#canAsk = (id) => groups.has(groupOf(id)) && host.earlierCommits.canAsk(groupOf(id))
+    this.#groups = groups
     this.#results = new BoundedMap(host.settings.maxNotes)
     this.#untraced = new BoundedMap(host.settings.maxNotes)
   }
@@ -76,7 +77,8 @@ export class Confirmations {
   async mayStart(id: TransactionId): Promise<boolean> {
     const isConfirmed = (): boolean => this.#results.get(id) === 'confirmed'
     if (!isConfirmed() && (await this.#mayBePreparedHere(id))) return isConfirmed()
-    if (!isConfirmed() && this.#canAsk(id)) this.#host.stoppedWaiting(id, 'deferred call', unconfirmed)
+    if (!isConfirmed() && this.#groups.has(groupOf(id)))
+      this.#host.stoppedWaiting(id, 'deferred call', this.#canAsk(id) ? unconfirmed : `${unconfirmed} ${oldLeader}`)
     return true
   }
 
@@ -89,6 +91,10 @@ export class Confirmations {
 
   stop(): void {
     for (const id of this.#waits.keys()) this.#timeOut(id)
+  }
+
+  #canAsk(id: TransactionId): boolean {
+    return this.#groups.has(groupOf(id)) && this.#host.earlierCommits.canAsk(groupOf(id))
   }
 
   /** Never throws, because nothing awaits `#watch`, and `stop` must end the waits of the other transactions too. */
@@ -121,7 +127,7 @@ export class Confirmations {
     }
     for (let looks = 0; lasts(maxWaitMs); looks += 1) {
       if (await this.#mayBePreparedHere(id)) await pause(backoffMs(firstPauseMs, looks, repeatMs))
-      else if (this.#canAsk(id)) break
+      else if (this.#groups.has(groupOf(id))) break
       else this.confirm(id)
     }
     if (!this.#waits.has(id)) return

@@ -3,10 +3,10 @@ import type { BranchWaits, OtherBranches } from '@verdict/protocol/internal'
 import type { Clock } from '@verdict/runtime'
 import { type OpenBranch, ResourceRefusal, type StatementHooks } from '../contract/resource.ts'
 import type { Instrumentation } from '../telemetry/instrumentation.ts'
-import { patienceMs } from './core/commit-waits.ts'
-import type { EarlierCommits } from './earlier-commits.ts'
+import { patienceMs, type WaitKind } from './core/commit-waits.ts'
+import { type EarlierCommits, type Missed, oldLeader } from './earlier-commits.ts'
 
-/** By default, a branch spends at most this share of its budget on waits that it gives up. */
+/** A branch spends at most this share of its budget on the waits of one kind that it gives up. */
 const budgetShare = 0.1
 
 /** What a branch uses of its instance in order to wait. */
@@ -40,11 +40,11 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
   #mode: WaitForCommits
   /** Set if the transaction's client runs code in the branch, and so knows of other locks without a message. */
   #others: OtherBranches | undefined
-  /** Whether the transaction may depend on a commit for which the branch has not waited yet. */
-  #isBehind: boolean
+  /** The wait that must precede the next statement. The mode `'always'` makes it strict. */
+  #needed: keyof typeof patienceMs | undefined
   #hasLocked = false
   #waitedMs = 0
-  #allowanceMs: number
+  readonly #allowancesMs: Record<keyof typeof patienceMs, number>
   /** It stays set after a rejection, so that later statements fail too. */
   #waiting: Promise<void> | undefined
 
@@ -53,15 +53,17 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
     this.#branch = branch
     this.#hasHooks = open.watchStatements !== undefined
     this.#mode = host.waitForCommits
-    this.#isBehind = this.#mode === 'always'
-    this.#allowanceMs = budgetShare * (branch.endsAtMs - host.world.clock.nowMs())
+    this.#needed = this.#mode === 'always' ? 'after-locks' : undefined
+    const allowanceMs = budgetShare * (branch.endsAtMs - host.world.clock.nowMs())
+    this.#allowancesMs = { 'after-calls': allowanceMs, 'after-locks': allowanceMs }
     open.watchStatements?.(this)
   }
 
   /** Called when a call or the result of a delegated call arrives, with the wait that it asks for. */
   request(wait: WaitForCommits | undefined): void {
     if (wait === 'always' || (wait === 'never' && this.#mode !== 'always')) this.#mode = wait
-    this.#isBehind ||= wait === 'after-locks' || this.#mode === 'always'
+    if (wait === 'after-locks' || this.#mode === 'always') this.#needed = 'after-locks'
+    else if (wait === 'after-calls' && this.#mode === wait) this.#needed ??= wait
   }
 
   follow(others: OtherBranches): void {
@@ -86,15 +88,20 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
 
   /** @param isLocal code of the transaction's client waits at its first statement, when `follow` has been called */
   beforeOperation(isLocal: boolean): Promise<void> | undefined {
-    return (this.#hasHooks ? !isLocal : this.#mode === 'always') ? this.beforeStatement() : undefined
+    if (this.#hasHooks ? isLocal : this.#mode !== 'always') return undefined
+    // Every call has this wait, so it overlaps with routing and parsing, and delays only the first statement.
+    const mayOverlap = this.#needed === 'after-calls'
+    const waiting = this.beforeStatement()
+    return mayOverlap ? undefined : waiting
   }
 
   beforeStatement(): Promise<void> | undefined {
-    const wait = this.#others?.takeWait(this.#mode === 'always')
+    const wait = this.#others?.takeWait()
     if (wait !== undefined) this.request(wait)
-    if (!this.#isBehind || this.#mode === 'never') return this.#waiting
-    this.#isBehind = false
-    const waiting = (this.#waiting?.then(() => this.#wait()) ?? this.#wait()).then(() => {
+    if (this.#needed === undefined || this.#mode === 'never') return this.#waiting
+    const kind = this.#mode === 'always' ? this.#mode : this.#needed
+    this.#needed = undefined
+    const waiting = (this.#waiting?.then(() => this.#wait(kind)) ?? this.#wait(kind)).then(() => {
       if (this.#waiting === waiting) this.#waiting = undefined
     })
     this.#waiting = waiting
@@ -112,28 +119,25 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
     else this.#others.noteWait(endedAtMs - beganAtMs)
   }
 
-  async #wait(): Promise<void> {
+  async #wait(kind: WaitKind): Promise<void> {
     const { participant, world, settings, earlierCommits, stoppedWaiting } = this.#host
     const { id, endsAtMs, refuse } = this.#branch
-    const isStrict = this.#mode === 'always'
     const beganAtMs = world.clock.nowMs()
-    const limitMs = isStrict
-      ? Math.min(settings.lockTimeoutMs, (endsAtMs - beganAtMs) / 2)
-      : Math.min(patienceMs, settings.lockTimeoutMs / 3, this.#allowanceMs)
+    const limitMs =
+      kind === 'always'
+        ? Math.min(settings.lockTimeoutMs, (endsAtMs - beganAtMs) / 2)
+        : Math.min(patienceMs[kind], settings.lockTimeoutMs / 3, this.#allowancesMs[kind])
     let wasBlocked = false
     const onBlocked = (): void => {
       wasBlocked = true
     }
-    const result = await earlierCommits.wait({ id, untilMs: beganAtMs + limitMs, isStrict, onBlocked })
+    const result = await earlierCommits.wait({ id, kind, limitMs, onBlocked })
     if (wasBlocked || result) this.#noteWait(beganAtMs, world.clock.nowMs())
     if (result === undefined) return
-    this.#allowanceMs -= world.clock.nowMs() - beganAtMs
-    const cause =
-      result.missed === undefined
-        ? `The database of ${participant} has not listed its prepared transactions in time.`
-        : `${participant} has not finished transaction ${result.missed}, which other services may already show.`
+    const cause = describeCause(participant, result)
     const command = result.missed === undefined ? 'verdict status' : 'verdict txn show ID'
-    if (!isStrict) {
+    if (kind !== 'always') {
+      this.#allowancesMs[kind] -= world.clock.nowMs() - beganAtMs
       const message = `${cause} This transaction continues, and may read old data in ${participant}. Run \`${command}\` for the cause, and set waitForCommits: 'always' to abort instead.`
       stoppedWaiting(id, 'transaction', message)
       return
@@ -143,4 +147,10 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
     refuse(reason)
     throw new ResourceRefusal(reason)
   }
+}
+
+function describeCause(participant: string, { missed, isLeaderOld }: Missed): string {
+  if (missed === undefined) return `The database of ${participant} has not listed its prepared transactions in time.`
+  const cause = `${participant} has not finished transaction ${missed}, which other services may already show.`
+  return isLeaderOld ? `${cause} ${oldLeader}` : cause
 }

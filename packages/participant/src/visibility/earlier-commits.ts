@@ -21,6 +21,12 @@ const maxGroups = 64
 /** The shortest delay of a timer. A shorter one might not advance the clock at all. */
 const minTimerMs = 1
 
+/** A timer that is this late shows that the process was paused, for example while it loaded code. */
+const minPauseMs = 100
+
+/** The cause of a wait that has ended early because the leader cannot answer waiters. */
+export const oldLeader = 'The coordinator runs a release before 0.9, which cannot confirm commits, so upgrade it.'
+
 /** What the waits use of their instance. */
 export interface WaitPorts {
   readonly clock: Clock
@@ -32,6 +38,8 @@ export interface WaitPorts {
 /** Why a wait has ended early: a branch is still prepared, or the database has not listed its branches. */
 export interface Missed {
   readonly missed: TransactionId | undefined
+  /** Whether the leader of that branch cannot be asked. */
+  readonly isLeaderOld?: boolean
 }
 
 interface PendingWait extends Waiter {
@@ -48,6 +56,9 @@ export class EarlierCommits {
   readonly #leaders = new BoundedMap<GroupId, { readonly term: number; readonly canBeAsked: boolean }>(maxGroups)
   /** The latest list. */
   #branches: readonly BranchKey[] = []
+  /** The time in which the process could receive no replies. It does not count towards any limit. */
+  #pausedMs = 0
+  #wakeAtMs: number | undefined
   #isListingOld = false
   #isStopped = false
 
@@ -100,23 +111,32 @@ export class EarlierCommits {
 
   #apply(event: WaitEvent<PendingWait>): void {
     if (this.#isStopped) return
-    const nowMs = this.#ports.clock.nowMs()
-    for (const effect of this.#waits.advance(event, nowMs)) this.#perform(effect)
+    const clockMs = this.#ports.clock.nowMs()
+    const lateMs = clockMs - this.#pausedMs - (this.#wakeAtMs ?? Infinity)
+    if (lateMs >= minPauseMs) this.#pausedMs += lateMs
+    const nowMs = clockMs - this.#pausedMs
+    const effects = this.#waits.advance(event, nowMs)
     const { wakeAtMs } = this.#waits
-    if (wakeAtMs !== undefined) this.#timer.setNoLaterThan(Math.max(wakeAtMs, nowMs + minTimerMs))
+    this.#wakeAtMs = wakeAtMs === undefined ? undefined : Math.max(wakeAtMs, nowMs + minTimerMs)
+    if (this.#wakeAtMs !== undefined) this.#timer.setNoLaterThan(this.#wakeAtMs + this.#pausedMs)
+    for (const effect of effects) this.#perform(effect)
   }
 
   #perform(effect: WaitEffect<PendingWait>): void {
     if (effect.kind === 'list') void this.#list()
     else if (effect.kind === 'list-old') void this.#listOld()
     else if (effect.kind === 'inquire') this.#inquire(effect.inquiry, new Set(effect.ids))
-    else effect.waiter.resolve(effect.kind === 'gave-up' ? effect : undefined)
+    else effect.waiter.resolve(effect.kind === 'gave-up' ? this.#explain(effect.missed) : undefined)
+  }
+
+  #explain(missed: TransactionId | undefined): Missed {
+    return { missed, isLeaderOld: missed !== undefined && !this.canAsk(groupOf(missed)) }
   }
 
   async #list(): Promise<void> {
     const rows = await this.#read(0)
     this.#branches = rows ?? this.#branches
-    const branches = rows?.map(({ id }) => ({ id, isLocal: this.#ports.holds(id) }))
+    const branches = rows?.map(({ id }) => ({ id, isLocal: this.#ports.holds(id), canAsk: this.canAsk(groupOf(id)) }))
     this.#apply(branches === undefined ? { kind: 'list-failed' } : { kind: 'listed', branches })
     for (const waiter of this.#waits.waiters) if (this.#waits.isBlocked(waiter)) waiter.onBlocked?.()
   }
@@ -124,7 +144,7 @@ export class EarlierCommits {
   async #listOld(): Promise<void> {
     if (this.#isListingOld) return
     this.#isListingOld = true
-    const rows = (await this.#read(patienceMs)) ?? []
+    const rows = (await this.#read(patienceMs['after-locks'])) ?? []
     this.#isListingOld = false
     this.#apply({ kind: 'listed-old', ids: rows.map(({ id }) => id) })
   }
@@ -143,9 +163,8 @@ export class EarlierCommits {
     const awaited = this.#branches
       .filter(({ id }) => ids.has(id))
       .map(({ id, digest, token }) => ({ id, digest, token }))
-    for (const [group, branches] of Map.groupBy(awaited, ({ id }) => groupOf(id))) {
-      if (!this.canAsk(group)) this.#apply({ kind: 'not-asked', ids: branches.map(({ id }) => id) })
-      else while (branches.length > 0) this.#ports.inquire(group, branches.splice(0, maxIdsPerMessage), n)
-    }
+    for (const [group, branches] of Map.groupBy(awaited, ({ id }) => groupOf(id)))
+      while (branches.length > 0 && this.canAsk(group))
+        this.#ports.inquire(group, branches.splice(0, maxIdsPerMessage), n)
   }
 }

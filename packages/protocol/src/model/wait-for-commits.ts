@@ -2,27 +2,27 @@ import { describeValue } from './describe-value.ts'
 
 /**
  * When a transaction waits for earlier commits that a database has not applied yet: docs/guides/isolation.md.
- * `'after-locks'` waits after a lock in another service or under a lease, and continues with a warning if the wait
- * takes too long. `'always'` needs no lock, and aborts instead of continuing. `'never'` does not wait.
+ * `'after-calls'` (since 0.10) waits in a called service, in the caller's database after a call, and under a lease. It
+ * continues with a warning if the wait takes too long. `'after-locks'` waits only after a lock in another service or
+ * under a lease. `'always'` also waits at the start, and aborts instead of continuing. `'never'` does not wait.
  * @since 0.9
  */
-export type WaitForCommits = 'after-locks' | 'always' | 'never'
+export type WaitForCommits = 'after-calls' | 'after-locks' | 'always' | 'never'
+
+const values: readonly unknown[] = ['after-calls', 'after-locks', 'always', 'never'] satisfies WaitForCommits[]
 
 /** Returns what is wrong with a value of the option `waitForCommits`, or undefined if it is valid or absent. */
 export function faultInWaitForCommits(value: unknown): string | undefined {
-  if (value === undefined || value === 'after-locks' || value === 'always' || value === 'never') return undefined
-  return `waitForCommits is ${describeValue(value)}: expected 'after-locks', 'always' or 'never'.`
+  if (value === undefined || values.includes(value)) return undefined
+  return `waitForCommits is ${describeValue(value)}: expected 'after-calls', 'after-locks', 'always' or 'never'.`
 }
 
 /** The other branches of a transaction, for a branch in the process of its client (rule R38). */
 export interface OtherBranches {
   /** The option of the transaction or its client. It replaces the option of the branch's instance. */
   readonly option: WaitForCommits | undefined
-  /**
-   * Returns the wait that their work since the last call makes necessary, if any.
-   * @param countsReads whether work without a lock counts too
-   */
-  takeWait(countsReads: boolean): WaitForCommits | undefined
+  /** Returns the wait that their work since the last call makes necessary, if any. */
+  takeWait(): WaitForCommits | undefined
   /** Records a statement of this branch. */
   noteWork(mayHaveLocked: boolean): void
   /** Records that this branch may take locks at any time, without reporting them. */

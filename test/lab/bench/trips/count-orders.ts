@@ -43,6 +43,7 @@ const cases = {
   'back-to-back': { ...withVerdict, waits: ['database'], isBackToBack: true },
   key: { ...withVerdict, kind: 'key' },
   'after-lock': { ...withVerdict, kind: 'lock' },
+  'no-wait': { ...withVerdict, kind: 'after-locks' },
   'pg-8.20': { ...withVerdict, driver: 'pg-8-20' },
   saga: { ...withoutVerdict, system: 'saga' },
   plain: { ...withoutVerdict, system: 'plain' },
@@ -52,7 +53,9 @@ export type CaseName = keyof typeof cases
 
 /** The cases that can run on a database. */
 export function casesOn(database: DatabaseKind): readonly CaseName[] {
-  return database === 'postgres' ? (Object.keys(cases) as CaseName[]) : ['default', 'back-to-back', 'key', 'after-lock']
+  return database === 'postgres'
+    ? (Object.keys(cases) as CaseName[])
+    : ['default', 'back-to-back', 'key', 'after-lock', 'no-wait']
 }
 
 /**

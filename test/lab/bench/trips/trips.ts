@@ -14,7 +14,7 @@ Counts the round trips, messages and flushes that the README's order waits for i
 verdict server. It needs Linux, a C compiler and nats-server, and takes about two minutes for each database.
 
 --database  the databases to count on. The default is postgres.
---cases     some of default, back-to-back, key and after-lock, and on PostgreSQL also pg-8.20, saga and plain
+--cases     some of default, back-to-back, key, after-lock and no-wait, and on PostgreSQL also pg-8.20, saga and plain
 --before    runs the services with the packages of another installed checkout, instead of this one's
 --json      prints one JSON object for each case
 `

@@ -33,12 +33,15 @@ interface Load {
   readonly inFlight: number
   /** Whether each worker locks a separate row, or all lock the same one. */
   readonly row: 'separate' | 'hot'
+  /** Further workers with separate rows and the default options. Their transactions are not counted. */
+  readonly unrelated?: number
 }
 
 const fullLoad: Load = { inFlight: 32, row: 'separate' }
-const loads: readonly Load[] = [{ inFlight: 1, row: 'separate' }, fullLoad, { inFlight: 4, row: 'hot' }]
+const hotLoad: Load = { inFlight: 4, row: 'hot' }
+const loads: readonly Load[] = [{ inFlight: 1, row: 'separate' }, fullLoad, hotLoad, { ...hotLoad, unrelated: 6 }]
 const variants: readonly Variant[] = ['default', 'never']
-const headings = ['instances', 'in flight', 'locked row', 'default/s', 'never/s', 'foreign CPU', 'ratio']
+const headings = ['instances', 'in flight', 'locked row', 'unrelated', 'default/s', 'never/s', 'foreign CPU', 'ratio']
 
 if (values.help) process.stdout.write(usage)
 else await bench()
@@ -50,7 +53,8 @@ async function bench(): Promise<void> {
   for (const instances of [1, 2]) {
     await services.addInstance()
     for (const variant of variants) await measureRate(services, fullLoad, variant, warmUpSeconds / variants.length)
-    for (const load of loads) printRow([instances, load.inFlight, load.row, ...(await compare(services, load))])
+    for (const load of loads)
+      printRow([instances, load.inFlight, load.row, load.unrelated ?? 0, ...(await compare(services, load))])
   }
   console.log(`audit: both databases have all ${await services.audit()} transactions`)
   console.log('foreign CPU: the cores that other programs used. Above 0.2, repeat the run on a quiet machine.')
@@ -82,7 +86,7 @@ async function compare(services: Services, load: Load): Promise<string[]> {
 /** Returns transactions per second. The time includes the last transactions, so no work is left for the next turn. */
 async function measureRate(
   services: Services,
-  { inFlight, row }: Load,
+  { inFlight, row, unrelated = 0 }: Load,
   variant: Variant,
   seconds: number,
 ): Promise<number> {
@@ -92,8 +96,15 @@ async function measureRate(
     for (; secondsSince(startMs) < seconds; count += 1)
       await services.transact(row === 'hot' ? 1 : worker, worker, variant)
   }
-  await Promise.all(Array.from({ length: inFlight }, (_, index) => work(index + 1)))
-  return count / secondsSince(startMs)
+  let rate: number | undefined
+  const others = Array.from({ length: unrelated }, async (_, index) => {
+    while (rate === undefined) await services.transact(inFlight + index + 1, inFlight + index + 1, 'default')
+  })
+  const measuring = Promise.all(Array.from({ length: inFlight }, (_, index) => work(index + 1))).finally(() => {
+    rate = count / secondsSince(startMs)
+  })
+  await Promise.all([measuring, ...others])
+  return rate ?? 0
 }
 
 function secondsSince(startMs: number): number {

@@ -1,16 +1,22 @@
-import type { TransactionId } from '@verdict/protocol'
+import type { TransactionId, WaitForCommits } from '@verdict/protocol'
+
+/** Why a branch waits. With `always`, it also waits for branches that have exhausted the patience of others. */
+export type WaitKind = Exclude<WaitForCommits, 'never'>
 
 /**
- * How long a prepared branch may delay the waiters that are not strict. It is below the shortest default lock timeout,
- * because other transactions may be waiting for the locks of these waiters.
+ * How long a prepared branch may delay the waiters of each kind. After a mere call, a stuck commit rarely concerns the
+ * waiter. The limit after a lock is below the shortest default lock timeout, because others may wait for that lock.
  */
-export const patienceMs = 1_000
+export const patienceMs = { 'after-calls': 200, 'after-locks': 1_000 } as const
 
-/** An instance waits this long even for a branch that is older than `patienceMs`. It may have been decided just now. */
+/** After a lock, even a branch that was prepared long ago gets this time. It may have been decided just now. */
 const minPatienceMs = 250
 
-/** Most branches end within this time, so the leader is rarely asked. */
-const inquireAfterMs = 20
+/** The patience with a branch whose leader cannot be asked. It may be undecided, and wait for the waiter's lock. */
+const unaskedPatienceMs = 20
+
+/** A waiter without a lock asks the leader after this time. Most branches end sooner, even under load. */
+const inquireAfterMs = 60
 const inquiryPauseMs = 100
 
 /** The range of the pause between two lists. Only a list shows that another instance has ended a branch. */
@@ -20,29 +26,29 @@ const maxListPauseMs = 50
 /** A branch that waits until its database shows every commit that was decided before the wait began. */
 export interface Waiter {
   readonly id: TransactionId
-  readonly untilMs: number
-  /** Whether it also waits for branches that have exhausted the patience of others. */
-  readonly isStrict: boolean
+  readonly kind: WaitKind
+  readonly limitMs: number
 }
 
-/** A prepared branch. `isLocal` means that this instance holds it, and will probably report its end. */
+/** A prepared branch. */
 export interface Listed {
   readonly id: TransactionId
+  /** Whether this instance holds it, and will probably report its end. */
   readonly isLocal: boolean
+  /** False if its leader runs a release that cannot answer waiters. */
+  readonly canAsk: boolean
 }
 
 export type WaitEvent<W> =
   | { readonly kind: 'began'; readonly waiter: W }
   | { readonly kind: 'listed'; readonly branches: readonly Listed[] }
   | { readonly kind: 'list-failed' }
-  /** These branches were prepared more than `patienceMs` ago. */
+  /** These branches were prepared longer ago than the patience after a lock. */
   | { readonly kind: 'listed-old'; readonly ids: readonly TransactionId[] }
   /** This instance has applied the outcome. */
   | { readonly kind: 'finished'; readonly id: TransactionId }
-  /** These transactions were not committed when the leader received the inquiry with this number. */
+  /** These branches had no committed changes when the leader received the inquiry with this number. */
   | { readonly kind: 'not-committed'; readonly inquiry: number; readonly ids: readonly TransactionId[] }
-  /** The leader of these transactions runs a release that cannot be asked. */
-  | { readonly kind: 'not-asked'; readonly ids: readonly TransactionId[] }
   | { readonly kind: 'leader-changed' }
   | { readonly kind: 'timer' }
 
@@ -57,12 +63,16 @@ export type WaitEffect<W> =
 interface Prepared extends Listed {
   /** For how long it has had waiters, since it was last known to be undecided. */
   delayedMs: number
+  /** The part of that time in which it had waiters after a lock. Other waiters do not use up their patience. */
+  delayedLocksMs: number
   /** Whether an earlier waiter has skipped it. It may stay undecided for long, so the next waiter asks at once. */
   wasSkipped?: boolean
 }
 
 interface Wait {
+  readonly kind: WaitKind
   readonly beganAtMs: number
+  readonly untilMs: number
   /** Lists and inquiries with a lower number were sent before the wait began, so they may miss its commits. */
   readonly firstRequest: number
   inquireAtMs: number
@@ -89,7 +99,7 @@ export class CommitWaits<W extends Waiter> {
   get wakeAtMs(): number | undefined {
     if (this.#waits.size === 0) return undefined
     let atMs = Math.min(this.#listAtMs(), this.#nowMs + maxListPauseMs)
-    for (const [{ untilMs }, { awaited, inquireAtMs }] of this.#waits)
+    for (const { untilMs, awaited, inquireAtMs } of this.#waits.values())
       atMs = Math.min(atMs, untilMs, awaited === undefined ? Infinity : inquireAtMs)
     return atMs
   }
@@ -105,7 +115,9 @@ export class CommitWaits<W extends Waiter> {
   }
 
   advance(event: WaitEvent<W>, nowMs: number): WaitEffect<W>[] {
-    for (const branch of awaitedBy(this.#waits.values())) branch.delayedMs += nowMs - this.#nowMs
+    const waits = [...this.#waits.values()]
+    for (const branch of awaitedBy(waits)) branch.delayedMs += nowMs - this.#nowMs
+    for (const branch of awaitedBy(waits.filter(holdsLock))) branch.delayedLocksMs += nowMs - this.#nowMs
     this.#nowMs = nowMs
     this.#record(event)
     return [...this.#endWaits(event.kind === 'list-failed'), ...this.#list(), ...this.#inquire()]
@@ -114,8 +126,11 @@ export class CommitWaits<W extends Waiter> {
   #record(event: WaitEvent<W>): void {
     switch (event.kind) {
       case 'began': {
-        const times = { beganAtMs: this.#nowMs, inquireAtMs: this.#nowMs + inquireAfterMs }
-        this.#waits.set(event.waiter, { ...times, firstRequest: this.#nextRequest, awaited: undefined })
+        const { kind, limitMs } = event.waiter
+        // Others may be queuing for the waiter's lock, so it must not sit out the commits of unrelated transactions.
+        const inquireAtMs = this.#nowMs + (holdsLock(event.waiter) ? 0 : Math.min(inquireAfterMs, limitMs / 3))
+        const times = { beganAtMs: this.#nowMs, untilMs: this.#nowMs + limitMs, inquireAtMs }
+        this.#waits.set(event.waiter, { kind, ...times, firstRequest: this.#nextRequest, awaited: undefined })
         return
       }
       case 'listed':
@@ -125,20 +140,20 @@ export class CommitWaits<W extends Waiter> {
         this.#lastList = { atMs: this.#nowMs, hasFailed: event.kind === 'list-failed' }
         return
       case 'listed-old':
-        for (const branch of this.#find(event.ids)) if (branch.delayedMs >= minPatienceMs) branch.delayedMs = patienceMs
+        for (const branch of this.#find(event.ids))
+          if (branch.delayedLocksMs >= minPatienceMs) branch.delayedLocksMs = patienceMs['after-locks']
         return
       case 'finished':
         this.#listing?.ended.add(event.id)
         for (const { awaited } of this.#waits.values()) awaited?.delete(event.id)
         return
       case 'not-committed':
-        this.#skip(event.ids, (_, { firstRequest }) => event.inquiry >= firstRequest)
-        return
-      case 'not-asked':
-        this.#skip(event.ids, ({ isStrict }) => !isStrict)
+        for (const branch of this.#find(event.ids)) Object.assign(branch, undelayed, { wasSkipped: true })
+        for (const { awaited, firstRequest } of this.#waits.values())
+          if (event.inquiry >= firstRequest) for (const id of event.ids) awaited?.delete(id)
         return
       case 'leader-changed':
-        for (const branch of this.#prepared.values()) branch.delayedMs = 0
+        for (const branch of this.#prepared.values()) Object.assign(branch, undelayed)
         return
       case 'timer':
         return
@@ -150,8 +165,9 @@ export class CommitWaits<W extends Waiter> {
     const { request, ended } = this.#listing
     const before = this.#prepared
     this.#prepared = new Map()
-    for (const { id, isLocal } of branches)
-      if (!ended.has(id)) this.#prepared.set(id, before.get(id) ?? { id, isLocal, delayedMs: 0 })
+    for (const listed of branches)
+      if (!ended.has(listed.id))
+        this.#prepared.set(listed.id, Object.assign(before.get(listed.id) ?? { ...undelayed }, listed))
     const hasSkipped = [...this.#prepared.values()].some(({ wasSkipped }) => wasSkipped)
     for (const [waiter, wait] of this.#waits) {
       if (request < wait.firstRequest) continue
@@ -165,18 +181,13 @@ export class CommitWaits<W extends Waiter> {
     return ids.flatMap((id) => this.#prepared.get(id) ?? [])
   }
 
-  #skip(ids: readonly TransactionId[], applies: (waiter: W, wait: Wait) => boolean): void {
-    for (const branch of this.#find(ids)) Object.assign(branch, { delayedMs: 0, wasSkipped: true })
-    for (const [waiter, wait] of this.#waits) if (applies(waiter, wait)) for (const id of ids) wait.awaited?.delete(id)
-  }
-
   #endWaits(hasListFailed: boolean): WaitEffect<W>[] {
     const effects: WaitEffect<W>[] = []
-    const lacksList = hasListFailed || this.#nowMs - (this.#listing?.sinceMs ?? this.#nowMs) >= patienceMs
-    for (const [waiter, { awaited }] of this.#waits) {
-      const isHopeless = awaited ? [...awaited.values()].every(({ delayedMs }) => delayedMs >= patienceMs) : lacksList
+    const listingMs = hasListFailed ? Infinity : this.#nowMs - (this.#listing?.sinceMs ?? this.#nowMs)
+    for (const [waiter, wait] of this.#waits) {
+      const { awaited, untilMs } = wait
       if (awaited?.size === 0) effects.push({ kind: 'caught-up', waiter })
-      else if (this.#nowMs >= waiter.untilMs || (isHopeless && !waiter.isStrict))
+      else if (this.#nowMs >= untilMs || isHopeless(wait, listingMs))
         effects.push({ kind: 'gave-up', waiter, missed: awaited?.keys().next().value })
       else continue
       this.#waits.delete(waiter)
@@ -209,9 +220,25 @@ export class CommitWaits<W extends Waiter> {
     for (const wait of waits) wait.inquireAtMs = this.#nowMs + inquiryPauseMs
     const branches = [...awaitedBy(waits)]
     const inquiry = { kind: 'inquire', inquiry: this.#nextRequest++, ids: branches.map(({ id }) => id) } as const
-    const mayBeOld = branches.some(({ delayedMs }) => delayedMs >= minPatienceMs && delayedMs < patienceMs)
+    const mayBeOld = branches.some(({ delayedLocksMs: ms }) => ms >= minPatienceMs && ms < patienceMs['after-locks'])
     return mayBeOld ? [inquiry, { kind: 'list-old' }] : [inquiry]
   }
+}
+
+const undelayed = { delayedMs: 0, delayedLocksMs: 0 }
+
+function holdsLock({ kind }: { readonly kind: WaitKind }): boolean {
+  return kind !== 'after-calls'
+}
+
+/** Whether everything that a waiter lacks has already taken too long for earlier waiters of its kind. */
+function isHopeless({ kind, awaited }: Wait, listingMs: number): boolean {
+  if (kind === 'always') return false
+  if (awaited === undefined) return listingMs >= patienceMs[kind]
+  return [...awaited.values()].every(({ canAsk, delayedMs, delayedLocksMs }) => {
+    if (!canAsk) return delayedMs >= unaskedPatienceMs
+    return (kind === 'after-calls' ? delayedMs : delayedLocksMs) >= patienceMs[kind]
+  })
 }
 
 function awaitedBy(waits: Iterable<Wait>): Set<Prepared> {
