@@ -13,6 +13,7 @@ const listed = (...names: string[]): WaitEvent<Waiter> => ({
   branches: names.map((name) => ({ id: idOf(name), isLocal: false, canAsk: name !== 'of-old-leader' })),
 })
 const ids = [idOf('stuck')]
+const many = Array.from({ length: 7 }, (_, index) => `undecided-${index}`)
 
 function newWaits() {
   const waits = new CommitWaits()
@@ -57,10 +58,11 @@ test('a stuck branch delays waiters without a lock for 200 ms in total, which le
   expect(at(1_300, { kind: 'timer' })).toEqual(['c gave-up'])
 })
 
-test('only a waiter that may hold a lock asks the leader at once', () => {
-  expect(newWaits()(0, began('a'), listed('undecided'))).toEqual(['list', 'inquire'])
-  expect(newWaits()(0, began('a', 'always'), listed('undecided'))).toEqual(['list', 'inquire'])
-  expect(newWaits()(0, began('a', 'after-calls'), listed('undecided'))).toEqual(['list'])
+test('a waiter asks the leader at once, unless it has no lock and the group is busy', () => {
+  expect(newWaits()(0, began('a'), listed(...many))).toEqual(['list', 'inquire'])
+  expect(newWaits()(0, began('a', 'always'), listed(...many))).toEqual(['list', 'inquire'])
+  expect(newWaits()(0, began('a', 'after-calls'), listed('undecided'))).toEqual(['list', 'inquire'])
+  expect(newWaits()(0, began('a', 'after-calls'), listed(...many))).toEqual(['list'])
 })
 
 test('a waiter soon gives up on a branch whose leader cannot be asked, unless it is strict', () => {
@@ -76,12 +78,12 @@ test('a branch that was prepared long ago gets a quarter of a second', () => {
   expect(at(250, { kind: 'listed-old', ids })).toEqual(['a gave-up'])
 })
 
-test('the next waiter asks at once about a branch that was undecided', () => {
+test('the next waiter asks at once about branches that stay undecided', () => {
   const at = newWaits()
-  at(0, began('a', 'after-calls'), listed('stuck'))
-  at(60, { kind: 'timer' }, listed('stuck'))
-  expect(at(61, { kind: 'not-committed', inquiry: 3, ids })).toEqual(['a caught-up'])
-  expect(at(62, began('b', 'after-calls'), listed('stuck'))).toEqual(['list', 'inquire'])
+  const undecided = { kind: 'not-committed', inquiry: Infinity, ids: many.map(idOf) } as const
+  expect(at(0, began('a'), listed(...many), undecided)).toEqual(['list', 'inquire', 'a caught-up'])
+  expect(at(1, began('b', 'after-calls'), listed(...many), undecided)).toEqual(['list', 'b caught-up'])
+  expect(at(2, began('c', 'after-calls'), listed(...many))).toEqual(['list', 'inquire'])
 })
 
 test('only a strict waiter outlasts a list that fails or hangs', () => {

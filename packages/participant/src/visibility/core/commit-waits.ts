@@ -15,9 +15,16 @@ const minPatienceMs = 250
 /** The patience with a branch whose leader cannot be asked. It may be undecided, and wait for the waiter's lock. */
 const unaskedPatienceMs = 20
 
-/** A waiter without a lock asks the leader after this time. Most branches end sooner, even under load. */
+/**
+ * With more prepared branches than this, the group is busy, and an inquiry would end its batch of decisions early (rule
+ * R37). A waiter without a lock then asks only after `inquireAfterMs`, by which most branches have ended.
+ */
+const fewBranches = 6
 const inquireAfterMs = 60
 const inquiryPauseMs = 100
+
+/** A branch that was skipped this often may stay undecided for long, so its waiters ask at once in any case. */
+const lingeringSkips = 2
 
 /** The range of the pause between two lists. Only a list shows that another instance has ended a branch. */
 const minListPauseMs = 2
@@ -65,8 +72,8 @@ interface Prepared extends Listed {
   delayedMs: number
   /** The part of that time in which it had waiters after a lock. Other waiters do not use up their patience. */
   delayedLocksMs: number
-  /** Whether an earlier waiter has skipped it. It may stay undecided for long, so the next waiter asks at once. */
-  wasSkipped?: boolean
+  /** How often the leader has let waiters skip it. */
+  skips: number
 }
 
 interface Wait {
@@ -127,7 +134,6 @@ export class CommitWaits<W extends Waiter> {
     switch (event.kind) {
       case 'began': {
         const { kind, limitMs } = event.waiter
-        // Others may be queuing for the waiter's lock, so it must not sit out the commits of unrelated transactions.
         const inquireAtMs = this.#nowMs + (holdsLock(event.waiter) ? 0 : Math.min(inquireAfterMs, limitMs / 3))
         const times = { beganAtMs: this.#nowMs, untilMs: this.#nowMs + limitMs, inquireAtMs }
         this.#waits.set(event.waiter, { kind, ...times, firstRequest: this.#nextRequest, awaited: undefined })
@@ -148,7 +154,7 @@ export class CommitWaits<W extends Waiter> {
         for (const { awaited } of this.#waits.values()) awaited?.delete(event.id)
         return
       case 'not-committed':
-        for (const branch of this.#find(event.ids)) Object.assign(branch, undelayed, { wasSkipped: true })
+        for (const branch of this.#find(event.ids)) Object.assign(branch, undelayed, { skips: branch.skips + 1 })
         for (const { awaited, firstRequest } of this.#waits.values())
           if (event.inquiry >= firstRequest) for (const id of event.ids) awaited?.delete(id)
         return
@@ -167,11 +173,12 @@ export class CommitWaits<W extends Waiter> {
     this.#prepared = new Map()
     for (const listed of branches)
       if (!ended.has(listed.id))
-        this.#prepared.set(listed.id, Object.assign(before.get(listed.id) ?? { ...undelayed }, listed))
-    const hasSkipped = [...this.#prepared.values()].some(({ wasSkipped }) => wasSkipped)
+        this.#prepared.set(listed.id, Object.assign(before.get(listed.id) ?? { ...undelayed, skips: 0 }, listed))
+    const hasLingering = [...this.#prepared.values()].some(({ skips }) => skips >= lingeringSkips)
+    const asksAtOnce = this.#prepared.size <= fewBranches || hasLingering
     for (const [waiter, wait] of this.#waits) {
       if (request < wait.firstRequest) continue
-      if (wait.awaited === undefined && hasSkipped) wait.inquireAtMs = this.#nowMs
+      if (wait.awaited === undefined && asksAtOnce) wait.inquireAtMs = this.#nowMs
       wait.awaited ??= new Map(this.#prepared)
       for (const id of wait.awaited.keys()) if (id === waiter.id || !this.#prepared.has(id)) wait.awaited.delete(id)
     }
