@@ -58,6 +58,20 @@ export const visibilityMutants: readonly Mutant[] = [
   ),
   mutant(
     'participant',
+    'a wait that no statement needs gives a warning',
+    'this.#isAhead = isAhead',
+    '',
+    test('testing/wait-for-commits', 'a call without a statement does not warn'),
+  ),
+  mutant(
+    'participant',
+    'a late statement does not check again',
+    'if (result !== undefined) this.#needed ??= kind',
+    '',
+    test('testing/wait-for-commits', 'a late first statement still warns'),
+  ),
+  mutant(
+    'participant',
     'a pause of the process ends a wait',
     'if (lateMs >= minPauseMs) this.#pausedMs += lateMs',
     '',

@@ -41,10 +41,19 @@ test('a stuck branch delays waiters for one second in total, except strict ones'
   at(0, began('a'), listed('stuck'))
   expect(at(999, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
   expect(at(1_000, { kind: 'timer' })).toEqual(['a gave-up'])
-  expect(at(2_000, began('b'), listed('stuck'))).toEqual(['list', 'b gave-up'])
+  expect(at(2_000, began('b'), listed('stuck'))).toEqual(['list', 'b gave-up', 'inquire'])
   expect(at(2_000, began('c', 'always', 1_000), listed('stuck'))).toEqual(['list', 'inquire'])
   expect(at(3_000, { kind: 'timer' })).toEqual(['c gave-up'])
   expect(at(4_000, { kind: 'leader-changed' }, began('d'), listed('stuck'))).toEqual(['list', 'inquire'])
+})
+
+test.each([[[]], [many]])('a branch whose inquiries were lost is not written off for good', (others) => {
+  const at = newWaits()
+  at(0, began('a', 'after-calls'), listed('stuck', ...others))
+  expect(at(200, { kind: 'timer' })).toContain('a gave-up')
+  expect(at(300, began('b', 'after-calls'), listed('stuck', ...others))).toEqual(['list', 'b gave-up', 'inquire'])
+  at(301, { kind: 'not-committed', inquiry: 1, ids })
+  expect(at(400, began('c', 'after-calls'), listed('stuck', ...others))).not.toContain('c gave-up')
 })
 
 test('a stuck branch delays waiters without a lock for 200 ms in total, which leaves the others their second', () => {
@@ -52,7 +61,7 @@ test('a stuck branch delays waiters without a lock for 200 ms in total, which le
   at(0, began('a', 'after-calls'), listed('stuck'))
   expect(at(199, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
   expect(at(200, { kind: 'timer' })).toEqual(['a gave-up'])
-  expect(at(300, began('b', 'after-calls'), listed('stuck'))).toEqual(['list', 'b gave-up'])
+  expect(at(300, began('b', 'after-calls'), listed('stuck'))).toEqual(['list', 'b gave-up', 'inquire'])
   at(300, began('c'), listed('stuck'))
   expect(at(1_299, { kind: 'timer' }, listed('stuck'))).not.toContain('c gave-up')
   expect(at(1_300, { kind: 'timer' })).toEqual(['c gave-up'])

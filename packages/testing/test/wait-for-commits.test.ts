@@ -32,11 +32,14 @@ async function shopWithStuckPayment(options: Options) {
     },
   })
   const resource = memoryResource()
+  const late = Promise.withResolvers<void>()
   const payments = defineParticipant({
     name: 'payments',
     resource,
     operations: {
       pay: (_: undefined, { table }) => table.put('payment', 1),
+      greet: () => 'hello',
+      readLate: (_: undefined, { table }) => late.promise.then(() => table.peek('payment')),
       read: (_: undefined, { table }) => client.join(() => table.peek('payment'), option(options.joinInOperation)),
     },
   })
@@ -54,7 +57,7 @@ async function shopWithStuckPayment(options: Options) {
       () => (failures.length === 0 ? 'does not wait' : 'warns'),
       (error) => (error.retryable && /waitForCommits/.test(error.message) ? error.reason.code : error),
     )
-  return { client, orders, payments, observe }
+  return { client, orders, payments, observe, late }
 }
 
 test.for<readonly [Options, string]>([
@@ -106,6 +109,26 @@ test.for<readonly [Options, string]>([
     option(options.transaction),
   )
   expect(await observe(reading)).toBe(expected)
+})
+
+test('a call without a statement does not warn', async () => {
+  const { client, payments, observe } = await shopWithStuckPayment({})
+  const greeting = client.transaction((tx) => tx.on<typeof payments>('payments').greet())
+  // This wait begins later, so the first has ended by the time it has.
+  const later = greeting.then(() =>
+    client.transaction((tx) => tx.on<typeof payments>('payments').read(), { waitForCommits: 'always' }),
+  )
+  expect(await observe(later.catch(() => undefined))).toBe('does not wait')
+})
+
+test('a late first statement still warns', async () => {
+  const { client, payments, observe, late } = await shopWithStuckPayment({})
+  const reading = client.transaction((tx) => tx.on<typeof payments>('payments').readLate())
+  const strict = () =>
+    client.transaction((tx) => tx.on<typeof payments>('payments').read(), { waitForCommits: 'always' })
+  await expect(strict()).rejects.toThrow('waitForCommits')
+  late.resolve()
+  expect(await observe(reading)).toBe('warns')
 })
 
 test('a local branch that opens after a call waits', async () => {

@@ -47,6 +47,8 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
   readonly #allowancesMs: Record<keyof typeof patienceMs, number>
   /** It stays set after a rejection, so that later statements fail too. */
   #waiting: Promise<void> | undefined
+  /** Whether no statement has asked for that wait yet. There may never be one. */
+  #isAhead = false
 
   constructor(host: VisibilityHost, branch: WaitingBranch, open: Pick<OpenBranch<object>, 'watchStatements'>) {
     this.#host = host
@@ -91,11 +93,14 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
     if (this.#hasHooks ? isLocal : this.#mode !== 'always') return undefined
     // Every call has this wait, so it overlaps with routing and parsing, and delays only the first statement.
     const mayOverlap = this.#needed === 'after-calls'
+    const isAhead = mayOverlap && (this.#waiting === undefined || this.#isAhead)
     const waiting = this.beforeStatement()
+    this.#isAhead = isAhead
     return mayOverlap ? undefined : waiting
   }
 
   beforeStatement(): Promise<void> | undefined {
+    this.#isAhead = false
     const wait = this.#others?.takeWait()
     if (wait !== undefined) this.request(wait)
     if (this.#needed === undefined || this.#mode === 'never') return this.#waiting
@@ -132,6 +137,10 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
       wasBlocked = true
     }
     const result = await earlierCommits.wait({ id, kind, limitMs, onBlocked })
+    if (kind === 'after-calls' && this.#isAhead) {
+      if (result !== undefined) this.#needed ??= kind // the first statement checks again
+      return
+    }
     if (wasBlocked || result) this.#noteWait(beganAtMs, world.clock.nowMs())
     if (result === undefined) return
     const cause = describeCause(participant, result)

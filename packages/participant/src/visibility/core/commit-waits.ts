@@ -127,7 +127,9 @@ export class CommitWaits<W extends Waiter> {
     for (const branch of awaitedBy(waits.filter(holdsLock))) branch.delayedLocksMs += nowMs - this.#nowMs
     this.#nowMs = nowMs
     this.#record(event)
-    return [...this.#endWaits(event.kind === 'list-failed'), ...this.#list(), ...this.#inquire()]
+    // A waiter that gives up at once still asks. Otherwise a branch whose inquiries were lost would stay written off.
+    const inquiries = this.#inquire()
+    return [...this.#endWaits(event.kind === 'list-failed'), ...this.#list(), ...inquiries]
   }
 
   #record(event: WaitEvent<W>): void {
@@ -174,7 +176,9 @@ export class CommitWaits<W extends Waiter> {
     for (const listed of branches)
       if (!ended.has(listed.id))
         this.#prepared.set(listed.id, Object.assign(before.get(listed.id) ?? { ...undelayed, skips: 0 }, listed))
-    const hasLingering = [...this.#prepared.values()].some(({ skips }) => skips >= lingeringSkips)
+    const hasLingering = [...this.#prepared.values()].some(
+      ({ skips, delayedMs }) => skips >= lingeringSkips || delayedMs >= patienceMs['after-calls'],
+    )
     const asksAtOnce = this.#prepared.size <= fewBranches || hasLingering
     for (const [waiter, wait] of this.#waits) {
       if (request < wait.firstRequest) continue
@@ -222,7 +226,7 @@ export class CommitWaits<W extends Waiter> {
 
   /** Once the inquiry of one waiter is due, it asks for all waiters. */
   #inquire(): WaitEffect<W>[] {
-    const waits = [...this.#waits.values()].filter(({ awaited }) => awaited !== undefined)
+    const waits = [...this.#waits.values()].filter(({ awaited }) => awaited !== undefined && awaited.size > 0)
     if (!waits.some(({ inquireAtMs }) => this.#nowMs >= inquireAtMs)) return []
     for (const wait of waits) wait.inquireAtMs = this.#nowMs + inquiryPauseMs
     const branches = [...awaitedBy(waits)]
