@@ -43,7 +43,7 @@ test('a stuck branch delays waiters for one second in total, except strict ones'
   expect(at(1_000, { kind: 'timer' })).toEqual(['a gave-up'])
   expect(at(2_000, began('b'), listed('stuck'))).toEqual(['list', 'b gave-up', 'inquire'])
   expect(at(2_000, began('c', 'always', 1_000), listed('stuck'))).toEqual(['list', 'inquire'])
-  expect(at(3_000, { kind: 'timer' })).toEqual(['c gave-up'])
+  expect(at(3_000, { kind: 'timer' })).toEqual(['c gave-up', 'inquire'])
   expect(at(4_000, { kind: 'leader-changed' }, began('d'), listed('stuck'))).toEqual(['list', 'inquire'])
 })
 

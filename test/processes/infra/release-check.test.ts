@@ -300,7 +300,7 @@ test.each(['22', '24', 'latest'])("the README's commands and the patches run on 
   expect(commandsOf(readme, '')).toMatchObject([
     { args: ['test/processes/install/readme-commands.slow.test.ts'], env: { NODE_LINE: line } },
   ])
-  expect(commandsOf(candidate, `node-${line}`)[0]).toMatchObject({
+  expect(commandsOf(line === '24' ? long : candidate, `node-${line}`)[0]).toMatchObject({
     script: 'test:node',
     args: [line, expect.any(String)],
   })

@@ -142,7 +142,7 @@ describe.skipIf(programs === undefined)('on a server', () => {
     }
 
     describe.each(['caller', 'called service'])('as %s', (role) => {
-      async function countAfter(text: string, options: { waitForCommits?: 'always' | 'never' } = {}): Promise<number> {
+      async function countAfter(text: string, options = {}): Promise<number> {
         const { value } = await started.group.client.transaction(async (tx) => {
           await inOrders(tx, text)
           return role === 'caller' ? started.count() : tx.on('shop').count()
@@ -150,11 +150,17 @@ describe.skipIf(programs === undefined)('on a server', () => {
         return value
       }
 
-      test('lists the prepared branches after a lock elsewhere, but not after an insert', async () => {
+      test('lists the prepared branches after any work elsewhere', async () => {
         using inDoubt = vi.spyOn(started.service.resource, 'inDoubt')
         await countAfter(insert)
+        expect(inDoubt).toHaveBeenCalledWith(0, expect.anything())
+      })
+
+      test("with 'after-locks', lists them after a lock elsewhere, but not after an insert", async () => {
+        using inDoubt = vi.spyOn(started.service.resource, 'inDoubt')
+        await countAfter(insert, { waitForCommits: 'after-locks' })
         expect(inDoubt).not.toHaveBeenCalledWith(0, expect.anything())
-        await countAfter(lock)
+        await countAfter(lock, { waitForCommits: 'after-locks' })
         expect(inDoubt).toHaveBeenCalledWith(0, expect.anything())
       })
 
