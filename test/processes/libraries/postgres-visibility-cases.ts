@@ -262,7 +262,7 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
       })
     })
 
-  test.each(services)("the README's order sends no list or inquiry with %s", async (name, make) => {
+  test.each(services)("the README's order sends one list and no inquiry with %s", async (name, make) => {
     const service = await make(createRequire(import.meta.url), testDb.server.url)
     shop = defineService('shop', service.resource)
     const serving = await serve(shop)
@@ -271,11 +271,15 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
     watchLists(shop, onList)
     watchLists(stock, onList)
     using publish = vi.spyOn(verdict.world.bus, 'publish')
-    await transaction(async (tx) => {
-      await locally(tx, () => service.add(`${name} (for update)`))
-      await inRoute('stock', () => stockPool.query('update account set cents = cents - 1'))
-    })
+    const order = (id: string, options = {}) =>
+      transaction(async (tx) => {
+        await locally(tx, () => service.add(id))
+        await inRoute('stock', () => stockPool.query('update account set cents = cents - 1'))
+      }, options)
+    await order(`${name} (for update)`, { waitForCommits: 'after-locks', wait: 'applied' })
     expect(onList).not.toHaveBeenCalled()
+    await order(`${name} again`)
+    expect(onList).toHaveBeenCalledOnce()
     const messages = Buffer.concat(publish.mock.calls.map(([, payload]) => payload))
     expect([messages.includes('vote'), messages.includes('inquiry')]).toEqual([true, false])
   })
