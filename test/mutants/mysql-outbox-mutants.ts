@@ -15,7 +15,7 @@ export const mysqlOutboxMutants: readonly Mutant[] = [
   {
     fault: 'a hanging job in MySQL locks the gap before its row after a page split',
     package: 'mysql',
-    code: 'gapGuardOf(connection, this.#xa, of.key)',
+    code: 'gapGuardOf(this.#sql.level, this.#xa, of.key)',
     replacement: 'undefined',
     caughtBy: onMariaDb('a hanging attempt does not block new calls when a page is split at its row'),
   },

@@ -37,6 +37,7 @@ test('the quickstart example sells one mug, and rolls back the order for a secon
 test('`npm run example` lists the examples if the name is unknown', async () => {
   const names = [...listExamples().keys()]
   expect(names).toEqual([
+    'bank',
     'call-chain',
     'express-and-nestjs',
     'locks',

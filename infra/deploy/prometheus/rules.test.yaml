@@ -354,7 +354,19 @@ tests:
         values: "0x15"
       - series: 'verdict_participant_check_failing{job="payments", verdict_participant="payments", verdict_check="nats"}'
         values: "0x4 1x4 0x5"
+      - series: 'verdict_participant_check_failing{job="payments", verdict_participant="payments", verdict_check="anchors"}'
+        values: "0x4 1x4 0x5"
     alert_rule_test:
+      - eval_time: 7m
+        alertname: VerdictOldAnchor
+        exp_alerts:
+          - exp_labels: { severity: warning, job: payments, verdict_participant: payments }
+            exp_annotations:
+              summary: "The database server of payments has an old prepared transaction of serializable transactions. verdict status names its service, for verdict service recover."
+              runbook_url: docs/operate/runbooks/in-doubt.md
+      - eval_time: 11m
+        alertname: VerdictOldAnchor
+        exp_alerts: []
       - eval_time: 7m
         alertname: VerdictDatabaseUnusable
         exp_alerts:

@@ -79,6 +79,14 @@ groups:
           runbook_url: docs/operate/runbooks/database-unusable.md
 
       # The next four rules have the thresholds of `verdict status`. A business refusal has no error type in this metric.
+      - alert: VerdictOldAnchor
+        expr: max by (job, verdict_participant) (verdict_participant_check_failing{verdict_check="anchors"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The database server of {{ $labels.verdict_participant }} has an old prepared transaction of serializable transactions. verdict status names its service, for verdict service recover."
+          runbook_url: docs/operate/runbooks/in-doubt.md
+
       - alert: VerdictTransactionsFailing
         expr: >-
           (sum by (verdict_participant) (increase(verdict_client_results_total{verdict_participant!="", error_type!=""}[5m])) >= 3)

@@ -64,8 +64,8 @@ export class Admission {
    * budget.
    */
   async #attempt<T extends Returned>(plan: Plan, run: (plan: Plan) => Promise<T>): Promise<T> {
-    const { retry: policy, begunAtMs, budgetMs, signal, hasKeptId, about, route, waits } = plan
-    const attempts = { policy, endsAtMs: begunAtMs + budgetMs, signal, hasKeptId, waits }
+    const { retry: policy, begunAtMs, budgetMs, signal, hasKeptId, about, route, waits, serial } = plan
+    const attempts = { policy, endsAtMs: begunAtMs + budgetMs, signal, hasKeptId, waits, serial }
     const { world, activity, instrumentation } = this.#context
     try {
       const done = await runWithRetries(this.#context, attempts, async (attemptsMade, hasDeadlocked) => {

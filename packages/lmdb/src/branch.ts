@@ -90,6 +90,10 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     return this.#journal.keys.claim(this.#transaction, hash)
   }
 
+  async confirmReadOnly(): Promise<boolean> {
+    return !this.hasWritten
+  }
+
   async endReadOnly(): Promise<ReadOnlyResult> {
     if (!this.#isOpen) return { kind: 'refused', reason: alreadyEnded }
     const { left } = this.#work

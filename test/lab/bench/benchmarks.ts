@@ -67,6 +67,10 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
       what: 'measures what Verdict adds to a request without a transaction',
       run: () => import('./requests/requests.ts'),
     },
+    serializable: {
+      what: "measures what isolationLevel: 'serializable' costs, with TPC-C and unfavourable cases",
+      run: () => import('./serializable/serializable.ts'),
+    },
     start: { what: 'measures what Verdict adds to the start of a service', run: () => import('./start/start.ts') },
     statements: {
       what: 'measures what a PostgreSQL branch adds to one statement',

@@ -38,8 +38,8 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
     rule: 'R7',
     fault: 'PostgreSQL rolls back what a serializable branch has read, and never checks it',
     package: 'postgres',
-    code: "way === 'commit' || state.isolation === 'serializable' ? 'commit' : 'rollback'",
-    replacement: `way === 'commit' ? 'commit' : 'rollback'`,
+    code: "(state.isolation === 'serializable' && this.#serial === undefined)",
+    replacement: 'false',
     caughtBy: [
       test('postgres/preparing', 'reads of a serializable transaction count only once it has committed (prepare)'),
       test('postgres/preparing', 'reads of a serializable transaction count only once it has committed (endReadOnly)'),
@@ -63,11 +63,9 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
     rule: 'R9',
     fault: `the writer's commit is requested before the readers have replied`,
     package: 'client',
-    code: `const ends = await endReaders(state.context, transaction, readers)
-    isAnswered = true
-    return branchesLeft(called, ends)`,
-    replacement: `endReaders(state.context, transaction, readers).catch(() => undefined)
-    return called.filter(({ participant }) => !readers.some((reader) => reader.participant === participant))`,
+    code: 'branchesLeft(called, await endReaders(state.context, transaction, readers))',
+    replacement: `(endReaders(state.context, transaction, readers).catch(() => undefined),
+    called.filter(({ participant }) => !readers.some((reader) => reader.participant === participant)))`,
     caughtBy: [
       attack('one-writer', 'R7, R9: nothing is committed on what was read in a branch whose locks were free meanwhile'),
     ],

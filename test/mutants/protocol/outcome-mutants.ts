@@ -232,8 +232,8 @@ export const outcomeMutants: readonly ProtocolMutant[] = [
     rule: 'R10',
     fault: 'an operation that is declared read-only may write',
     package: 'participant',
-    code: 'resource.open({ lockTimeoutMs, readOnly, id: this.id, budgetMs })',
-    replacement: 'resource.open({ lockTimeoutMs, readOnly: false, id: this.id, budgetMs })',
+    code: 'resource.open({ lockTimeoutMs, readOnly, id: this.id,',
+    replacement: 'resource.open({ lockTimeoutMs, readOnly: false, id: this.id,',
     caughtBy: [
       attack('lone', 'R10: an operation that writes though it is declared read-only writes nothing in such a one-shot'),
     ],

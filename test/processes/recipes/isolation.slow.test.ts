@@ -48,7 +48,14 @@ const bank = `
         if ((await tx.on('checking').total(round)) + (await tx.on('savings').total(round)) < cents) return
         await tx.on('savings').add([round, -cents])
       }
-      ${withTx(block('docs/guides/isolation.md', 'withdraw(customer'))}`,
+      ${withTx(block('docs/guides/isolation.md', "{ waitForCommits: 'always'"))}`,
+    serializable: `
+      const cents = 100
+      async function withdraw() {
+        if ((await tx.on('checking').total(round)) + (await tx.on('savings').total(round)) < cents) return
+        await tx.on('savings').add([round, -cents])
+      }
+      ${withTx(block('docs/guides/isolation.md', "{ isolationLevel: 'serializable' }"))}`,
     order: `
       const [sku, cart] = [String(round), {}]
       async function placeOrder() {
@@ -108,6 +115,11 @@ const running = testRecipes(
   },
   [
     withdrawal,
+    {
+      ...withdrawal,
+      promise: "isolationLevel: 'serializable' prevents an overdraft without a lock",
+      request: ({ system, round }) => system.post('bank', '/serializable', { round }),
+    },
     {
       promise: 'a queued, conditional update sells the last item once, and each snapshot adds up',
       writes: ['checking', 'savings'],

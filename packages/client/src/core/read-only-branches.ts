@@ -16,6 +16,8 @@ export interface TransactionUse {
   readonly hasLogOperations: boolean
   /** Whether its callback has read `tx.id` before it returned. */
   readonly hasReadId: boolean
+  /** If so, a branch that has only read must guard its reads until the writer is decided (rule R40). */
+  readonly isSerializable?: boolean
 }
 
 /**
@@ -34,12 +36,13 @@ export interface TransactionUse {
 export function whyLogged(
   id: TransactionId,
   { byParticipant }: EnlistedBranches,
-  { hasLogOperations, hasReadId }: TransactionUse,
+  { hasLogOperations, hasReadId, isSerializable }: TransactionUse,
 ): string | undefined {
   const always = whyAlwaysLogged(id, hasLogOperations)
   if (always !== undefined) return always
   const writers = [...byParticipant.values()].filter(({ written }) => written !== false)
   if (writers.length > 1) return severalWriters(writers, !writers.some(({ written }) => written === undefined))
+  if (isSerializable && writers.length > 0 && byParticipant.size > 1) return 'it is serializable'
   return hasReadId && byParticipant.size > 1 ? 'its callback read tx.id' : undefined
 }
 

@@ -1,5 +1,6 @@
 import type { LocalBranch } from '@verdict/context'
 import {
+  type EndReadOnly,
   type ParticipantName,
   type ReadOnlyEnded,
   type Reason,
@@ -31,12 +32,14 @@ export interface EndingTransaction {
 /**
  * Ends the read-only branches, and resolves when all have replied (rule R9). The commit has not been requested yet, so
  * a failure here leaves nothing in doubt.
+ * @param check leaves the branches open, and only checks them (rule R40)
  * @throws TransactionAborted if a branch is gone, or does not reply in time
  */
 export async function endReaders(
   context: ClientContext,
   transaction: EndingTransaction,
   readers: readonly OpenedBranch[],
+  check?: EndReadOnly['check'],
 ): Promise<ReadonlyMap<ParticipantName, BranchEnd>> {
   if (readers.some(({ participant }) => transaction.branchHere(participant) === undefined))
     transaction.costs.hopsBefore = 2
@@ -44,7 +47,7 @@ export async function endReaders(
   const { signal, dispose } = anySignal(transaction.signal, failed.signal)
   try {
     const ends = readers.map(async (branch) => {
-      const end = await endReader(context, { ...transaction, signal }, branch)
+      const end = await endReader(context, { ...transaction, signal }, branch, check)
       return [branch.participant, end] as const
     })
     return new Map(await Promise.all(ends))
@@ -60,6 +63,7 @@ async function endReader(
   context: ClientContext,
   transaction: EndingTransaction,
   branch: OpenedBranch,
+  check: EndReadOnly['check'],
 ): Promise<BranchEnd> {
   const { participant, opening, answered } = branch
   if (opening === undefined) throw new Error(`Broken invariant: ${participant} has not answered.`)
@@ -70,11 +74,14 @@ async function endReader(
     const budgetMs = transaction.endsAtMs - transaction.begunAtMs
     return { kind: 'refused', reason: whyUnanswered(result, participant, budgetMs) }
   }
+  const fields = { token: opening.token, calls: answered, ...(check && { check }) }
   const site = { callee: participant, method: methods.finish, id: transaction.id }
   const end =
     localBranch === undefined
-      ? await context.instrumentation.call(site, () => answer(requestEnd(context, transaction, branch, opening)))
-      : await answer(withinBudget(context, transaction, localBranch.finish({ token: opening.token, calls: answered })))
+      ? await context.instrumentation.call(site, () =>
+          answer(requestEnd(context, transaction, branch, opening, fields)),
+        )
+      : await answer(withinBudget(context, transaction, localBranch.finish(fields)))
   if (end.kind === 'refused') throw new TransactionAborted(transaction.id, { ...end.reason, participant }, false)
   return end.kind
 }
@@ -83,12 +90,13 @@ async function endReader(
 function requestEnd(
   { world, inbox, subjects, owner }: ClientContext,
   { id, endsAtMs, signal, costs }: EndingTransaction,
-  { participant, answered }: OpenedBranch,
+  { participant }: OpenedBranch,
   { instance, token }: Opening,
+  fields: Pick<EndReadOnly, 'token' | 'calls' | 'check'>,
 ): Promise<RequestResult<ReadOnlyEnded['answer']>> {
   return request<ReadOnlyEnded['answer']>(world, inbox, {
     subject: subjects.call(participant, instance, owner),
-    message: () => ({ type: 'finish', id, token, calls: answered }),
+    message: () => ({ type: 'finish', id, ...fields }),
     from: (by) => by.kind === 'participant' && by.participant === participant,
     read: (answer) => {
       if (answer.type === 'failure') {

@@ -20,8 +20,8 @@ export interface GapGuard {
 const uniqueLength = 20 // The name of an XA transaction ends with this many random characters.
 
 /** Returns the guard for the attempt in this XA transaction, or undefined if its isolation level has no gap locks. */
-export function gapGuardOf(connection: Connection, xa: string, key: CallKey): GapGuard | undefined {
-  if (['read committed', 'read uncommitted'].includes(connection.defaults.level)) return undefined
+export function gapGuardOf(level: string, xa: string, key: CallKey): GapGuard | undefined {
+  if (['read committed', 'read uncommitted'].includes(level)) return undefined
   return { key, participant: `#${xa.slice(-uniqueLength)}` }
 }
 

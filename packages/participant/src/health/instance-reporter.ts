@@ -45,7 +45,7 @@ export class InstanceReporter {
   /** Several groups may request a report at the same time. */
   #examining: Promise<Examined> | undefined
   /** The latest check of the store for the metrics. An instance that has started could use its store. */
-  readonly #storeCheck: { atMs: number; isFailing: boolean }
+  readonly #storeCheck: { atMs: number; isFailing: boolean; hasOldAnchor?: boolean }
   /** Without it, a database that is merely distant or busy would always count as not answering. */
   #previous: { readonly examined: Examined; readonly atMs: number } | undefined
 
@@ -86,13 +86,15 @@ export class InstanceReporter {
    * Returns the latest results for the metrics. A collection never waits for the store: it starts the check whose
    * result a later one gets.
    */
-  failingChecks(): { readonly database: boolean; readonly nats: boolean } {
+  failingChecks(): { readonly database: boolean; readonly nats: boolean; readonly anchors?: boolean } {
     const { world, isDraining } = this.#context
     if (world.clock.nowMs() - this.#storeCheck.atMs >= metricsPauseMs && !isDraining()) void this.#checkStore()
+    const { hasOldAnchor } = this.#storeCheck
     const trouble = world.bus.lacking?.() ?? world.bus.trouble?.(Infinity)
     return {
       database: this.#storeCheck.isFailing || this.#context.storePause() !== undefined,
       nats: trouble !== undefined,
+      ...(hasOldAnchor !== undefined && { anchors: hasOldAnchor }),
     }
   }
 
@@ -104,6 +106,9 @@ export class InstanceReporter {
   async #checkStore(): Promise<void> {
     this.#storeCheck.atMs = this.#context.world.clock.nowMs()
     const { condition, isUnexamined = false } = await this.#examine()
+    // The series begins with the first old anchor, because most services never have one.
+    if (condition?.hasOldAnchor || this.#storeCheck.hasOldAnchor)
+      this.#storeCheck.hasOldAnchor = condition?.hasOldAnchor === true
     this.#storeCheck.isFailing =
       isUnexamined || (condition?.findings ?? []).some(({ severity }) => severity === 'error')
   }

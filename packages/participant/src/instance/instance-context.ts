@@ -31,6 +31,8 @@ export interface InstanceContext extends VisibilityHost {
   /** The operation that runs code given to `tx.local`. */
   readonly local: AnyOperation
   readonly access: Access
+  /** Whether the service has the option `isolationLevel`. */
+  readonly isSerializable: boolean
   readonly resource: Resource<object>
   readonly facts: ResourceFacts
   readonly world: World

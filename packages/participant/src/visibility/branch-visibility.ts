@@ -29,6 +29,8 @@ export interface WaitingBranch {
   readonly endsAtMs: number
   /** Makes sure that the branch does not commit. */
   readonly refuse: (reason: Reason) => void
+  /** A serializable branch is correct without any wait. It waits before its first statement, to save a retry. */
+  readonly isSerializable?: boolean
 }
 
 /** Decides when one branch must wait for earlier commits, and notices the locks that it takes (rule R38). */
@@ -43,6 +45,7 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
   /** The wait that must precede the next statement. The mode `'always'` makes it strict. */
   #needed: keyof typeof patienceMs | undefined
   #hasLocked = false
+  #hasQueried = false
   #waitedMs = 0
   readonly #allowancesMs: Record<keyof typeof patienceMs, number>
   /** It stays set after a rejection, so that later statements fail too. */
@@ -104,6 +107,7 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
     const wait = this.#others?.takeWait()
     if (wait !== undefined) this.request(wait)
     if (this.#needed === undefined || this.#mode === 'never') return this.#waiting
+    if (this.#branch.isSerializable && this.#hasQueried && this.#mode !== 'always') return this.#waiting
     const kind = this.#mode === 'always' ? this.#mode : this.#needed
     this.#needed = undefined
     const waiting = (this.#waiting?.then(() => this.#wait(kind)) ?? this.#wait(kind)).then(() => {
@@ -114,6 +118,7 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
   }
 
   afterStatement(mayHaveLocked: boolean): void {
+    this.#hasQueried = true
     if (this.#others === undefined) this.#hasLocked ||= mayHaveLocked
     else this.#others.noteWork(mayHaveLocked)
   }
@@ -142,7 +147,7 @@ export class BranchVisibility implements StatementHooks, BranchWaits {
       return
     }
     if (wasBlocked || result) this.#noteWait(beganAtMs, world.clock.nowMs())
-    if (result === undefined) return
+    if (result === undefined || (this.#branch.isSerializable && kind !== 'always')) return
     const cause = describeCause(participant, result)
     const command = result.missed === undefined ? 'verdict status' : 'verdict txn show ID'
     if (kind !== 'always') {

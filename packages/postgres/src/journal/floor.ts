@@ -10,11 +10,26 @@ import { confirmSeen } from './row-lookup.ts'
 // READ COMMITTED. At REPEATABLE READ and above there is none, so the trigger refuses the row, unless the session
 // announces that it reads the floor elsewhere.
 
+const groupIn = (id: string): string => `split_part(${id}, '_', 1) || '_' || split_part(${id}, '_', 2)`
+
+const epochIn = (id: string): string =>
+  `translate(split_part(${id}, '_', 3), 'abcdefghijklmnopqrstuvwxyz234567', '0123456789abcdefghijklmnopqrstuv')`
+
 /** SQL: the floor that an id is at or below. */
 function passed(participant: string, id: string): string {
   return `select from verdict.floor
-      where participant = ${participant} and group_id = split_part(${id}, '_', 1) || '_' || split_part(${id}, '_', 2)
-        and epoch >= translate(split_part(${id}, '_', 3), 'abcdefghijklmnopqrstuvwxyz234567', '0123456789abcdefghijklmnopqrstuv')`
+      where participant = ${participant} and group_id = ${groupIn(id)}
+        and epoch >= ${epochIn(id)}`
+}
+
+/**
+ * SQL: checks the present floor from inside a SERIALIZABLE transaction, which saves the two round trips of `isExpired`.
+ * ON CONFLICT finds the newest row whatever the read view, and fails with a serialization failure if the view lacks it.
+ * The statement violates NOT NULL if the id is at or below the floor. Its effects must be undone at once.
+ */
+export function checkFloorInView(participant: ParticipantName, id: TransactionId): string {
+  return `insert into verdict.floor as known (participant, group_id, epoch) values ('${participant}', ${groupIn(`'${id}'`)}, '')
+    on conflict (participant, group_id) do update set epoch = null where known.epoch >= ${epochIn(`'${id}'`)}`
 }
 
 /**

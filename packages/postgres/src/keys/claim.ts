@@ -1,11 +1,13 @@
 // A claim is an advisory lock of the session, so it outlasts the local transaction in which it is taken. The branch
 // then begins again, without a read view and without the predicate locks that would make SERIALIZABLE branches
 // conflict. `keyInsertion` or the reset of the session releases the lock.
+
 import type { KeyClaim } from '@verdict/participant'
 import type { Payload, TransactionId } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import { type BranchStart, beginBranch } from '../journal/journal.ts'
 import { confirmSeen, hasStandby } from '../journal/row-lookup.ts'
+import { workSavepoint } from '../serializable/statements.ts'
 import { claimSession } from '../server/session-proxy.ts'
 import { lockOf } from './key-rows.ts'
 
@@ -46,8 +48,9 @@ export async function claimKey(
   hash: string,
 ): Promise<{ readonly claim: KeyClaim | undefined; readonly isLocked: boolean }> {
   const { keepsReadView, hasTcpTimeout, proxied } = connection
+  const release = start.serializable ? [`release ${workSavepoint}`] : []
   const [, lock, found] = await Promise.all([
-    keepsReadView ? connection.script(['set transaction isolation level read committed']) : undefined,
+    keepsReadView ? connection.script([...release, 'set transaction isolation level read committed']) : undefined,
     connection.query<{ isLocked: boolean }>({
       name: 'verdict_key_lock',
       text: takeLock,

@@ -15,6 +15,7 @@ import type { Connection } from '../connection/connection.ts'
 import { readFound } from '../journal/found-tables.ts'
 import { version as newest } from '../journal/schema.ts'
 import { examineQueueIndex } from '../outbox/queue-index.ts'
+import { examineAnchors } from '../serializable/anchor-list.ts'
 import { selectLimits } from './connection-limits.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
 import { examinePublications } from './publications.ts'
@@ -103,9 +104,12 @@ export async function examineServer(
   const ofIndex = await examineQueueIndex(query)
   const ofPublications = version === 0 ? await examinePublications(query) : []
   const ofStandby = findingsOfStandbyWait((await query(selectUnconfirmed)).length, standbyCheck)
+  const ofAnchors = state.prepared > 0 ? await examineAnchors(query) : []
+  const urgent = [...findingsOfLoss(dropped), ...ofStandby, ...ofAnchors, ...ofPublications]
   return {
     ...condition,
-    findings: [...findingsOfLoss(dropped), ...ofStandby, ...ofPublications, ...condition.findings, ...ofIndex],
+    ...(ofAnchors.length > 0 && { hasOldAnchor: true }),
+    findings: [...urgent, ...condition.findings, ...ofIndex],
   }
 }
 

@@ -464,7 +464,7 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
   participantFailingChecks: amount(
     'verdict.participant.check.failing',
     '1',
-    '1 while this instance cannot use its database, or lacks a connection or a permission in NATS. The database is checked at most every 30 seconds.',
+    '1 while this instance cannot use its database, lacks a connection or a permission in NATS, or sees an old anchor of serializable transactions. The database is checked at most every 30 seconds.',
   ),
 
   participantFailedCalls: amount(

@@ -16,6 +16,7 @@ import { prepareRules } from './prepare-rules.ts'
 import { queueRules } from './queue-rules.ts'
 import type { Rule } from './rule.ts'
 import { scheduleRules } from './schedule-rules.ts'
+import { serializableRules } from './serializable-rules.ts'
 import { snapshotRules } from './snapshot-rules.ts'
 import { statementHookRules } from './statement-hook-rules.ts'
 import { StoreFixture } from './store-fixture.ts'
@@ -40,6 +41,7 @@ export const resourceRules: readonly Rule[] = [
   ...snapshotRules,
   ...changedStoreRules,
   ...statementHookRules,
+  ...serializableRules,
 ]
 
 /** The two functions that the conformance suite needs from a test runner, such as vitest or node:test. */

@@ -7,7 +7,10 @@ import type { SimulatedValue } from './tables.ts'
  * snapshot only `peek` and `get` can read, and neither locks.
  */
 export interface SimulatedTable {
-  /** Reads a value without a lock: another transaction may change it before it is used. */
+  /**
+   * Reads a value without a lock: another transaction may change it before it is used. In a serializable transaction
+   * it locks, like `get`.
+   */
   peek(key: string): Promise<SimulatedValue | undefined>
   /** Reads a value under a shared lock. */
   get(key: string): Promise<SimulatedValue | undefined>

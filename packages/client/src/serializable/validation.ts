@@ -1,0 +1,62 @@
+import type { LocalBranch } from '@verdict/context'
+import type { ParticipantName, Reason } from '@verdict/protocol'
+import type { CallQueue } from '../call-queue.ts'
+import type { OpenedBranch } from '../core/enlisted-branches.ts'
+import { isTransactionAborted } from '../core/errors.ts'
+import { endReaders } from '../requests/end-readers.ts'
+import type { TransactionState } from '../transaction-state.ts'
+
+/**
+ * Finds out whether a serializable transaction that has failed saw a consistent state (rule R40). Otherwise its error,
+ * such as "insufficient funds", may rest on half of another commit, and is replaced by a serialization failure.
+ */
+export class Validation {
+  readonly #state: TransactionState
+  readonly #calls: CallQueue
+  #result: Promise<Reason | undefined> | undefined
+
+  constructor(state: TransactionState, calls: CallQueue) {
+    this.#state = state
+    this.#calls = calls
+  }
+
+  /**
+   * Returns the retryable reason that replaces the failure, or undefined if the failure stands. Call it after
+   * `rollbackReason` is set, and before the branches are released. Never rejects.
+   */
+  run(): Promise<Reason | undefined> {
+    const interrupted = this.#state.interrupted.promise.catch((error: unknown) => reasonOfAbort(error))
+    this.#result ??= Promise.race([this.#validateAll(), interrupted])
+    return this.#result
+  }
+
+  async #validateAll(): Promise<Reason | undefined> {
+    const state = this.#state
+    if (state.branches.rollbackReason?.retryable) return state.serializationFailure
+    // A branch that is validated before another one has ended its reads proves nothing.
+    await this.#calls.drained()
+    if (state.serializationFailure !== undefined) return state.serializationFailure
+    const reasons = await Promise.all([...state.branches.byParticipant.values()].map((one) => this.#validate(one)))
+    return reasons.find((reason) => reason?.retryable)
+  }
+
+  async #validate(branch: OpenedBranch): Promise<Reason | undefined> {
+    const { context, plan, requests } = this.#state
+    const { participant, opening, sent, answered } = branch
+    const own = this.#calls.own.branchOf(participant)
+    if (own !== undefined) return await validateOwn(own, participant)
+    // A branch whose call was refused has validated itself.
+    if (opening === undefined || sent !== answered) return undefined
+    const ending = { ...plan, signal: requests.signal, branchHere: () => undefined }
+    return await endReaders(context, ending, [branch], 'reads').then(() => undefined, reasonOfAbort)
+  }
+}
+
+async function validateOwn(branch: LocalBranch, participant: ParticipantName): Promise<Reason | undefined> {
+  const reason = await branch.validate?.()
+  return reason && { ...reason, participant }
+}
+
+function reasonOfAbort(error: unknown): Reason | undefined {
+  return isTransactionAborted(error) ? error.reason : undefined
+}

@@ -1,0 +1,77 @@
+// The SQL that makes PostgreSQL order serializable branches by their commits (rule R40). DESIGN.md in the participant's
+// folder `serializable` has the proof. All values are names of Verdict's own, whose alphabet is safe inside quotes.
+import { randomBytes } from 'node:crypto'
+import type { ParticipantName, Turn } from '@verdict/protocol'
+
+/** The start of an anchor's name. Releases before 0.10 look only at names that begin with `verdict_`. */
+export const anchorPrefix = 'verdict-anchor_'
+
+/** The part of an anchor's name that is known before it is made. The key and the server's generation follow. */
+export function anchorPrefixOf(name: ParticipantName): string {
+  return `${anchorPrefix}${name}_`
+}
+
+/** Returns a random advisory lock. The next number is a valid one too. */
+export function newAnchorKey(): string {
+  return String(randomBytes(8).readBigUInt64BE() >> 2n)
+}
+
+/** READ WRITE is necessary, because the server ignores some conflicts of a read-only transaction. */
+export const beginSerializable = 'begin isolation level serializable read write'
+
+/** An empty sample takes a predicate lock on the whole journal, without reading a row. */
+export const readJournal = 'select from verdict.branch tablesample system (0)'
+
+/** Makes an anchor. It holds the lock `key + 1`, by which a branch sees that it exists. */
+export function makeAnchor(key: string, gid: string): readonly string[] {
+  return [beginSerializable, `select pg_advisory_xact_lock(${key} + 1)`, readJournal, `prepare transaction '${gid}'`]
+}
+
+/**
+ * Fails with a division by zero unless the anchor exists and the branch is still SERIALIZABLE. The branch shares the
+ * lock `key` until it ends, even across a restart, and an anchor is removed only under that lock.
+ */
+export function joinAnchor(key: string): string {
+  return `select 1 / (case when current_setting('transaction_isolation') <> 'serializable' then false
+    when pg_try_advisory_xact_lock_shared(${key}) then not pg_try_advisory_xact_lock_shared(${key} + 1)
+    else false end)::integer`
+}
+
+/** Runs commands and undoes their effects. The server keeps the conflicts that they have caused. */
+export function undone(commands: readonly string[]): readonly string[] {
+  return ['savepoint verdict_check', ...commands, 'rollback to verdict_check', 'release verdict_check']
+}
+
+/** Conflicts with the anchors as a journal row does, but leaves no row. */
+export function touchJournal(): readonly string[] {
+  return undone([
+    "set local verdict.floor = 'elsewhere'",
+    `insert into verdict.branch (participant, id, digest, state, xid)
+      values ('', '${randomBytes(12).toString('hex')}', '', 'aborted', pg_current_xact_id())`,
+  ])
+}
+
+/** All work of a branch is inside this savepoint, so that its reads can be validated even after a failed statement. */
+export const workSavepoint = 'verdict_work'
+
+/** The longest time for which one branch can delay another through the turn. */
+export const maxTurnWaitMs = 1_000
+
+function turnLock(name: string, participant: ParticipantName, turn: Turn): string {
+  const inMode = turn === 'shared' ? `${name}_shared` : name
+  return `${inMode}(hashtextextended('verdict turn ${participant}', 0))`
+}
+
+/** Takes the turn for the session. Inside the branch, the query would fix the read view before it waits. */
+export function takeTurn(participant: ParticipantName, turn: Turn): readonly string[] {
+  return [`set local lock_timeout = ${maxTurnWaitMs}`, `select ${turnLock('pg_advisory_lock', participant, turn)}`]
+}
+
+/** Moves the turn from the session to the transaction, which keeps it while it is prepared. */
+export function keepTurn(participant: ParticipantName, turn: Turn): string {
+  const calls = ['pg_try_advisory_xact_lock', 'pg_advisory_unlock'].map((name) => turnLock(name, participant, turn))
+  return `select ${calls.join(', ')}`
+}
+
+/** SQL: whether an anchor in `pg_prepared_xacts` is so old that any instance may remove it. */
+export const isOrphan = `prepared not between clock_timestamp() - interval '2 seconds' and clock_timestamp()`

@@ -1,0 +1,147 @@
+import { type Catcher, conformance, inFile, type Mutant, test } from './mutant.ts'
+
+function mutant(home: string, fault: string, code: string, replacement: string, catcher: Catcher): Mutant {
+  return { fault: `R40: ${fault}`, package: home, code, replacement, caughtBy: [catcher] }
+}
+
+const inPostgres = (title: string): Catcher => test('postgres/serializable', title)
+const anomaly = (title: string): Catcher => inFile('test/processes/serializable/anomalies', title)
+const guardsReads = inPostgres('even after its anchor has retired')
+
+/** Serializable transactions across services (rule R40). */
+export const serializableMutants: readonly Mutant[] = [
+  mutant('postgres', 'the anchor reads nothing', '+ 1)`, readJournal, `prepare', '+ 1)`, `prepare', guardsReads),
+  mutant(
+    'postgres',
+    'an anchor is removed under its branches',
+    'if (rows[0]?.isFree !== true) return false',
+    '',
+    guardsReads,
+  ),
+  mutant(
+    'postgres',
+    'a branch does not check that its anchor exists',
+    'then not pg_try_advisory_xact_lock_shared(',
+    'then true or pg_try_advisory_xact_lock_shared(',
+    inPostgres('whose anchor is gone does not prepare'),
+  ),
+  mutant(
+    'postgres',
+    'a restart is not fenced',
+    'anchor.generation !== generation &&',
+    'false &&',
+    inPostgres('after a restart, nothing prepares until the earlier branches have ended'),
+  ),
+  mutant(
+    'postgres',
+    'the crash of a backend is not fenced',
+    'extract(epoch from pg_stat_get_bgwriter_stat_reset_time())',
+    '0',
+    inPostgres('after the crash of a backend, nothing prepares until the earlier branches have ended'),
+  ),
+  mutant(
+    'postgres',
+    'every new instance is fenced',
+    'anchor.generation !== generation &&',
+    '',
+    inPostgres('which fences nothing and is then removed'),
+  ),
+  mutant(
+    'postgres',
+    'a reader ends without a check',
+    'this.#serial?.checkReader()',
+    'undefined',
+    inPostgres('endReadOnly refuses a branch only if its read is stale'),
+  ),
+  mutant(
+    'postgres',
+    'a job commits without a check',
+    'this.#serial?.check(),',
+    'undefined,',
+    anomaly('its deferred calls'),
+  ),
+  mutant(
+    'postgres',
+    'a failed statement prevents the validation',
+    'refusal === undefined || refusal.retryable || this.#anchor === undefined',
+    'true',
+    inPostgres('validate after a failed statement refuses a branch only if its read is stale'),
+  ),
+  mutant(
+    'postgres',
+    'the floor is not checked',
+    'undone([checkFloorInView(this.#participant, id)])',
+    '[]',
+    inPostgres('even if it has risen since its first query'),
+  ),
+  mutant(
+    'postgres',
+    'the self-test passes any server',
+    'throw new ResourceRefusal(unsupported)',
+    '',
+    inPostgres('refuses a server on which a single conflict commits'),
+  ),
+  mutant(
+    'mysql',
+    'a restart of MySQL is not fenced',
+    'xa.startsWith(prefix) && !xa.startsWith(ofThisRun)',
+    'false',
+    conformance('mariadb', 'cannot be changed until finish, also over a crash of the store'),
+  ),
+  mutant(
+    'mysql',
+    'the rollback of a first inner transaction releases read locks',
+    '[joinEngine(this.#connection)]',
+    '[]',
+    test('mysql/serializable', 'keeps what a rolled back inner transaction has read'),
+  ),
+  mutant(
+    'participant',
+    'a branch that has only read is not prepared',
+    'this.#needsOutcome || this.#serial !== undefined',
+    'this.#needsOutcome',
+    anomaly('is prepared beside a writer'),
+  ),
+  mutant(
+    'participant',
+    'a client without the option ends a serializable reader early',
+    'this.isOfTransaction && open.confirmReadOnly',
+    'open.confirmReadOnly',
+    anomaly('is prevented by the option of the called services'),
+  ),
+  mutant(
+    'participant',
+    'a refusal is not validated',
+    'this.#serial ? await this.#trusted(result) : result',
+    'result',
+    anomaly("only the refusing operation's own read is stale"),
+  ),
+  mutant(
+    'participant',
+    "a job's refusal is not validated",
+    "if (stale?.retryable) return { kind: 'failed', reason: stale }",
+    '',
+    anomaly('its deferred calls'),
+  ),
+  mutant(
+    'client',
+    'readers end although another branch has written unnoticed',
+    'checked !== undefined && branchesLeft(called, checked).length > 0',
+    'false',
+    anomaly('is prevented if the write is hidden in a query'),
+  ),
+  mutant(
+    'client',
+    "a callback's error is not validated",
+    'stale === undefined ? error : this.#state.abortError(stale)',
+    'error',
+    anomaly('is retried: a callback that throws'),
+  ),
+  mutant(
+    'client',
+    'a callback runs again after it has read its request',
+    'serial.isRepeatable = false',
+    'serial.isRepeatable = true',
+    anomaly("has read its request's body"),
+  ),
+]

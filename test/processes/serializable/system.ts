@@ -1,0 +1,260 @@
+// Services with a database server each, the faults that they suffer, and random histories on them.
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isTransactionAborted, type Transaction, type TransactionOptions } from '@verdict/client'
+import type { OperationContract } from '@verdict/protocol'
+import { createConnection } from 'mysql2/promise'
+import pg from 'pg'
+import { type RunningService, startService } from 'verdict'
+import { Cluster } from '../../../infra/servers/cluster.ts'
+import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
+import { startPostgres } from '../../../infra/servers/postgres.ts'
+import { nodeCommand, Process } from '../../../infra/servers/process.ts'
+import { query as queryPostgres } from '../../../infra/servers/query.ts'
+import { comesTrue, until } from '../../../infra/servers/until.ts'
+import { openDatabase } from '../races/database.ts'
+import { findAnomalies, type Observed, type Step } from './checker.ts'
+import { listCount, parseList, type Request, runStep, schema } from './lists.ts'
+
+export type Name = 'postgres-a' | 'postgres-b' | 'mysql' | 'mariadb' | 'lmdb'
+
+interface Peer {
+  readonly name: string
+  readonly operations: { step: OperationContract<Request, string> }
+}
+
+interface Store {
+  readonly address: string
+  readonly faults: readonly (() => Promise<void>)[]
+}
+
+interface Service extends Store {
+  readonly name: Name
+  readonly instances: readonly Process[]
+}
+
+export interface Run {
+  readonly seed: number
+  readonly options: TransactionOptions
+  /** The transactions that commit before each fault and after the last one. */
+  readonly commits: number
+  readonly hasFaults: boolean
+}
+
+const clients = 5
+/** The history moves on to further lists, so that they stay short. */
+const [activeLists, stepsPerList] = [3, 150]
+const refusal = new Error('The callback throws on purpose.')
+
+export class System {
+  readonly #services: readonly Service[]
+  readonly #client: RunningService
+  #lastItem = 0
+  #steps = 0
+
+  private constructor(services: readonly Service[], client: RunningService) {
+    this.#services = services
+    this.#client = client
+  }
+
+  /** Starts all processes, which run until `end` is disposed. */
+  static async start(end: AsyncDisposableStack, names: readonly Name[]): Promise<System> {
+    const cluster = end.use(await Cluster.create(['a']))
+    const starting = cluster.start()
+    const startOne = async (name: Name): Promise<Service> => {
+      const store = await startStore(name, cluster.folder, end)
+      await starting
+      const command = [...nodeCommand(join(import.meta.dirname, 'service.ts')), name, store.address] as const
+      const environment = { VERDICT_NATS_URL: await cluster.addressFor(name) }
+      const newInstance = (): Process => new Process({ name, command, environment, ready: /^ready$/ })
+      const instances = Array.from({ length: name === 'lmdb' ? 1 : 2 }, newInstance)
+      for (const instance of instances) {
+        end.defer(() => instance.kill())
+        await instance.start()
+      }
+      return { name, instances, ...store }
+    }
+    const services = await Promise.all(names.map(startOne))
+    const client = end.use(
+      await startService({ name: 'client', servers: await cluster.addressFor('client'), signals: [] }),
+    )
+    const system = new System(services, client)
+    await system.#readLists(0, 0)
+    return system
+  }
+
+  /** Runs a random history, and returns its anomalies. */
+  async run({ seed, options, commits, hasFaults }: Run): Promise<{ anomalies: string[]; history: Observed[] }> {
+    const random = randomOf(seed)
+    this.#steps += stepsPerList * (activeLists + 1) // no list of an earlier run is used again
+    const firstList = this.#firstList
+    const history: Observed[] = []
+    let isOver = false
+    const repeat = async (once: () => Promise<Observed>): Promise<void> => {
+      while (!isOver) history.push(await once())
+    }
+    const local = this.#services.filter(({ name }) => name !== 'lmdb')
+    const working = Promise.all([
+      ...Array.from({ length: clients }, () => repeat(() => this.#transact(random, options))),
+      repeat(() => this.#writeLocally(pick(local, random), random)),
+    ])
+    const committed = (): number => history.filter((one) => one.outcome === 'committed' && one.steps.length > 1).length
+    const kills = this.#services.map(
+      ({ instances }) =>
+        () =>
+          restart(pick(instances, random)),
+    )
+    const faults = hasFaults ? [...kills, ...this.#services.flatMap((service) => service.faults)] : []
+    try {
+      for (const fault of [...faults, undefined]) {
+        const goal = committed() + commits
+        await until(() => committed() >= goal, 120_000)
+        await fault?.()
+      }
+    } finally {
+      isOver = true
+      await working
+    }
+    const lists = await this.#readLists(firstList, this.#firstList + activeLists)
+    return { anomalies: findAnomalies(history, lists), history }
+  }
+
+  get #firstList(): number {
+    return Math.min(Math.floor(this.#steps / stepsPerList), listCount - activeLists - 1)
+  }
+
+  #newRequest(random: (below: number) => number, appends: boolean): Request {
+    this.#steps += 1
+    return { id: this.#firstList + random(activeLists), ...(appends && { item: ++this.#lastItem }) }
+  }
+
+  async #transact(random: (below: number) => number, options: TransactionOptions): Promise<Observed> {
+    const kind = pick(['writes', 'writes', 'writes', 'reads', 'throws'], random)
+    let steps: Step[] = []
+    const callback = async (tx: Transaction): Promise<void> => {
+      const own: Step[] = []
+      steps = own
+      for (let left = 2 + random(3); left > 0; left -= 1) {
+        const { name } = pick(this.#services, random)
+        const request = this.#newRequest(random, kind === 'writes' && random(2) === 0)
+        own.push(stepOf(name, request, await tx.on<Peer>(name).step(request)))
+      }
+      if (kind === 'throws') throw refusal
+    }
+    try {
+      await this.#client.transaction(callback, { budgetMs: 3_000, ...options })
+      return { outcome: 'committed', steps }
+    } catch (error) {
+      if (!isTransactionAborted(error)) return { outcome: 'unknown', steps }
+      return { outcome: error.cause === refusal ? 'refused' : 'aborted', steps }
+    }
+  }
+
+  /** A SERIALIZABLE transaction of an application that does not use Verdict. */
+  async #writeLocally({ name, address }: Service, random: (below: number) => number): Promise<Observed> {
+    await sleep(100) // limits its share of the load
+    const request = this.#newRequest(random, true)
+    const steps: Step[] = []
+    try {
+      await using session = await openSession(address)
+      for (const text of session.begin) await session.query(text)
+      steps.push(stepOf(name, request, await runStep(session.query, request)))
+      await session.query('commit')
+      return { outcome: 'committed', steps }
+    } catch {
+      return { outcome: 'unknown', steps }
+    }
+  }
+
+  /** Reads lists once every service has applied all commits. */
+  async #readLists(first: number, last: number): Promise<Map<string, number[]>> {
+    const lists = new Map<string, number[]>()
+    const read = async (tx: Transaction): Promise<void> => {
+      for (const { name } of this.#services)
+        for (let id = first; id <= last; id += 1)
+          lists.set(`${name}/${id}`, parseList(await tx.on<Peer>(name).step({ id })))
+    }
+    let failure: unknown
+    const tryRead = (): Promise<boolean> =>
+      this.#client.transaction(read, { waitForCommits: 'always', budgetMs: 30_000 }).then(
+        () => true,
+        (error: unknown) => {
+          failure = error
+          return false
+        },
+      )
+    if (!(await comesTrue(tryRead, 90_000, 200))) throw failure
+    return lists
+  }
+}
+
+function stepOf(name: Name, { id, item }: Request, list: string): Step {
+  return { key: `${name}/${id}`, seen: parseList(list), ...(item !== undefined && { appended: item }) }
+}
+
+function randomOf(seed: number): (below: number) => number {
+  let state = seed
+  return (below) => {
+    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
+    return Math.floor((state / 2 ** 32) * below)
+  }
+}
+
+function pick<T>(all: readonly T[], random: (below: number) => number): T {
+  return all[random(all.length)] as T
+}
+
+async function restart(instance: Process): Promise<void> {
+  await instance.kill()
+  await instance.start()
+}
+
+async function openSession(url: string) {
+  if (url.startsWith('mysql')) {
+    const connection = (await createConnection(url)).on('error', () => undefined)
+    return {
+      begin: ['set innodb_lock_wait_timeout = 1', 'set transaction isolation level serializable', 'begin'],
+      query: async (text: string) => (await connection.query(text))[0] as Record<string, unknown>[],
+      [Symbol.asyncDispose]: async () => connection.destroy(),
+    }
+  }
+  const client = new pg.Client(url).on('error', () => undefined)
+  await client.connect()
+  return {
+    begin: ['begin isolation level serializable', 'set local lock_timeout = 1000'],
+    query: async (text: string) => (await client.query<Record<string, unknown>>(text)).rows,
+    [Symbol.asyncDispose]: () => client.end(),
+  }
+}
+
+async function startStore(name: Name, folder: string, end: AsyncDisposableStack): Promise<Store> {
+  if (name === 'lmdb') return { address: join(folder, 'lmdb'), faults: [] }
+  const store = await (name.startsWith('postgres') ? startPostgresStore(end) : startMysqlStore(name, end))
+  await using database = openDatabase(store.address)
+  for (const text of schema) await database.query(text)
+  return store
+}
+
+async function startPostgresStore(end: AsyncDisposableStack): Promise<Store> {
+  const server = end.use(await startPostgres({ settings: { enable_seqscan: 'off' } }))
+  const crash = (): Promise<void> => server.kill().then(() => server.restart())
+  /** Restarts the server as a standby, and promotes it. */
+  const failOver = async (): Promise<void> => {
+    await queryPostgres(server, `copy (select) to '${server.data}/standby.signal'`)
+    await server.kill()
+    const restarted = server.restart()
+    await until(() => queryPostgres(server, 'select pg_promote()').then(Boolean, () => false))
+    await restarted
+  }
+  return { address: server.url, faults: [crash, failOver] }
+}
+
+async function startMysqlStore(name: Name, end: AsyncDisposableStack): Promise<Store> {
+  const programs = name === 'mysql' ? mysqlPrograms() : mariaDbPrograms()
+  if (programs === undefined) throw new Error(`${name} is not installed: see infra/servers/README.md.`)
+  const settings = [...programs.settings, '--transaction-isolation=READ-COMMITTED']
+  const server = end.use(await startMysql({ ...programs, settings }))
+  await using session = await openSession(server.url)
+  await session.query('create database lists')
+  return { address: `${server.url}/lists`, faults: [() => server.kill().then(() => server.restart())] }
+}
