@@ -18,6 +18,21 @@ export interface Difference {
  */
 export const differences: readonly Difference[] = [
   {
+    file: 'packages/testing/test/wait-for-commits.test.ts',
+    titles: ['a call with {} beside a stuck commit'],
+    reason: 'A called service now waits for earlier commits without a lock, and warns if it reads old data.',
+  },
+  {
+    file: 'test/processes/libraries/mysql-libraries.test.ts',
+    titles: ['but not after an insert'],
+    reason: 'A called service now lists the prepared branches without a lock, so that it reads no old data.',
+  },
+  {
+    file: 'test/processes/libraries/postgres-visibility.test.ts',
+    titles: ['sends no list or inquiry'],
+    reason: 'A called service now lists the prepared branches without a lock, so that it reads no old data.',
+  },
+  {
     file: 'packages/participant/test/graceful-shutdown.slow.test.ts',
     titles: [
       'a shutdown closes an event stream',

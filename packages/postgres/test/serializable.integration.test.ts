@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { comesTrue, until } from '../../../infra/servers/until.ts'
 import { ClientFactory } from '../src/connection/client-factory.ts'
 import { Connection } from '../src/connection/connection.ts'
-import type { PostgresSession } from '../src/index.ts'
+import { type PostgresSession, postgres } from '../src/index.ts'
 import { testAnchor } from '../src/serializable/self-test.ts'
 import { maxTurnWaitMs } from '../src/serializable/statements.ts'
 import { debit, makeNote, TestDatabase } from './test-database.ts'
@@ -171,6 +171,16 @@ test('a stopped instance leaves only the anchor of a prepared branch, which fenc
   await other.finish(note, 'committed')
   expect(await anchorsOf(service)).toHaveLength(1)
   await until(async () => (await other.inDoubt(1_000, 10)).length + (await anchorsOf(service)).length === 0)
+})
+
+test('a recovery removes even a young anchor when it stops', async () => {
+  const participant = newService()
+  await testDb.start({}, participant)
+  const recovery = postgres({ connectionString: testDb.server.url })
+  await recovery.start({ participant, isRecoveryOnly: true })
+  await testDb.sql(`begin; prepare transaction 'verdict-anchor_${participant}_1_2'`)
+  await recovery.stop()
+  expect(await anchorsOf(participant)).toEqual([])
 })
 
 test('the examination names an old anchor, with the command that ends it', { timeout: 60_000 }, async () => {

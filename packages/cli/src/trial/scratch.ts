@@ -72,7 +72,7 @@ export function ofTrials<Row extends { readonly name: string }>(
   rows: readonly Row[],
 ): readonly (Row & { readonly run: string })[] {
   const pattern =
-    kind === 'scratch' ? /^verdict_trial_([0-9a-f]{12})$/ : /^verdict(?:-call)?_trial-([0-9a-f]{12})_[\w-]+$/
+    kind === 'scratch' ? /^verdict_trial_([0-9a-f]{12})$/ : /^verdict(?:-call|-anchor)?_trial-([0-9a-f]{12})_[\w-]+$/
   return rows.flatMap((row) => {
     const run = pattern.exec(row.name)?.[1]
     return run === undefined ? [] : [{ ...row, run }]
