@@ -211,12 +211,13 @@ test('the self-test refuses a server on which a single conflict commits', async 
 const faults: Record<string, (db: TestDatabase) => Promise<void>> = {
   'a restart': (db) => db.server.restart(),
   async 'the crash of a backend'(db) {
+    await db.sql('create unlogged table witness as select 1') // the recovery empties it
     const sleeping = db.sql('select pg_sleep(60)').catch(() => undefined)
     const find = () => db.sql<{ pid: number }>(`select pid from pg_stat_activity where wait_event = 'PgSleep'`)
     await until(async () => (await find()).length > 0)
     for (const { pid } of await find()) process.kill(pid, 'SIGKILL')
     await sleeping
-    await until(async () => (await db.gids().catch(() => [])).length > 0 && !(await isOldRun(db)))
+    await until(async () => (await db.sql('select from witness').catch(() => undefined))?.length === 0)
   },
   async 'a failover'(db) {
     await db.sql(`copy (select) to '${db.server.data}/standby.signal'`)
@@ -225,12 +226,6 @@ const faults: Record<string, (db: TestDatabase) => Promise<void>> = {
     await db.sql('select pg_promote()')
     await restarted
   },
-}
-
-/** The instance's idle sessions end with the run of the server. */
-async function isOldRun(db: TestDatabase): Promise<boolean> {
-  const sessions = db.sql(`select from pg_stat_activity where application_name like 'verdict %'`)
-  return await sessions.then(({ length }) => length > 0).catch(() => true)
 }
 
 test.each(Object.entries(faults))(
