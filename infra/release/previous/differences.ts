@@ -27,11 +27,11 @@ export const differences: readonly Difference[] = [
     titles: ['but not after an insert'],
     reason: 'A called service now lists the prepared branches without a lock, so that it reads no old data.',
   },
-  {
-    file: 'test/processes/libraries/postgres-visibility.test.ts',
+  ...['test', 'slow.test'].map((set) => ({
+    file: `test/processes/libraries/postgres-visibility.${set}.ts`,
     titles: ['sends no list or inquiry'],
     reason: 'A called service now lists the prepared branches without a lock, so that it reads no old data.',
-  },
+  })),
   {
     file: 'packages/participant/test/graceful-shutdown.slow.test.ts',
     titles: [
