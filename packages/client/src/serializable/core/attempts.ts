@@ -23,7 +23,7 @@ export class SerialAttempts {
   }
 
   /**
-   * Whether to run the transaction again although a branch has refused for good at its vote, as for a deferred
+   * Whether to run the transaction again although a branch has refused permanently at its vote, as for a deferred
    * constraint. Another branch may have been stale, but the group reports only the first refusal.
    */
   rechecks({ code, retryable }: Reason): boolean {
