@@ -13,15 +13,19 @@ interface SentryScope {
 export function missingProviderWarning(): string | undefined {
   const { _ddtrace: datadog, __SENTRY__: sentry } = globalThis as VendorGlobals
   if (datadog?._tracingInitialized)
-    return warningFor('Datadog', '`new tracer.TracerProvider().register()` after init()')
-  const isSentryTracing = Object.values(sentry ?? {}).some((copy) => {
+    return warningFor('Datadog', 'Add `new tracer.TracerProvider().register()` after init()')
+  const tracing = Object.entries(sentry ?? {}).find(([, copy]) => {
     const { dsn, enabled, tracesSampleRate, tracesSampler } =
       copy?.defaultCurrentScope?.getClient?.()?.getOptions?.() ?? {}
     return Boolean(dsn && enabled !== false && (tracesSampleRate || tracesSampler))
   })
-  return isSentryTracing ? warningFor('Sentry', '`enableOpenTelemetrySetup: true` to Sentry.init()') : undefined
+  if (tracing === undefined) return undefined
+  // Before version 11, Sentry registers a provider unless it is told not to.
+  return Number.parseInt(tracing[0], 10) < 11
+    ? warningFor('Sentry', 'Remove `skipOpenTelemetrySetup` from Sentry.init()')
+    : warningFor('Sentry', 'Add `enableOpenTelemetrySetup: true` to Sentry.init()')
 }
 
-function warningFor(tool: string, line: string): string {
-  return `${tool} traces this process, but no OpenTelemetry provider is registered, so its traces show no transactions. Add ${line}, as in docs/guides/sentry-and-datadog.md.`
+function warningFor(tool: string, remedy: string): string {
+  return `${tool} traces this process, but no OpenTelemetry provider is registered, so its traces show no transactions. ${remedy}, as in docs/guides/sentry-and-datadog.md.`
 }

@@ -63,7 +63,8 @@ export function withRequestOptions(command: Command): Command {
 function useToken(command: Command): void {
   const isDefault = (option: string): boolean => command.getOptionValueSource(option) === 'default'
   const hasAddress = !isDefault('servers') && command.getOptionValue('servers') !== ''
-  const own = hasAddress ? undefined : tokenOfMachine(process.env, command.getOptionValue('owner'))
+  const warn = (message: string): void => command.configureOutput().writeErr?.(`${message}\n`)
+  const own = hasAddress ? undefined : tokenOfMachine(process.env, command.getOptionValue('owner'), warn)
   if (own !== undefined) command.setOptionValueWithSource('servers', own, 'implied')
   const name = isDefault('owner') ? nameInToken(command.getOptionValue('servers')) : undefined
   if (name !== undefined) command.setOptionValueWithSource('owner', name, 'implied')

@@ -1,7 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { CommandError } from '@verdict/admin'
 import { messageOf } from '@verdict/protocol/internal'
+import { readText } from '@verdict/runtime'
 
 /** The file that describes a backup of the whole system. */
 export const backupFile = 'backup.json'
@@ -26,7 +27,7 @@ export function checkBackupVersion(folder: string): void {
 
 function readVersion(file: string): unknown {
   try {
-    return (JSON.parse(readFileSync(file, 'utf8')) as { readonly version?: unknown }).version
+    return (JSON.parse(readText(file)) as { readonly version?: unknown }).version
   } catch (cause) {
     const message = `${file} cannot be read: ${messageOf(cause)}. Check that the backup was copied completely.`
     throw new CommandError('failure', message, { cause })

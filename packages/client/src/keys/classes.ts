@@ -1,7 +1,15 @@
+import { readFileSync, realpathSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+
 /** Where class-transformer keeps `@Exclude()`, `@Expose()` and `@Transform()`, by class. */
 const ruleMaps = ['_excludeMetadatas', '_exposeMetadatas', '_transformMetadatas']
 
-const knownRules = new WeakMap<object, boolean>()
+interface SerializerRules {
+  /** The fields with `@Exclude()`, as far as they are known. */
+  readonly excluded: readonly string[]
+}
+
+const knownRules = new WeakMap<object, SerializerRules | undefined>()
 
 /** The prototypes of an object's classes. A test runner may have its own `Object`, so this drops the last prototype. */
 export function prototypesOf(value: object): readonly object[] {
@@ -20,8 +28,8 @@ export function describeClass(value: object): string {
   return name ? `an instance of ${name}` : 'an object'
 }
 
-/** Whether class-transformer may have rules for a class. Its decorators leave no trace on the class itself. */
-export function mayHaveSerializerRules(prototype: object): boolean {
+/** Undefined if class-transformer has no rules for a class. Its decorators leave no trace on the class itself. */
+export function serializerRulesOf(prototype: object): SerializerRules | undefined {
   if (!knownRules.has(prototype)) {
     // Bundlers rewrite an imported `createRequire`.
     const modules = Object.entries(process.getBuiltinModule('module').createRequire(process.execPath).cache ?? {})
@@ -30,8 +38,45 @@ export function mayHaveSerializerRules(prototype: object): boolean {
       .map(([, loaded]) => loaded?.exports?.defaultMetadataStorage)
     const hasRules = storages.some((one) => ruleMaps.some((map) => one?.[map]?.has?.(prototype.constructor) ?? true))
     // A bundle hides its modules, so any class of a bundle with decorators may have rules.
-    const isBundle = 'getMetadata' in Reflect && !modules.some(([path]) => path.includes('reflect-metadata'))
-    knownRules.set(prototype, hasRules || isBundle)
+    const paths = modules.map(([path]) => path)
+    const hasBundledMetadata = 'getMetadata' in Reflect && !paths.some((path) => path.includes('reflect-metadata'))
+    const mayHaveRules = hasRules || hasBundledMetadata || (storages.length === 0 && bundlesTransformer(paths))
+    const names: unknown[] = storages.flatMap((one) => [
+      ...(one?._excludeMetadatas?.get?.(prototype.constructor)?.keys?.() ?? []),
+    ])
+    knownRules.set(prototype, mayHaveRules ? { excluded: names.filter((name) => typeof name === 'string') } : undefined)
   }
-  return knownRules.get(prototype) === true
+  return knownRules.get(prototype)
+}
+
+/** Minifiers keep the names of properties. This pattern does not match its own text. */
+const transformerCode = /\._excludeMetadatas\s*=/
+
+const scannedFiles = new Map<string, boolean>()
+let entry: readonly string[] | undefined
+
+/** Whether a file of the application contains class-transformer. Each file is read once. */
+function bundlesTransformer(loaded: readonly string[]): boolean {
+  entry ??= orElse(entryFiles, [])
+  const ownFiles = [...entry, ...loaded].filter((path) => /\.[cm]?js$/.test(path) && !path.includes('node_modules'))
+  return ownFiles.some((path) => {
+    if (!scannedFiles.has(path))
+      scannedFiles.set(path, transformerCode.test(orElse(() => readFileSync(path, 'latin1'), '')))
+    return scannedFiles.get(path)
+  })
+}
+
+/** Node does not list the ES modules that it has loaded, so this returns the entry point and the chunks that it names. */
+function entryFiles(): readonly string[] {
+  const main = realpathSync(process.argv[1] ?? '')
+  const chunks = readFileSync(main, 'latin1').match(/(?<=["'])\.{1,2}\/[^"'\n]+\.[cm]?js(?=["'])/g) ?? []
+  return [main, ...chunks.map((path) => join(dirname(main), path))]
+}
+
+function orElse<T>(read: () => T, fallback: T): T {
+  try {
+    return read()
+  } catch {
+    return fallback // the file is gone, or the process may not read it
+  }
 }

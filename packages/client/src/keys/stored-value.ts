@@ -3,7 +3,7 @@ import { describeError, encodePayload, type Payload } from '@verdict/protocol'
 import { warnOnce } from '@verdict/protocol/internal'
 import { invariant } from '@verdict/runtime/internal'
 import { ClientError } from '../core/errors.ts'
-import { describeClass, hasMembers, mayHaveSerializerRules, prototypesOf } from './classes.ts'
+import { describeClass, hasMembers, prototypesOf, serializerRulesOf } from './classes.ts'
 
 /** Deeper values are probably cycles. */
 const maxDepth = 100
@@ -33,11 +33,19 @@ function withoutClasses(value: unknown, depth: number): unknown {
   if (Array.isArray(value)) return Array.from(value, convert)
   if (types.isSet(value)) return new Set(Array.from(value, convert))
   if (types.isMap(value)) return new Map(Array.from(value, convertEntry))
-  if (prototypesOf(value).length > 0 || typeof Reflect.get(value, 'toJSON') === 'function')
-    return JSON.parse(
-      JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? `${part}` : part)) ?? 'null',
-    )
+  if (isQueryResult(value)) return { ...Object(asJson({ ...value, rows: [] })), rows: convert(value.rows) }
+  if (prototypesOf(value).length > 0 || hasToJson(value)) return asJson(value)
   return Object.fromEntries(Object.entries(value).map(convertEntry))
+}
+
+function asJson(value: object): unknown {
+  return JSON.parse(
+    JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? `${part}` : part)) ?? 'null',
+  )
+}
+
+function hasToJson(value: object): boolean {
+  return typeof Reflect.get(value, 'toJSON') === 'function'
 }
 
 /**
@@ -66,15 +74,25 @@ function warnOfLosses(value: unknown, owner?: object): undefined {
     return warnOfLoss(owner, `the type of a field (${Object(value).constructor.name})`)
   }
   if (typeof value !== 'object' || value === null || kind === 'typed') return
-  if (isQueryResult(value)) return warnOfLosses(value.rows, value)
+  if (isQueryResult(value)) return warnOfLosses(value.rows, owner)
   const classes = prototypesOf(value).slice(0, kind === 'object' ? undefined : -1)
-  if (classes.some(mayHaveSerializerRules)) return warnOfLoss(value, 'its decorators, so @Exclude() hides nothing')
-  if (classes.some(hasMembers) || typeof Reflect.get(value, 'toJSON') === 'function')
-    return warnOfLoss(value, 'its methods and getters')
+  if (classes.some((one) => mayShowExcluded(one, value)))
+    return warnOfLoss(value, 'its decorators, so @Exclude() hides nothing')
+  if (hasToJson(value)) return // the object has chosen the form of its response, and that form is stored
+  if (classes.some(hasMembers)) return warnOfLoss(value, 'its methods and getters')
   const parts = partsOf(value)
   if (Object.getOwnPropertyNames(value).length > parts.length + (kind === 'array' ? 1 : 0))
     return warnOfLoss(value, 'the fields that JSON omits')
   for (const part of parts) warnOfLosses(part, kind === 'object' && classes.length > 0 ? value : owner)
+}
+
+/** Whether the stored copy may have a field that class-transformer would hide. `toJSON` may have removed it already. */
+function mayShowExcluded(prototype: object, value: object): boolean {
+  const rules = serializerRulesOf(prototype)
+  if (rules === undefined || !hasToJson(value)) return rules !== undefined
+  const stored: object = Object(asJson(value))
+  const isStored = (name: string): boolean => name in stored
+  return rules.excluded.length > 0 ? rules.excluded.some(isStored) : Object.keys(value).every(isStored)
 }
 
 function partsOf(value: object): readonly unknown[] {

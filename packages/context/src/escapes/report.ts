@@ -9,8 +9,8 @@ import type { UnitOfWork } from '../unit-of-work.ts'
  */
 export function reportEscape(message: string, names: readonly string[]): void {
   // Of an address, only the port counts.
-  const ignored = process.env['VERDICT_ESCAPES_IGNORE']?.replaceAll(/[^\s,]*:(?=\d)/g, '').split(/[\s,]+/) ?? []
-  if (names.some((name) => ignored.includes(name))) return
+  const ignored = process.env['VERDICT_ESCAPES_IGNORE']?.split(/[\s,;"']+/).filter(Boolean) ?? []
+  if (ignored.some((entry) => names.includes(/.*:(\d+)/.exec(entry)?.[1] ?? entry))) return
   announceMistake({ kind: 'escape', what: message })
   // A listener for warnings may write to a socket too.
   outsideAllVersions(() => warnOnce(message, { code: 'VERDICT_ESCAPE' }))

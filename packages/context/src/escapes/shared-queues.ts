@@ -2,12 +2,12 @@
 //   await queue.add(() => pool.query('insert …'))
 // The query looks normal, but the code that follows it settles a promise which another transaction has created. A mutex
 // does that too when it wakes the next caller, but that caller then runs its job itself.
-import { executionAsyncResource } from 'node:async_hooks'
+import { AsyncLocalStorage, executionAsyncResource } from 'node:async_hooks'
 import { currentUnit } from '../current.ts'
 import type { UnitOfWork } from '../unit-of-work.ts'
 import { callSiteOf, knowsPackages, wasRunBy } from './call-sites.ts'
 import { checkAtEnd, reportEscape } from './report.ts'
-import { currentTrail, maxLength, type Trail, trails } from './trails.ts'
+import { currentTrail, maxLength, stackOf, type Trail, trails } from './trails.ts'
 
 /** A query or a request that joins the transaction of its context. */
 interface Step {
@@ -25,8 +25,21 @@ const latest = new WeakMap<object, Step>()
 const parents = new WeakMap<object, object>()
 const creators = new WeakMap<object, UnitOfWork>()
 const stepsOf = new WeakMap<UnitOfWork, Step[]>()
-/** Before Node 24, a promise that is resolved with the job's promise settles in the context of its own creator. */
-const adoptsInOwnContext = Number.parseInt(process.versions.node, 10) < 24
+/**
+ * If Node stores the context in each promise, a promise that is resolved with the job's promise settles in the context
+ * of its own creator. Node does so before version 24, and later with `--no-async-context-frame`.
+ */
+const adoptsInOwnContext = storesContextInResources()
+
+function storesContextInResources(): boolean {
+  const probe = new AsyncLocalStorage<object>()
+  const isStored = probe.run(probe, () => {
+    const resource = executionAsyncResource()
+    return Object.getOwnPropertySymbols(resource).some((key) => Reflect.get(resource, key) === probe)
+  })
+  probe.disable()
+  return isStored
+}
 
 function currentStep(): Step | undefined {
   const running = executionAsyncResource()
@@ -93,6 +106,7 @@ function checkWait(wait: Trail, step: Step, ownSteps: readonly Step[]): void {
   if (lines === '' || packages.some((name) => /^verdict$|mutex|sema/.test(name))) return
   const queue = packages.at(-1) ?? 'a queue'
   const isOwnJob = (own: Step): boolean =>
+    stackOf(own.trail).length === 0 || // it may have been
     linesOf(own) === linesOf(step) ||
     (own.trail.time > time && (leadsTo(own, step) || wasRunBy(queue, own.trail, time)))
   if (ownSteps.length >= maxLength || ownSteps.some(isOwnJob)) return

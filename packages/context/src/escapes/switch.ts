@@ -14,7 +14,7 @@ export const escapes: { checks?: EscapeChecks | undefined; readonly watches: Set
  * @param onCost is called with each further stretch of time that the checks have taken
  */
 export function watchEscapes(byDefault?: 'warn', onCost?: (spentMs: number) => void): EscapeWatch | undefined {
-  const given = process.env['VERDICT_ESCAPES']?.trim().toLowerCase()
+  const given = process.env['VERDICT_ESCAPES']?.replaceAll(/[\s"']/g, '').toLowerCase()
   const isValid = given === 'warn' || given === 'off'
   if (given && !isValid)
     warnOnce('VERDICT_ESCAPES is ignored, because it is neither warn nor off.', { code: 'VERDICT_UNKNOWN_OPTION' })

@@ -5,7 +5,7 @@ import { currentUnit } from '../current.ts'
 import { nowMs } from '../http/timers.ts'
 import type { UnitOfWork } from '../unit-of-work.ts'
 
-/** A stack, and the trail of the code that has scheduled it. */
+/** A place in the code, and the trail of the code that has scheduled it. `stackOf` returns its stack. */
 export interface Trail {
   /** The value of `tick` when it was recorded. */
   readonly time: number
@@ -17,6 +17,11 @@ export interface Trail {
 export const maxLength = 500
 /** Limits the time that a large transaction loses. Beyond it, a line is found only in the stack of the event itself. */
 const maxTrails = 2_000
+/**
+ * The process keeps between this many and twice as many of the latest stacks, whatever the number of transactions. Each
+ * takes a few kilobytes.
+ */
+const stacksPerGeneration = 5_000
 /** Enough to reach the application through an ORM, below the frames of the hooks. */
 const maxFrames = 40
 /**
@@ -29,6 +34,7 @@ const leftoverMs = 2_000
 export const trails: WeakMap<object, Trail> = new WeakMap()
 const units = new WeakMap<UnitOfWork, { count: number; openAtMs: number }>()
 let time = 0
+let stacks = { count: 0, young: new WeakMap<Trail, object>(), old: new WeakMap<Trail, object>() }
 
 /** Returns a number that grows with each call. */
 export const tick = (): number => ++time
@@ -53,13 +59,17 @@ export function currentTrail(): Trail {
   const found = trails.get(executionAsyncResource())
   const before = found && found.length < maxLength ? found : undefined
   const trail = { time: tick(), before, length: (before?.length ?? 0) + 1 }
-  withRawStacks(() => Error.captureStackTrace(trail))
+  const holder = {}
+  withRawStacks(() => Error.captureStackTrace(holder))
+  if (++stacks.count > stacksPerGeneration) stacks = { count: 1, young: new WeakMap(), old: stacks.young }
+  stacks.young.set(trail, holder)
   return trail
 }
 
-/** Returns the frames of a trail's own stack, the innermost first. */
+/** Returns the frames of a trail's own stack, the innermost first, or none if that stack was dropped. */
 export function stackOf(trail: Trail): readonly NodeJS.CallSite[] {
-  return withRawStacks(() => Reflect.get(trail, 'stack'))
+  const holder = stacks.young.get(trail) ?? stacks.old.get(trail)
+  return holder === undefined ? [] : withRawStacks(() => Reflect.get(holder, 'stack'))
 }
 
 const rawStack = (_: Error, frames: NodeJS.CallSite[]): unknown => frames

@@ -120,7 +120,8 @@ export function reasonOf(error: Error): Reason {
       return reason(reasonCodes.resourceRefused, text, false)
     }
   }
-  const text = `The database refused${statementOf(error)} (error ${error.errno}): ${withoutInput(error)}.`
+  const text =
+    `The database refused${statementOf(error)} (error ${error.errno}): ${withoutInput(error)}. ${contextOf(error)?.cause ?? ''}`.trimEnd()
   return reason(reasonCodes.resourceRefused, text, transientErrors.has(error.errno))
 }
 

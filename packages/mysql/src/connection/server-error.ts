@@ -122,3 +122,17 @@ export function withoutInput({ errno, message }: ServerError): string {
   if (key !== undefined) return `Duplicate entry for key ${key}`
   return message.replace(/['"][\s\S]*['"]/, '…')
 }
+
+/** MySQL's and MariaDB's errors for LOAD DATA LOCAL that the client or the server does not allow. */
+const localFilesDisabled: ReadonlySet<number | undefined> = new Set([1148, 3948, 4166])
+
+const syntaxError = 1064
+
+/** Explains an error that comes from an option which Verdict overrides, whatever the service's pool sets. */
+export function causeOf(error: Error, text: string): string | undefined {
+  if (localFilesDisabled.has(errorNumber(error)))
+    return 'Verdict turns LOAD DATA LOCAL off on its connections, whatever the pool and the server allow. Insert the rows in batches.'
+  if (errorNumber(error) === syntaxError && /;\s*\S/.test(text))
+    return 'If the text has several statements, send them one by one. Verdict turns multipleStatements off on its connections.'
+  return undefined
+}

@@ -8,23 +8,30 @@ import { hasGroupMembers } from './statement-group.ts'
 
 const trialTimeoutMs = 5_000 // as long as for opening a connection
 
+const brokenTrial = 'the connection broke while the service tried a group at its start'
+
+/** MariaDB cuts the name and port of a client after this many characters. */
+const maxPeerLength = 63
+
 const trialError = 50_000 // any number that the server does not use
 
 /**
- * Sends a harmless group, and returns whether each statement got its own reply. It never rejects.
+ * Sends a harmless group. Returns undefined if each statement got its own reply, and otherwise why groups cannot be
+ * used. It never rejects.
  * @param connection a session that sends groups. It is closed if the group goes wrong.
  */
-export async function tryGroup(connection: Connection): Promise<boolean> {
+export async function findObstacleToGroups(connection: Connection): Promise<string | undefined> {
   const { client } = connection
   // Compressed packets have a second sequence number, and the debug output knows only the driver's own commands.
-  if (client.config.compress || client.config.debug) return false
+  if (client.config.compress || client.config.debug) return 'the pool has the option compress or debug'
   if (!hasGroupMembers(client)) return reportChange()
   // A driver that has changed may never call back.
   const closed = new Promise<false>((resolve) => connection.onClose(() => resolve(false)))
   try {
     return await within(trialTimeoutMs, connection, async () => {
-      if (!(await isDirect(connection))) return false
-      return await Promise.race([closed, checkReplies(connection)])
+      const proxy = await findProxy(connection)
+      if (proxy !== undefined) return proxy
+      return (await Promise.race([closed, checkReplies(connection)])) ? undefined : brokenTrial
     })
   } catch {
     connection.destroy()
@@ -52,18 +59,22 @@ async function checkReplies(connection: Connection): Promise<boolean> {
 }
 
 /**
- * Whether no proxy is in between, which may expect one statement at a time. A proxy opens its own connection, so the
- * server sees another port than the client has. A Unix socket has no port, so it counts as a proxy.
+ * Says why a proxy may be in between, which may expect one statement at a time. A proxy opens its own connection, so
+ * the server sees another port than the client has. Where the server has cut the port off, the trial alone decides.
  */
-async function isDirect(connection: Connection): Promise<boolean> {
+async function findProxy(connection: Connection): Promise<string | undefined> {
   const text = 'select host as peer from information_schema.processlist where id = connection_id() limit 1'
   const rows = await attempt(connection.query<{ peer: string }>(text))
-  if (rows instanceof Error) return false
+  if (rows instanceof Error) return 'the server did not show the address of the connection'
   const { localPort } = Reflect.get(connection.client, 'stream') as Socket
-  return localPort !== undefined && String(rows[0]?.peer).endsWith(`:${localPort}`)
+  if (localPort === undefined) return 'the connection has no TCP port, as with a Unix socket, and may lead to a proxy'
+  const peer = String(rows[0]?.peer)
+  const isCut = peer.length === maxPeerLength && `:${localPort}`.startsWith(/:\d*$/.exec(peer)?.[0] ?? '')
+  if (isCut || peer.endsWith(`:${localPort}`)) return undefined
+  return 'the server sees another port than the service has, so a proxy or NAT is in between'
 }
 
-function reportChange(): false {
+function reportChange(): string {
   warnOfChange('mysql2', 'its queue of commands', 'transactions need more round trips')
-  return false
+  return 'this version of mysql2 has changed its queue of commands'
 }

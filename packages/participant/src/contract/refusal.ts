@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import { maxTextLength } from '@verdict/protocol'
+import { copyText } from '@verdict/protocol/internal'
 
 /** The options of `refuse`: what the client receives in addition to the code and the message. */
 export interface RefuseOptions {
@@ -55,7 +56,7 @@ export function refuse(
 ): Refusal {
   const message =
     typeof details === 'string' ? details : details === undefined ? code : `${code} ${describeDetails(details)}`
-  return new Refusal(code, message.slice(0, maxTextLength), retryable, status)
+  return new Refusal(code, copyText(message.slice(0, maxTextLength)), retryable, status)
 }
 
 /** Formats details as JSON. Details without a JSON form are inspected, so that they never hide the refusal. */

@@ -6,7 +6,7 @@ import { groupIdOf, type Manifest } from '@verdict/coordinator'
 import { messageOf } from '@verdict/protocol/internal'
 import { identifyLmdbStore, initLmdbStore, openLmdbStore, type ReplicaId, type StoreIdentity } from '@verdict/raft'
 import { latestMembership } from '@verdict/raft/internal'
-import { describeDiskError, flushNames, Ownership } from '@verdict/runtime'
+import { describeDiskError, flushNames, Ownership, readText } from '@verdict/runtime'
 import { z } from 'zod'
 import { readRestoreEpoch } from '../replica/last-restore.ts'
 import { hasName } from '../replica/replica-id.ts'
@@ -119,7 +119,7 @@ export class Volume {
   #readState(): z.infer<typeof stateSchema> {
     const file = join(this.#data, stateFile)
     try {
-      return existsSync(file) ? stateSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) : { version: 1, counts: {} }
+      return existsSync(file) ? stateSchema.parse(JSON.parse(readText(file))) : { version: 1, counts: {} }
     } catch (cause) {
       throw new CommandError(
         'failure',

@@ -1,9 +1,10 @@
 import { NoSessionError } from '@verdict/participant'
 import { describeHolders, type LockHolder, maxTextLength, type Reason, reasonCodes } from '@verdict/protocol'
+import { copyText } from '@verdict/protocol/internal'
 import { BranchMisuseError } from '../branch/branch-misuse.ts'
 
 export function reason(code: string, message: string, retryable: boolean): Reason {
-  return { code, message: message.slice(0, maxTextLength), retryable }
+  return { code, message: copyText(message.slice(0, maxTextLength)), retryable }
 }
 
 /** The reason for an error about a lock, with its holders if they are known. */

@@ -4,20 +4,15 @@ import { findings } from './findings.ts'
 import { Gate, maxTotalLatenessMs } from './gate.ts'
 import { SceneFailure, type Stage } from './stage.ts'
 
-/** The default time limit of a test in Jest and Vitest. */
-export const testTimeoutMs = 5_000
-
-/** The part of that limit which is left for the rest of the test. */
-const reserveMs = 1_000
+const skippedRounds = 'Rounds in which one database applies its commits late. Set the option timeoutMs to run them all.'
 
 /**
  * Lets each branch in turn apply its commits late, and warns if only that makes `check` fail. Tests of earlier releases
- * were not written for these rounds, so the rounds never fail, and try not to push a test over its time limit.
+ * were not written for these rounds, so the rounds never fail, and by default take only a share of the rehearsal's time.
  * @param roundMs how long an ordinary round of overlapping runs took
  */
 export async function applyLate<T>(stage: Stage<T>, roundMs: number): Promise<void> {
-  const hasTime = stage.hasOwnTimeout || timers.nowMs() - stage.beganAtMs > testTimeoutMs
-  const untilMs = hasTime ? Infinity : stage.beganAtMs + testTimeoutMs - reserveMs - roundMs
+  const untilMs = timers.nowMs() + stage.extraTime.leftMs
   const round = async (lateBranch?: number): Promise<SceneFailure | undefined> => {
     try {
       const results = await stage.play(
@@ -34,11 +29,8 @@ export async function applyLate<T>(stage: Stage<T>, roundMs: number): Promise<vo
   const { mostBranches } = stage
   if (mostBranches < 2) return
   try {
-    for (
-      let branch = 0;
-      branch < mostBranches && timers.nowMs() + roundMs + maxTotalLatenessMs < untilMs;
-      branch += 1
-    ) {
+    for (let branch = 0; branch < mostBranches; branch += 1) {
+      if (timers.nowMs() + roundMs + maxTotalLatenessMs > untilMs) return stage.extraTime.skip(skippedRounds)
       const failure = await round(branch)
       if (failure === undefined) continue
       // If `check` also fails without a delay, the test has probably run out of data.

@@ -7,6 +7,9 @@ import { WaitingList } from './waiting-list.ts'
  */
 const lateShare = 0.8
 
+/** Later arrivals of other lanes may pass a waiter for this share of its budget, so a patient batch delays no customer. */
+const patienceShare = 0.1
+
 /** A forecast visits every waiter, so it is reused for this long per waiter. */
 const forecastMsPerWaiter = 0.02
 
@@ -257,7 +260,8 @@ export class SlotQueue<E extends Entry> {
   }
 
   /**
-   * Without a late waiter, this is the lane of the oldest. Under overload, small lanes go first and losing ones last.
+   * Without a late waiter, this is the lane whose oldest waiter is due first. Under overload, small lanes go first and
+   * losing ones last.
    */
   #nextLane(): Lane<E> | undefined {
     const { first } = this.#waiting
@@ -270,7 +274,9 @@ export class SlotQueue<E extends Entry> {
       const oldest = lane.waiting.first
       if (oldest === undefined || !this.#hasSlotFor(lane)) continue
       const priority = priorities[isOverloaded ? 'overloaded' : 'normal'][lane.stateAt(this.#limit)]
-      const order = isByDeadline ? Math.min(oldest.endsAtMs, lane.endsAtMs) : this.#waiting.orderOf(oldest)
+      const dueAtMs = oldest.enteredAtMs + patienceShare * (oldest.endsAtMs - oldest.enteredAtMs)
+      const usualOrder = this.#limit > 1 ? dueAtMs : this.#waiting.orderOf(oldest)
+      const order = isByDeadline ? Math.min(oldest.endsAtMs, lane.endsAtMs) : usualOrder
       if (best === undefined || (priority - best.priority || best.order - order) > 0) best = { lane, priority, order }
     }
     return best?.lane

@@ -23,18 +23,23 @@ const maxJitterMs = 120_000
 
 /**
  * Decides what becomes of a job after an unsuccessful attempt (rule R30).
+ * @param key chooses the jitter of the pause. Without it there is none.
  * @param attempt the number of that attempt, from 1
  */
 export function stateAfter(
   result: Exclude<AttemptResult, { kind: 'done' }>,
-  key: string,
+  key: string | undefined,
   attempt: number,
   attempts: number = defaultAttempts,
 ): CallState {
   const { kind, reason } = result
   if (kind === 'failed' && result.isMisuse) return { state: 'failed', reason }
   if (kind === 'refused' || attempt >= attempts) return { state: 'failed', reason }
-  return { state: 'waiting', pauseMs: pauseAfter(key, attempt, attempts), reason }
+  return {
+    state: 'waiting',
+    pauseMs: key === undefined ? fullPauseMs(attempt) : pauseAfter(key, attempt, attempts),
+    reason,
+  }
 }
 
 /** The last pause makes up for the jitter of the others, so that few attempts still outlast a short outage. */

@@ -1,0 +1,171 @@
+// An inner COMMIT only releases a savepoint, so PostgreSQL runs deferred triggers and empties temporary tables when the
+// branch ends. Released programs rely on that, so code that continues after such a commit only gets a warning.
+import { surroundingWork } from '@verdict/participant/internal'
+import { copyText } from '@verdict/protocol/internal'
+import { timers } from '@verdict/runtime'
+import { attempt, warnOfDifference } from '@verdict/sql'
+import type { Connection } from '../connection/connection.ts'
+import { firstWord, functionsIn, labelOf, readsNothing, writesOrLocks } from './statement.ts'
+
+/** A deferrable trigger on a table that the branch has written. */
+interface Trigger {
+  readonly id: string
+  readonly name: string
+  readonly isInitiallyDeferred: boolean
+  /** Grows with each row that fires it. */
+  readonly changes: number
+}
+
+interface Found {
+  /** Whether the database has any trigger that matters here. */
+  readonly hasTriggers: boolean
+  readonly triggers: readonly Trigger[] | null
+  /** The temporary tables with rows that a commit would have emptied or dropped. */
+  readonly tables: readonly string[] | null
+}
+
+// Foreign keys, unique constraints and triggers that only raise an error are left out: they change no data, and a late
+// violation aborts the transaction. The statistics may include earlier transactions, so the lock shows what this one
+// has written. The catalogue does not store ON COMMIT, so $1 has the texts that contain this clause.
+const selectWork = String.raw`
+  with working as materialized (
+    select pg_trigger.oid, tgname, tgrelid, tgtype, tginitdeferred from pg_trigger join pg_proc on pg_proc.oid = tgfoid
+    where tgdeferrable and tgenabled <> 'D' and tgfoid >= 16384
+      and (prosrc !~* '\mraise\M' or prosrc ~* '\m(insert\s+into|set|delete\s+from|merge|execute|call)\M|\mperform\s+[\w."]+\s*\(')
+  )
+  select exists (select from working) as "hasTriggers",
+    (select jsonb_agg(jsonb_build_object('id', oid::text, 'name', quote_ident(tgname), 'isInitiallyDeferred', tginitdeferred, 'changes',
+        sign(tgtype & 4) * pg_stat_get_xact_tuples_inserted(tgrelid) + sign(tgtype & 8) * pg_stat_get_xact_tuples_deleted(tgrelid)
+        + sign(tgtype & 16) * pg_stat_get_xact_tuples_updated(tgrelid)))
+      from working where tgrelid = any(array(select relation from pg_locks where pid = pg_backend_pid() and mode = 'RowExclusiveLock'))
+    ) as triggers,
+    case when $1 <> '' then (select jsonb_agg(quote_ident(relname)) from pg_class
+      where case when relnamespace = pg_my_temp_schema() and relkind = 'r' then strpos($1, lower(relname)) > 0 and pg_relation_size(oid) > 0 end
+    ) end as tables`
+
+const onCommit = /\bon\s+commit\s+(?:drop|delete)\b/i
+const setConstraints = /\bset\s+constraints\s+(.+?)\s+(deferred|immediate)\b/is
+
+/** The name of a table is at the beginning of its definition. */
+const maxDefinitionLength = 10_000
+
+/** What a connection has learned. A new trigger is noticed after `cacheMs`. */
+interface Knowledge {
+  readonly untilMs: number
+  hasTriggers: boolean
+  /** The labels of statements that write no table with such a trigger. */
+  readonly harmless: Set<string>
+}
+
+const cacheMs = 10_000
+const cache = new WeakMap<Connection, Knowledge>()
+
+/** Whether constraints are deferred, by the names in SET CONSTRAINTS, which include `all`. */
+type Modes = ReadonlyMap<string, boolean>
+
+/** Warns if a statement follows a commit whose work is still to be done. Its queries add no round trip. */
+export class PostponedWork {
+  readonly #connection: Connection
+  /** The labels of the statements that may have written since the last commit was checked. */
+  readonly #writes = new Set<string>()
+  readonly #definitions = new Set<string>()
+  /** For each trigger, the changes for which it has run. */
+  readonly #handled = new Map<string, number>()
+  #modes: Modes = new Map()
+  #hasCommitted = false
+  #hasWarned = false
+
+  constructor(connection: Connection) {
+    this.#connection = connection
+    for (const { text } of connection.setup) this.noteSource(text)
+  }
+
+  /** Notes SQL that runs in the session, and that may create a temporary table. */
+  noteSource(text: string): void {
+    if (onCommit.test(text)) this.#definitions.add(copyText(text.slice(0, maxDefinitionLength).toLowerCase()))
+  }
+
+  noteCommit(): void {
+    this.#hasCommitted = true
+  }
+
+  /**
+   * Must be called directly before a statement of the application is sent.
+   * @param commitsOnPool whether the statement would be a transaction by itself
+   */
+  before(text: string, commitsOnPool: boolean): void {
+    if (this.#hasWarned) return
+    const command = firstWord(text)
+    if (command === 'set') this.#noteModes(text)
+    if (readsNothing(text)) return
+    if (this.#hasCommitted) {
+      void this.#check(this.#modes, true)
+      this.#writes.clear()
+    }
+    this.#hasCommitted = commitsOnPool
+    if (command === 'create' || command === 'do') this.noteSource(text)
+    if (writesOrLocks(text) || functionsIn(text).length > 0) this.#writes.add(labelOf(text))
+  }
+
+  #noteModes(text: string): void {
+    const [, list, mode] = setConstraints.exec(text) ?? []
+    if (list === undefined) return
+    const names = list.split(',').map((name) => plainName(name.slice(name.lastIndexOf('.') + 1)))
+    const isDeferred = mode?.toLowerCase() === 'deferred'
+    const earlier = this.#modes
+    this.#modes = new Map([
+      ...(names.includes('all') ? [] : earlier),
+      ...names.map((one) => [one, isDeferred] as const),
+    ])
+    void this.#check(earlier, false)
+  }
+
+  /** Finds the triggers that have waited under the earlier modes, and still do. It never rejects. */
+  async #check(earlier: Modes, isAfterCommit: boolean): Promise<void> {
+    const [writes, modes, known] = [[...this.#writes], this.#modes, knowledgeOf(this.#connection)]
+    const mayHaveTriggers = known.hasTriggers && writes.some((label) => !known.harmless.has(label))
+    if (!mayHaveTriggers && (writes.length === 0 || this.#definitions.size === 0)) return
+    const where = surroundingWork()?.what
+    const statement = { name: 'verdict_postponed', text: selectWork, values: [[...this.#definitions].join()] }
+    // A role that may not read the catalogue must not fail the branch.
+    const result = await attempt(this.#connection.contain(() => this.#connection.query<Found>(statement)))
+    const [found] = result instanceof Error ? [] : result.rows
+    if (found === undefined) return
+    known.hasTriggers = found.hasTriggers
+    if (found.triggers === null) for (const label of writes) known.harmless.add(label)
+    for (const trigger of found.triggers ?? []) {
+      const { id, name, changes } = trigger
+      if (!isDeferred(trigger, earlier) || !isDeferred(trigger, modes)) this.#handled.set(id, changes)
+      else if (isAfterCommit && changes !== (this.#handled.get(id) ?? 0))
+        this.#warn(
+          `run the deferred trigger ${name}`,
+          `send SET CONSTRAINTS ${name} IMMEDIATE, and then SET CONSTRAINTS ${name} DEFERRED`,
+          where,
+        )
+    }
+    const [table] = found.tables ?? []
+    if (isAfterCommit && table) this.#warn(`emptied the temporary table ${table}`, 'drop or truncate the table', where)
+  }
+
+  #warn(work: string, remedy: string, where: string | undefined): void {
+    this.#hasWarned = true
+    const problem = `Code continued after a commit that would have ${work} on a pool. In a Verdict transaction, PostgreSQL does that only at the end. At worst, rows are booked twice, or an invoice has an old total.`
+    warnOfDifference({ problem, remedy: `As the last step of that work, ${remedy}.` }, where)
+  }
+}
+
+function isDeferred({ name, isInitiallyDeferred }: Trigger, modes: Modes): boolean {
+  return modes.get(plainName(name)) ?? modes.get('all') ?? isInitiallyDeferred
+}
+
+function plainName(name: string): string {
+  return name.replaceAll('"', '').trim().toLowerCase()
+}
+
+function knowledgeOf(connection: Connection): Knowledge {
+  const known = cache.get(connection)
+  if (known !== undefined && timers.nowMs() < known.untilMs) return known
+  const fresh = { untilMs: timers.nowMs() + cacheMs, hasTriggers: true, harmless: new Set<string>() }
+  cache.set(connection, fresh)
+  return fresh
+}
