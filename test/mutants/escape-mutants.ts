@@ -19,6 +19,20 @@ export const escapeMutants: readonly Mutant[] = [
     caughtBy: checks('a job that runs in another transaction is reported with both lines'),
   },
   {
+    fault: 'the checks for escapes ignore the listener of an older stream',
+    package: 'context',
+    code: 'stray === undefined || stray.ranIn',
+    replacement: 'stray !== null || stray.ranIn',
+    caughtBy: checks('a query in a pipeline is reported with both lines'),
+  },
+  {
+    fault: 'the listeners of an upload run outside the transaction',
+    package: 'context',
+    code: "=== 'running' ? within(call) : call()",
+    replacement: "=== 'running' ? call() : call()",
+    caughtBy: [inFile('test/processes/escapes/incoming-messages', 'every piece of an upload is written')],
+  },
+  {
     fault: 'the checks for escapes ignore an error in the body of a response',
     package: 'http',
     code: 'this.#checkResponse?.(this.#buffer.subarray(0, this.#length), response)',

@@ -1,9 +1,12 @@
 /** How fingerprints are hashed, and which fingerprints and values of a keyed transaction cause a warning. */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { runInNewContext } from 'node:vm'
-import type { OwnerName } from '@verdict/protocol'
+import { decodePayload, type OwnerName } from '@verdict/protocol'
 import { Exclude, Expose, instanceToPlain, Transform } from 'class-transformer'
 import fc from 'fast-check'
 import pg from 'pg'
@@ -150,10 +153,18 @@ test('a fingerprint with a file or a cycle is refused', () => {
   expect(() => hash(form(new Blob(['a'])))).toThrow('Pass its bytes')
 })
 
+const ask = 'console.log(String(keys.serializerRulesOf(class {}.prototype) !== undefined))'
+
 function decorated(decorator: PropertyDecorator): object {
   class Base extends Row {}
   decorator(Base.prototype, 'field')
   return new (class User extends Base {})('secret')
+}
+
+function withJson(convert: (user: object) => unknown): object {
+  const user = decorated(Exclude())
+  Object.getPrototypeOf(user).toJSON = () => convert(user)
+  return user
 }
 
 const resultOf = (row: object): object =>
@@ -165,12 +176,13 @@ test.each<[string, unknown]>([
   ['User.*decorators', new Row(decorated(Transform(() => '***')))],
   ['Money.*getters', new Map([['secret', new Set([new Money()])]])],
   ['Response.*methods', new Response('secret')],
-  ['an object.*methods', { toJSON: () => 'secret' }],
+  ['User.*@Exclude', withJson((user) => ({ ...user }))],
   ['Row.*Date', new Row({ at: [new Date()] })],
   ['Row.*BigInt', new Row(1n)],
   ['Row.*Set', new Row(new Set())],
   ['Row.*Function', new Row(() => 1)],
-  ['Result.*Date', resultOf({ at: new Date() })],
+  ['Money.*getters', resultOf({ amount: new Money() })],
+  ['Row.*Date', new Row(resultOf({ at: new Date() }))],
   ['Array.*fields', Object.assign([], { count: 1 })],
 ])('a value that a replay changes causes the warning %s', (pattern, value) => {
   encodeStoredValue(value)
@@ -184,12 +196,33 @@ test.each<[string, unknown]>([
   ['a class with only JSON fields', new Row([new Row(), { id: 1 }])],
   ['a converted entity', instanceToPlain(decorated(Exclude()))],
   ['a result of pg with only JSON values', resultOf({ id: 1 })],
+  ['a result of pg with a timestamp', resultOf({ at: new Date() })],
+  ['an object with toJSON', { total: { toJSON: () => '1.50' } }],
+  ['an entity whose toJSON applies its decorators', withJson(instanceToPlain)],
 ])('%s is stored without a warning', (_, value) => {
   encodeStoredValue(value)
   expect(warnings).toEqual([])
 })
 
+test('the replay of a result of pg has the same rows and the same JSON', () => {
+  const result = resultOf({ at: new Date(), bytes: Buffer.from('a') })
+  const replay = decodePayload(encodeStoredValue(result), 'The value')
+  expect(JSON.stringify(replay)).toBe(JSON.stringify(result))
+  expect(replay).toMatchObject({ rows: [{ at: expect.any(Date) }] })
+})
+
+test.for([
+  ['this._excludeMetadatas=new Map', 'true'],
+  ['import("./chunk.js")', 'true'],
+  ['class User {}', 'false'],
+] as const)('if the entry point contains %s, any class may have decorators: %s', ([code, expected]) => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-bundle-'))
+  writeFileSync(join(folder.path, 'main.mjs'), code)
+  writeFileSync(join(folder.path, 'chunk.js'), 'this._excludeMetadatas = new Map()')
+  const program = `process.argv[1] = ${JSON.stringify(join(folder.path, 'main.mjs'))}; ${ask}`
+  expect(runNode('classes.ts', program).trim()).toBe(expected)
+})
+
 test('any class may have decorators if reflect-metadata is bundled', () => {
-  const ask = 'console.log(String(keys.mayHaveSerializerRules(class {}.prototype)))'
   expect(runNode('classes.ts', `${ask}; Reflect.getMetadata = () => {}; ${ask}`)).toBe('false\ntrue\n')
 })

@@ -7,6 +7,7 @@ import { restoreReplica } from '../src/commands/backup.ts'
 
 test.each([
   ['{ "version": 2 }', 'has version 2, but this release reads backups up to version 1'],
+  ['\uFEFF{ "version": 2 }', 'has version 2'],
   ['{ "vers', 'backup.json cannot be read'],
 ])('a restore refuses a backup whose backup.json is %s', async (text, message) => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-backup-version-'))

@@ -78,6 +78,12 @@ const broken = (left: number): StoreCondition => ({
   findings: [{ severity: 'error', what: `fsync is off, ${left} left`, cure: 'ALTER' }],
 })
 
+test('whether statements are grouped is listed once for each service, and is no finding', () => {
+  const stock = instance('stock', undefined, { condition: { findings: [], grouping: 'grouped' } })
+  const { findings, statements } = examine(group({}, {}, { instances: [stock, stock] }))
+  expect([findings, statements]).toEqual([[], ['stock: grouped']])
+})
+
 test('the advice of a store is listed once for its service, and is no finding', () => {
   const advised = instance('stock', undefined, { condition: { findings: [], advice: 'Use READ COMMITTED.' } })
   const { findings, advice } = examine(group({}, {}, { instances: [advised, advised] }))

@@ -7,6 +7,7 @@ import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { Wire } from '../../postgres/test/wire.ts'
 import type { BranchSession } from '../src/branch/session.ts'
+import { Connection as OwnConnection } from '../src/connection/connection.ts'
 import { mysql } from '../src/index.ts'
 import { FaultySockets, faults } from './faulty-sockets.ts'
 
@@ -187,10 +188,29 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
       expect(JSON.stringify(warn.mock.calls)).not.toContain('VERDICT_LIBRARY_CHANGED')
     })
 
+    test.for([
+      [(port: string) => `${'a'.repeat(60)}:${port}`, 'grouped'],
+      [(port: string) => `${'a'.repeat(70)}:${port}`, 'grouped'],
+      [() => `${'a'.repeat(60)}:0`.padEnd(63, '0'), 'not grouped'],
+    ] as const)('a host name whose port the server cuts off is no sign of a proxy (%#)', async ([peerOf, expected]) => {
+      const { query } = OwnConnection.prototype
+      const spy = vi.spyOn(OwnConnection.prototype, 'query').mockImplementation(async function (
+        this: OwnConnection,
+        ...args
+      ) {
+        const rows = await query.apply(this, args)
+        const peer: string | undefined = Object(rows[0]).peer
+        return peer ? [{ peer: peerOf(peer.replace(/.*:/, '')).slice(0, 63) }] : rows
+      })
+      onTestFinished(() => spy.mockRestore())
+      expect((await (await start()).resource.examine?.())?.grouping?.split(',')[0]).toBe(expected)
+    })
+
     test('a proxy gets one statement at a time', async () => {
       const wire = await Wire.to(server().port)
       onTestFinished(() => wire[Symbol.asyncDispose]())
-      const { sockets, commit } = await start({ port: Number(new URL(wire.url).port) })
+      const { sockets, commit, resource } = await start({ port: Number(new URL(wire.url).port) })
+      expect((await resource.examine?.())?.grouping).toContain('not grouped, because the server sees another port')
       await commit()
       expect([sockets.trips.filter((trip) => trip.length > 1), await value()]).toEqual([[], 1])
     })

@@ -17,7 +17,7 @@ export { hasName, isNameCut, nameOf, newReplicaId, replicaName } from './replica
 export { serverOwner, sharedLoginPermissions, tokenRoles } from './server/access/roles.ts'
 export { formatSecret, newestOf, newSecret, readSecrets, secretVariable } from './server/access/secret.ts'
 export { type Holder, makeToken } from './server/access/tokens.ts'
-export { storeOfMachine, tokenOfMachine } from './server/machine-token.ts'
+export { emptyVariableOfMachine, storeOfMachine, tokenOfMachine } from './server/machine-token.ts'
 export { findNatsServer, startNatsProcess } from './server/nats-process.ts'
 export { addressOf, findSelf, readPeers } from './server/peers.ts'
 export { isServerVolume } from './server/volume.ts'

@@ -4,9 +4,9 @@ import { missingProviderWarning } from '../src/vendor-tracers.ts'
 // test/processes/recipes/sentry-and-datadog.slow.test.ts checks the warning with the real tools.
 
 const dsn = 'http://key@127.0.0.1/1'
-const sentryWith = (options: object) => ({
-  version: '11.0.0',
-  '11.0.0': { defaultCurrentScope: { getClient: () => ({ getOptions: () => options }) } },
+const sentryWith = (options: object, version = '11.0.0') => ({
+  version,
+  [version]: { defaultCurrentScope: { getClient: () => ({ getOptions: () => options }) } },
 })
 
 afterEach(() => vi.unstubAllGlobals())
@@ -15,6 +15,7 @@ test.each([
   ['Datadog', '_ddtrace', { _tracingInitialized: true }, 'new tracer.TracerProvider().register()'],
   ['Sentry with a rate', '__SENTRY__', sentryWith({ dsn, tracesSampleRate: 0.1 }), 'enableOpenTelemetrySetup'],
   ['Sentry with a sampler', '__SENTRY__', sentryWith({ dsn, tracesSampler: () => 1 }), 'enableOpenTelemetrySetup'],
+  ['Sentry 10', '__SENTRY__', sentryWith({ dsn, tracesSampleRate: 1 }, '10.9.0'), 'Remove `skipOpenTelemetrySetup`'],
 ])('the warning for %s has the line to add', (_, name, value, line) => {
   vi.stubGlobal(name, value)
   expect(missingProviderWarning()).toContain(line)

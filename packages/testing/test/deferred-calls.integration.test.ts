@@ -319,6 +319,22 @@ describe('idle', () => {
     expect(counted()).toBe(before + 1)
   })
 
+  test('reaches one attempt for each documented pause, also the last', async () => {
+    let attempts = 0
+    const send = () => Promise.reject(new Error(`attempt ${++attempts}`))
+    const mailer = defineParticipant({
+      name: 'down',
+      resource: memoryResource(),
+      operations: { send },
+      outbox: { send: { attempts: 5 } },
+    })
+    await using _serving = await mailer.serve()
+    await verdict.client.transaction((tx) => (tx.after as (name: string) => { send(): void })('down').send())
+    await verdict.idle()
+    for (const seconds of [1, 2, 4, 8]) await verdict.idle({ upTo: new Date(Date.now() + seconds * 1_000) })
+    expect(attempts).toBe(5)
+  })
+
   test('skips the pause after a failure', async () => {
     failures = 1
     await verdict.client.transaction((tx) => tx.after('orders').publish('once more'))

@@ -12,6 +12,7 @@ import {
   rehearse,
   startInProcess,
 } from '../src/index.ts'
+import { ExtraTime } from '../src/rehearsal/extra-time.ts'
 import { applyLate } from '../src/rehearsal/late-commits.ts'
 
 function defineService<const Name extends string>(name: Name) {
@@ -321,18 +322,30 @@ test('transactions with one writer get no rounds with late commits', async () =>
 })
 
 test.for([
-  [0, false, true],
-  [3_700, false, false],
-  [3_700, true, true],
-  [5_001, false, true],
+  [0, false, false],
+  [1_000, false, false],
+  [4_000, false, true],
+  [0, true, true],
 ] as const)(
   'late commits after %i ms, with timeoutMs: %s, are rehearsed: %s',
   async ([spentMs, hasOwnTimeout, runs]) => {
     const reset = vi.fn(() => Promise.reject(new Error('No data is left.')))
-    await applyLate({ beganAtMs: timers.nowMs() - spentMs, hasOwnTimeout, mostBranches: 2, reset } as never, 100)
-    expect(reset).toHaveBeenCalledTimes(Number(runs))
+    const extraTime = new ExtraTime(hasOwnTimeout, timers.nowMs() - spentMs)
+    await applyLate({ extraTime, mostBranches: 2, reset } as never, 100)
+    expect([reset.mock.calls.length, extraTime.skipped.length]).toEqual(runs ? [1, 0] : [0, 1])
   },
 )
+
+test('the report lists skipped rounds apart from warnings and escapes', async () => {
+  const { rehearsal, addBoth } = await start()
+  const noTime = vi.spyOn(ExtraTime.prototype, 'leftMs', 'get').mockReturnValue(-1)
+  onTestFinished(() => noTime.mockRestore())
+  const report = await rehearse(rehearsal([], addBoth))
+  expect(report.warnings).toEqual([])
+  expect(report.skipped.at(-1)).toContain('applies its commits late')
+  expect(String(report.escapes)).not.toContain('later overlapping rounds')
+  expect(String(report)).toContain('skipped: Rounds in which')
+})
 
 class Price {
   readonly cents = 250

@@ -1,7 +1,9 @@
 import { AsyncResource } from 'node:async_hooks'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { createServer } from 'node:http'
 import { connect, createServer as createTcpServer } from 'node:net'
+import { PassThrough, Writable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
 import { gzipSync } from 'node:zlib'
 import { connect as connectNats } from '@nats-io/transport-node'
 import { Mutex } from 'async-mutex'
@@ -77,6 +79,14 @@ describe('writes to sockets', async () => {
       expect(await escapesIn(publish)).toEqual([])
     }
   })
+
+  test.for(['"other,PORT"', "'PORT'", 'other;PORT', 'nats://user:1@127.0.0.1:PORT/0'])(
+    'VERDICT_ESCAPES_IGNORE=%s exempts the port',
+    async (value) => {
+      vi.stubEnv('VERDICT_ESCAPES_IGNORE', value.replace('PORT', new URL(broker.url).port))
+      expect(await escapesIn(publish)).toEqual([])
+    },
+  )
 
   test("Verdict's own messages are not reported", async () => {
     const bus = running.adopt(await connectBus({ servers: broker.url, name: 'orders' }), (each) => each.close())
@@ -171,6 +181,48 @@ describe('shared queues', () => {
     expect(await overlap((n) => limit(AsyncResource.bind(() => job(n))))).toEqual([])
     const mutex = new Mutex()
     expect(await overlap((n) => mutex.runExclusive(() => job(n)))).toEqual([])
+  })
+})
+
+describe('streams and emitters that are older than the transaction', () => {
+  /** Returns a function that runs its argument outside of any transaction, in a later turn. */
+  const later = (work: () => unknown): void => void outside(() => setImmediate(work))
+  const importWith = (store: () => Promise<unknown>): Promise<string[]> => {
+    const file = new PassThrough()
+    const writer = new Writable({ write: (_row, _, done) => void store().then(() => done(), done) })
+    return escapesIn(async () => {
+      const importing = pipeline(file, writer)
+      later(() => file.end(secret))
+      await importing
+    })
+  }
+
+  test('a query in a pipeline is reported with both lines', async () => {
+    expect(await importWith(insert)).toEqual(report(`an emitter at ${here}.* at ${here}.* outside any transaction`))
+  })
+
+  test('a query in outside, or in a transaction of its own, is not reported', async () => {
+    expect(await importWith(() => outside(insert))).toEqual([])
+    expect(await importWith(() => verdict.transaction(insert))).toEqual([])
+  })
+
+  test.for([
+    ['a plain listener', (listener: () => void) => listener, 1],
+    ['a bound listener', (listener: () => void) => AsyncResource.bind(listener), 0],
+  ] as const)('%s causes as many reports as it has escaped queries', async ([, wrap, count]) => {
+    const events = new EventEmitter()
+    const found = await escapesIn(async () => {
+      later(() => events.emit('ready'))
+      await new Promise((resolve) =>
+        events.once(
+          'ready',
+          wrap(() => resolve(insert())),
+        ),
+      )
+      later(() => events.emit('ready'))
+      await once(events, 'ready').then(insert)
+    })
+    expect([found.length, events.listenerCount('ready')]).toEqual([count, 0])
   })
 })
 

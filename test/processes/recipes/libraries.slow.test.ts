@@ -43,10 +43,13 @@ const libraries: Readonly<Record<string, readonly [string, string]>> = {
     'await db.tx((inner) => inner.none(insert))',
   ],
   typeorm: [
-    `import { DataSource } from 'typeorm'
-    const source = await new DataSource({ type: 'postgres', url: connectionString }).initialize()
-    ${start('source')}`,
-    'await source.query(insert)',
+    `import { DataSource, EntitySchema } from 'typeorm'
+    const entities = [new EntitySchema({ name: 'reservation', columns: { sku: { type: 'text', primary: true } } })]
+    const dataSource = await new DataSource({ type: 'postgres', url: connectionString, entities }).initialize()
+    ${start('dataSource')}`,
+    `const [tenant, Reservation, reservation] = ['north', 'reservation', { sku }]
+    ${block('docs/guides/queries.md', 'search_path')}
+    await dataSource.query(insert)`,
   ],
   sequelize: [
     `import { Sequelize } from 'sequelize'
@@ -99,7 +102,10 @@ const orders = webService(`${block('docs/guides/postgres-js.md', 'import createS
 const tenant = "tenant text default nullif(current_setting('app.tenant', true), '')"
 const schema = `${file('examples/quickstart/stock.sql')}
   create table notes (library text, sku text, ${tenant});
-  create table documents (sku text, ${tenant})`
+  create table documents (sku text, ${tenant});
+  create table reservation (sku text);
+  create schema north;
+  create table north.reservation (sku text)`
 
 testRecipes(
   {
@@ -130,6 +136,8 @@ testRecipes(
         const notes = names.toSorted().map((library) => ({ library, tenant: null }))
         expectTrueReplies(result, stored.length, 1)
         expect(await read('stock', 'select library, tenant from notes')).toEqual(stored.flatMap(() => notes))
+        expect(await read('stock', 'select sku from north.reservation')).toHaveLength(stored.length)
+        expect(await read('stock', 'select sku from public.reservation')).toEqual([])
         expect(await read('stock', 'select tenant from documents')).toEqual(
           stored.map(() => ({ tenant: `${result.round}` })),
         )

@@ -80,3 +80,21 @@ test('a route passes a long batch, although a few of its transactions could wait
   for (let n = 0; n < 800; n += 1) model.plan(50 * n, () => send('orders', 300, n % 20 === 0 ? 60_000 : 10_000))
   expect(model.run().failures).toBe(0)
 })
+
+test('patient work does not delay work that is in a hurry, and both finish', () => {
+  const property = fc.property(fc.noBias(fc.nat()), fc.constantFrom(8, 16, 64), (seed, capacity) => {
+    const random = new SeededRandom(seed)
+    const model = new QueueModel(new SlotQueue(limitsOf(capacity)))
+    const send = (lane: string, holdMs: number, budgetMs: number) =>
+      model.send({ lane, holdMs, budgetMs, patienceMs: undefined })
+    const [importMs, orderMs] = [random.pick([100, 300, 1_000]), random.pick([50, 200])]
+    const [batchMs, load] = [random.between(2_000, 9_000), random.between(0.02, 0.2)]
+    for (let n = 0; n < (batchMs * capacity) / importMs; n += 1) send('import', importMs, 120_000)
+    const gapMs = orderMs / (load * capacity)
+    for (let atMs = 0; atMs < batchMs; atMs += gapMs) model.plan(atMs, () => send('orders', orderMs, 10_000))
+    expect(model.run().failures).toBe(0)
+    // An order waits for imports that are running, but not for those that are queued.
+    expect(model.longestMs.get('orders')).toBeLessThanOrEqual(importMs + 2 * orderMs)
+  })
+  fc.assert(property, { numRuns: 60, endOnFailure: true })
+})

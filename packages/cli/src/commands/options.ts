@@ -63,8 +63,7 @@ export function withRequestOptions(command: Command): Command {
 function useToken(command: Command): void {
   const isDefault = (option: string): boolean => command.getOptionValueSource(option) === 'default'
   const hasAddress = !isDefault('servers') && command.getOptionValue('servers') !== ''
-  const warn = (message: string): void => command.configureOutput().writeErr?.(`${message}\n`)
-  const own = hasAddress ? undefined : tokenOfMachine(process.env, command.getOptionValue('owner'), warn)
+  const own = hasAddress ? undefined : tokenOfMachine(process.env, command.getOptionValue('owner'))
   if (own !== undefined) command.setOptionValueWithSource('servers', own, 'implied')
   const name = isDefault('owner') ? nameInToken(command.getOptionValue('servers')) : undefined
   if (name !== undefined) command.setOptionValueWithSource('owner', name, 'implied')

@@ -5,6 +5,7 @@ import { envOf, natsVariables } from '@verdict/runtime'
 import {
   addressOf,
   type ConfigurationOptions,
+  emptyVariableOfMachine,
   findSelf,
   formatSecret,
   type Holder,
@@ -59,7 +60,11 @@ function peersOption(): Option {
 
 /** Adds `verdict server`, `verdict secret` and `verdict token`. */
 export function addServerCommands(program: Command, context: CommandContext): void {
-  program.hook('preSubcommand', () => cleanVariables(process.env))
+  program.hook('preSubcommand', () => {
+    const empty = emptyVariableOfMachine(process.env)
+    if (empty !== undefined) program.configureOutput().writeErr?.(`verdict: ${empty} is empty, so it is ignored.\n`)
+    cleanVariables(process.env)
+  })
   addServerCommand(program)
   program
     .command('secret')

@@ -18,7 +18,7 @@ export interface Target {
 export function keyTarget({ queue, lane }: Pick<Plan, 'queue' | 'lane'>): Target | undefined {
   if (queue === undefined) return undefined
   const name = queue.key === undefined ? `lane ${lane}` : `key ${queue.key}`
-  return { kind: 'key', name, limits: { slots: queue.limit, spareSlots: 0 } }
+  return { kind: 'key', name, limits: { slots: queue.limit, spareSlots: 0, isOrdered: true } }
 }
 
 /** The claim of one transaction to one slot. */

@@ -19,7 +19,8 @@ interface StrayCall {
   readonly isAwaited: () => boolean
 }
 
-export const strayCalls: AsyncLocalStorage<StrayCall> = new AsyncLocalStorage()
+/** `outside` clears it. */
+export const strayCalls: AsyncLocalStorage<StrayCall | undefined> = new AsyncLocalStorage()
 
 /** Returns what marks the stray calls of a listener that the running code is adding. */
 export function markStrayCalls(): AroundListener | undefined {

@@ -111,8 +111,8 @@ export function missingTableOf(error: unknown): string | undefined {
  * statement.
  */
 const withoutValues: ReadonlySet<number> = new Set([
-  1020, 1044, 1045, 1048, 1054, 1142, 1146, 1205, 1213, 1216, 1217, 1226, 1264, 1364, 1397, 1399, 1406, 1451, 1452,
-  1613, 1614, 1792, 3572, 3819,
+  1020, 1044, 1045, 1048, 1054, 1142, 1146, 1153, 1205, 1213, 1216, 1217, 1226, 1264, 1364, 1397, 1399, 1406, 1451,
+  1452, 1613, 1614, 1792, 3572, 3819,
 ])
 
 /** The server's message without the values and the part of the statement that it quotes, which may be secret. */

@@ -127,9 +127,7 @@ export async function lockFreeCalls(
   if (keys.length === 0) return []
   const { text, values } = rowsByKey('verdict_call', participant, keys)
   const rows = await connection.query<{ key: CallKey }>(
-    connection.unguarded(
-      `select call_key as \`key\` from ${text} where ${condition.text} limit ${keys.length} for update skip locked`,
-    ),
+    `select call_key as \`key\` from ${text} where ${condition.text} for update skip locked`,
     [...values, ...condition.values],
   )
   return rows.map(({ key }) => key)
@@ -182,14 +180,13 @@ export async function deleteCall(
   // With `innodb_snapshot_isolation`, MariaDB would take the transaction's read view here. The operation's first write
   // would then fail if its row had changed since, although the operation has read nothing yet. The setting stays in
   // force for the statements of the operation.
-  const settings = connection.knowsSnapshotIsolation ? ['innodb_snapshot_isolation = off'] : []
-  const own = (statement: string): string => connection.unguarded(statement, settings)
-  if (guard !== undefined) await connection.query(own(insertGapGuard), [guard.key, guard.participant])
-  const lock = own(`${text} limit 1 for update skip locked`) // the limit overrides `sql_select_limit`
+  const prefix = connection.knowsSnapshotIsolation ? 'set statement innodb_snapshot_isolation = off for ' : ''
+  if (guard !== undefined) await connection.query(`${prefix}${insertGapGuard}`, [guard.key, guard.participant])
+  const lock = `${prefix}${text} for update skip locked`
   const [found] = await connection.query<StoredCall & { readonly group: GroupId }>(lock, values)
   if (found === undefined) return undefined
   const row = rowsByKey('verdict_call', participant, [of.key])
-  await connection.query(own(`delete verdict_call from ${row.text}`), row.values)
+  await connection.query(`${prefix}delete verdict_call from ${row.text}`, row.values)
   return { ...found, ...readCall(found) }
 }
 
@@ -200,7 +197,7 @@ export async function deleteCalls(
 ): Promise<void> {
   if (keys.length === 0) return
   const { text, values } = rowsByKey('verdict_call', participant, keys)
-  await connection.query(connection.unguarded(`delete verdict_call from ${text}`), values)
+  await connection.query(`delete verdict_call from ${text}`, values)
 }
 
 /** Columns of a row as the server sends them. */

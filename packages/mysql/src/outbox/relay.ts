@@ -66,11 +66,10 @@ export async function takeCalls(
   const free = await lockFreeCalls(connection, participant, keys, isWaiting)
   if (free.length === 0) return []
   const rows = await connection.query<StoredCall & Pick<TakenRow, 'key'> & { readonly atMs: number | null }>(
-    connection.unguarded(`select call_key as \`key\`, cast(operation as binary) as operation, input, ${msOf('at')} as atMs, trace, otherwise as \`undo\`
-      from verdict_call where participant = ? and call_key in (?) limit ${free.length}`),
+    `select call_key as \`key\`, cast(operation as binary) as operation, input, ${msOf('at')} as atMs, trace, otherwise as \`undo\`
+      from verdict_call where participant = ? and call_key in (?)`,
     [participant, free],
   )
-  if (rows.length !== free.length) throw new Error('broken invariant: each call that is deleted has been read')
   await deleteCalls(connection, participant, free)
   return rows.map(({ atMs, ...row }) =>
     passedCall({ ...row, ...readCall(row), at: atMs === null ? null : new Date(atMs) }),

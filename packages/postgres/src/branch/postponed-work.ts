@@ -27,6 +27,7 @@ interface Found {
 // Foreign keys, unique constraints and triggers that only raise an error are left out: they change no data, and a late
 // violation aborts the transaction. The statistics may include earlier transactions, so the lock shows what this one
 // has written. The catalogue does not store ON COMMIT, so $1 has the texts that contain this clause.
+// `query_to_xml` runs a computed query, and needs no XML library for one without columns.
 const selectWork = String.raw`
   with working as materialized (
     select pg_trigger.oid, tgname, tgrelid, tgtype, tginitdeferred from pg_trigger join pg_proc on pg_proc.oid = tgfoid
@@ -40,7 +41,8 @@ const selectWork = String.raw`
       from working where tgrelid = any(array(select relation from pg_locks where pid = pg_backend_pid() and mode = 'RowExclusiveLock'))
     ) as triggers,
     case when $1 <> '' then (select jsonb_agg(quote_ident(relname)) from pg_class
-      where case when relnamespace = pg_my_temp_schema() and relkind = 'r' then strpos($1, lower(relname)) > 0 and pg_relation_size(oid) > 0 end
+      where case when relnamespace = pg_my_temp_schema() and relkind = 'r' and strpos($1, lower(relname)) > 0
+        then query_to_xml(format('select from %s limit 1', oid::regclass), false, true, '')::text <> '' end
     ) end as tables`
 
 const onCommit = /\bon\s+commit\s+(?:drop|delete)\b/i
@@ -74,6 +76,7 @@ export class PostponedWork {
   #modes: Modes = new Map()
   #hasCommitted = false
   #hasWarned = false
+  #hasRolledBack = false
 
   constructor(connection: Connection) {
     this.#connection = connection
@@ -83,6 +86,11 @@ export class PostponedWork {
   /** Notes SQL that runs in the session, and that may create a temporary table. */
   noteSource(text: string): void {
     if (onCommit.test(text)) this.#definitions.add(copyText(text.slice(0, maxDefinitionLength).toLowerCase()))
+  }
+
+  /** A rollback releases locks, after which a statement can look harmless. */
+  noteRollback(): void {
+    this.#hasRolledBack = true
   }
 
   noteCommit(): void {
@@ -132,7 +140,7 @@ export class PostponedWork {
     const [found] = result instanceof Error ? [] : result.rows
     if (found === undefined) return
     known.hasTriggers = found.hasTriggers
-    if (found.triggers === null) for (const label of writes) known.harmless.add(label)
+    if (found.triggers === null && !this.#hasRolledBack) for (const label of writes) known.harmless.add(label)
     for (const trigger of found.triggers ?? []) {
       const { id, name, changes } = trigger
       if (!isDeferred(trigger, earlier) || !isDeferred(trigger, modes)) this.#handled.set(id, changes)
@@ -148,6 +156,7 @@ export class PostponedWork {
   }
 
   #warn(work: string, remedy: string, where: string | undefined): void {
+    if (this.#hasWarned) return
     this.#hasWarned = true
     const problem = `Code continued after a commit that would have ${work} on a pool. In a Verdict transaction, PostgreSQL does that only at the end. At worst, rows are booked twice, or an invoice has an old total.`
     warnOfDifference({ problem, remedy: `As the last step of that work, ${remedy}.` }, where)

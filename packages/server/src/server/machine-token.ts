@@ -8,24 +8,22 @@ import { addressOf, readPeers } from './peers.ts'
 
 /**
  * Returns an operator's token if the environment has the secret and the peers, as the container of a server does.
- * @param warn is called if one of them is empty
  * @throws CommandError if one of them cannot be read
  */
-export function tokenOfMachine(
-  environment: NodeJS.ProcessEnv,
-  name: string,
-  warn: (message: string) => void,
-): string | undefined {
-  const { [serverVariables.peers]: peers, [secretVariable]: secret, [serverVariables.nats]: nats } = envOf(environment)
-  if (nats !== undefined || (peers ?? secret) === undefined) return undefined
-  if (peers === undefined || secret === undefined) {
-    const empty = peers === undefined ? serverVariables.peers : secretVariable
-    if (empty in environment)
-      warn(`${empty} is empty, so this command uses the default address instead of the servers.`)
-    return undefined
-  }
+export function tokenOfMachine(environment: NodeJS.ProcessEnv, name: string): string | undefined {
+  const peers = environment[serverVariables.peers]
+  const secret = environment[secretVariable]
+  if (!peers || !secret || environment[serverVariables.nats]) return undefined
   const addresses = readPeers(peers).map((peer) => addressOf(peer))
   return makeToken(readSecrets(secret), addresses, { name, role: 'operator' }, Date.now())
+}
+
+/** Returns the variable that keeps `tokenOfMachine` from making a token, if it is set but empty. */
+export function emptyVariableOfMachine(environment: NodeJS.ProcessEnv): string | undefined {
+  const filled = envOf(environment)
+  if ('VERDICT_NATS_URL' in filled || serverVariables.nats in filled) return undefined
+  const [missing, another] = [serverVariables.peers, secretVariable].filter((name) => !(name in filled))
+  return missing !== undefined && another === undefined && missing in environment ? missing : undefined
 }
 
 /**

@@ -8,10 +8,11 @@ export class ExtraTime {
   readonly isLimited: boolean
   /** What was left out for lack of time. */
   readonly skipped: string[] = []
-  readonly #beganAtMs = timers.nowMs()
+  readonly #beganAtMs: number
   #spentMs = 0
 
-  constructor(hasOwnTimeout: boolean) {
+  constructor(hasOwnTimeout: boolean, beganAtMs: number) {
+    this.#beganAtMs = beganAtMs
     this.isLimited = !hasOwnTimeout
   }
 

@@ -54,6 +54,8 @@ export interface Limits {
   readonly spareSlots: number
   /** If set, the real capacity is unknown, and refusals lower the limit as far as this. */
   readonly minSlots?: number
+  /** Whether the program has asked for this queue, and may rely on its order while no waiter is late. */
+  readonly isOrdered?: true
 }
 
 /** The state of a lane. It is *losing* while it has turns for its newest waiters, and only a late lane can be. */
@@ -269,15 +271,19 @@ export class SlotQueue<E extends Entry> {
     // With one slot, programs rely on the order, so only a late lane may pass.
     const isByDeadline = this.#limit > 1 && first.enteredAtMs <= this.#lateAtMs
     const isOverloaded = [...this.#lanes.values()].some((lane) => lane.stateAt(this.#limit) === 'large-losing')
-    let best: { readonly lane: Lane<E>; readonly priority: number; readonly order: number } | undefined
+    let best:
+      | { readonly lane: Lane<E>; readonly priority: number; readonly order: number; readonly arrival: number }
+      | undefined
     for (const lane of this.#lanes.values()) {
       const oldest = lane.waiting.first
       if (oldest === undefined || !this.#hasSlotFor(lane)) continue
       const priority = priorities[isOverloaded ? 'overloaded' : 'normal'][lane.stateAt(this.#limit)]
       const dueAtMs = oldest.enteredAtMs + patienceShare * (oldest.endsAtMs - oldest.enteredAtMs)
-      const usualOrder = this.#limit > 1 ? dueAtMs : this.#waiting.orderOf(oldest)
+      const usualOrder = this.#limit > 1 && !this.limits.isOrdered ? dueAtMs : 0
       const order = isByDeadline ? Math.min(oldest.endsAtMs, lane.endsAtMs) : usualOrder
-      if (best === undefined || (priority - best.priority || best.order - order) > 0) best = { lane, priority, order }
+      const arrival = this.#waiting.orderOf(oldest)
+      if (best === undefined || (priority - best.priority || best.order - order || best.arrival - arrival) > 0)
+        best = { lane, priority, order, arrival }
     }
     return best?.lane
   }

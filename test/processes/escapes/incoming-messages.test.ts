@@ -1,0 +1,131 @@
+// Uploads and downloads arrive in pieces, each in the context of its socket.
+import { EventEmitter, once } from 'node:events'
+import { createServer, get, type IncomingMessage, request } from 'node:http'
+import { connect, createServer as createHttp2Server } from 'node:http2'
+import { PassThrough, type Readable, Writable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { request as undiciRequest } from 'undici'
+import { inTransaction, outside, startService } from 'verdict'
+import { startInProcess } from 'verdict/testing'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { AmbientStore } from '../../../packages/testing/test/ambient-store.ts'
+import { listen } from './reports.ts'
+
+const running = new AsyncDisposableStack()
+afterAll(() => running.disposeAsync())
+running.use(await startInProcess({ participants: {} }))
+const store = Object.assign(new AmbientStore(), { isStrict: true })
+const verdict = running.use(await startService({ name: 'orders', database: store.resource }))
+
+/** A message whose head has arrived, and the end at which its body is written. */
+interface Message {
+  readonly incoming: Readable
+  readonly body: Writable
+}
+
+async function upload(): Promise<Message> {
+  const server = createServer()
+  const body = request({ port: await listen(server), host: '127.0.0.1', method: 'POST' }).on('error', () => {})
+  onTestFinished(() => void body.destroy())
+  body.flushHeaders()
+  return { body, incoming: (await once(server, 'request'))[0] }
+}
+
+async function download(open: (url: string) => Promise<Readable>): Promise<Message> {
+  const server = createServer()
+  const opening = open(`http://127.0.0.1:${await listen(server)}`)
+  const [, body] = await once(server, 'request')
+  body.write('0')
+  return { body, incoming: await opening }
+}
+
+async function overHttp2(side: 'request' | 'stream' | 'response'): Promise<Message> {
+  const server = createHttp2Server()
+  const session = connect(`http://127.0.0.1:${await listen(server)}`)
+  onTestFinished(() => session.destroy())
+  const stream = session.request({ ':method': 'POST' })
+  const [incoming, response] = await once(server, 'request')
+  if (side === 'response') return { incoming: stream, body: response }
+  return { incoming: side === 'stream' ? incoming.stream : incoming, body: stream }
+}
+
+const messages: Record<string, () => Promise<Message>> = {
+  'an upload': upload,
+  'an upload over HTTP/2': () => overHttp2('request'),
+  'a stream of an HTTP/2 server': () => overHttp2('stream'),
+  'a download': () => download((url) => new Promise<IncomingMessage>((resolve) => get(url, resolve))),
+  'a download of undici': () => download(async (url) => (await undiciRequest(url)).body),
+  'a download over HTTP/2': () => overHttp2('response'),
+}
+
+test.for(Object.keys(messages))('every piece of %s is written in the transaction that reads it', async (name) => {
+  const { incoming, body } = await (messages[name] as () => Promise<Message>)()
+  const seen: boolean[] = []
+  const progress = new EventEmitter()
+  const writer = new Writable({
+    write(piece, _, done) {
+      if (String(piece) !== '0') seen.push(inTransaction())
+      void store.add('row').then(() => {
+        done()
+        progress.emit(String(piece).slice(-1))
+      })
+    },
+    final(done) {
+      seen.push(inTransaction())
+      done(new Error('The last line is invalid.'))
+    },
+  })
+  const importing = verdict.transaction(() => pipeline(incoming, new PassThrough(), writer))
+  for (const piece of ['1', '2', '3']) {
+    body.write(piece)
+    await once(progress, piece)
+  }
+  body.end()
+  await expect(importing).rejects.toThrow('invalid')
+  expect(seen).toEqual([true, true, true, true])
+})
+
+test('earlier listeners, those added in outside, and later events stay outside the transaction', async () => {
+  const { incoming, body } = await upload()
+  const seen: string[] = []
+  const note = (name: string) => () => void seen.push(`${name} ${inTransaction()}`)
+  incoming.on('data', note('earlier'))
+  await verdict.transaction(async () => {
+    outside(() => incoming.on('data', note('outside')))
+    incoming.on('data', note('own'))
+    outside(() => body.write('1'))
+    await once(incoming, 'data')
+  })
+  body.write('2')
+  await once(incoming, 'data')
+  expect(seen).toEqual(['earlier false', 'outside false', 'own true', 'earlier false', 'outside false', 'own false'])
+})
+
+test('a later event can write, although the transaction that added its listener has aborted', async () => {
+  const { incoming, body } = await upload()
+  const written = Promise.withResolvers<unknown>()
+  const declined = verdict.transaction(() => {
+    incoming.on('data', () => written.resolve(store.add('audit')))
+    throw new Error('declined')
+  })
+  await expect(declined).rejects.toThrow('declined')
+  body.write('1')
+  await written.promise
+})
+
+test.for(['on', 'once', 'prependListener', 'prependOnceListener'] as const)(
+  'a listener of %s is listed, called and removed as without a transaction',
+  async (method) => {
+    const { incoming } = await upload()
+    const [called, removed] = [vi.fn(), vi.fn()]
+    await verdict.transaction(() => {
+      incoming[method]('custom', called)
+      expect(incoming.listeners('custom')).toEqual([called])
+      incoming[method]('custom', removed).off('custom', removed)
+      for (const value of [1, 2]) outside(() => incoming.emit('custom', value))
+    })
+    const isOnce = /once/i.test(method)
+    expect([called.mock.calls, called.mock.contexts[0] === incoming]).toEqual([isOnce ? [[1]] : [[1], [2]], true])
+    expect([removed.mock.calls, incoming.listenerCount('custom')]).toEqual([[], isOnce ? 0 : 1])
+  },
+)
