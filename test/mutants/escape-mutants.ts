@@ -28,8 +28,8 @@ export const escapeMutants: readonly Mutant[] = [
   {
     fault: 'the listeners of an upload run outside the transaction',
     package: 'context',
-    code: "=== 'running' ? within(call) : call()",
-    replacement: "=== 'running' ? call() : call()",
+    code: '(isRunning || isRest) ? within(call)',
+    replacement: 'isRest && !isRunning ? within(call)',
     caughtBy: [inFile('test/processes/escapes/incoming-messages', 'every piece of an upload is written')],
   },
   {

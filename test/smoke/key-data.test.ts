@@ -176,6 +176,7 @@ test.each<[string, unknown]>([
   ['User.*decorators', new Row(decorated(Transform(() => '***')))],
   ['Money.*getters', new Map([['secret', new Set([new Money()])]])],
   ['Response.*methods', new Response('secret')],
+  ['User.*@Exclude', { toJSON: () => ({ items: [decorated(Exclude())] }) }],
   ['User.*@Exclude', withJson((user) => ({ ...user }))],
   ['Row.*Date', new Row({ at: [new Date()] })],
   ['Row.*BigInt', new Row(1n)],

@@ -14,12 +14,15 @@ const wrappers = sharedValue('wrapped listeners', () => new WeakSet<object>())
  * Wraps the listeners that are added to the emitters of a class, until the returned function is called.
  * @param choose is called where a listener is added, and returns undefined to leave it alone
  */
-export function wrapListeners(prototype: object, choose: (emitter: object) => AroundListener | undefined): () => void {
+export function wrapListeners(
+  prototype: object,
+  choose: (emitter: object, event: unknown) => AroundListener | undefined,
+): () => void {
   let isOn = true
   const restorers = addingMethods.map((method) => {
     const original: Listener = Reflect.get(prototype, method)
     function add(this: object, event: unknown, listener: Listener, ...rest: unknown[]): unknown {
-      const around = isOn && typeof listener === 'function' && !wrappers.has(listener) ? choose(this) : undefined
+      const around = isOn && typeof listener === 'function' && !wrappers.has(listener) ? choose(this, event) : undefined
       return original.call(this, event, around ? wrap(listener, around) : listener, ...rest)
     }
     Reflect.set(prototype, method, add)

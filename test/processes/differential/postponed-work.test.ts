@@ -22,7 +22,11 @@ await pool.query(`
   create constraint trigger add_up after insert on line initially deferred for each row execute function add_up();
   create function check_it() returns trigger language plpgsql as $$ begin if new.n < 0 then raise 'negative'; end if; return null; end $$;
   create constraint trigger check_it after insert on checked initially deferred for each row execute function check_it();
-  create function add_line() returns void language sql as $$ insert into line values (1) $$;
+  create function add_line(wanted bool) returns void language plpgsql as $$ begin if wanted then insert into line values (1); end if; end $$;
+  create table fee (n int);
+  create function raise_total() returns int language sql as $$ update total set n = n + 1 returning n $$;
+  create function charge() returns trigger language plpgsql as $$ begin if raise_total() < 0 then raise 'negative'; end if; return null; end $$;
+  create constraint trigger charge after insert on fee initially deferred for each row execute function charge();
   create function book() returns void language plpgsql as $$ begin
     create temp table if not exists of_function (n int) on commit drop;
     insert into of_function values (1);
@@ -46,7 +50,7 @@ const runTrigger = ['set constraints add_up immediate', 'set constraints add_up 
 /** The statements of one transaction, and what makes their commit complete in a branch too. */
 const constructs = {
   trigger: [['insert into line values (1)'], runTrigger],
-  triggerBelowFunction: [['select add_line()'], ['set constraints all immediate', 'set constraints all deferred']],
+  triggerBelowFunction: [['select add_line(true)'], ['set constraints all immediate', 'set constraints all deferred']],
   emptied: [staged('delete rows'), ['truncate staged']],
   dropped: [staged('drop'), ['drop table staged']],
   tableOfFunction: [['select book()'], ['drop table of_function']],
@@ -54,6 +58,8 @@ const constructs = {
   foreignKey: [['insert into child values (1)', 'insert into parent values (1) on conflict do nothing'], []],
   unique: [['insert into seat select count(*) from seat'], []],
   check: [['insert into checked values (1)'], []],
+  idleFunction: [['select add_line(false)'], []],
+  checkThatWrites: [['insert into fee values (1)'], ['set constraints all immediate', 'set constraints all deferred']],
   plain: [['insert into other values (1)'], []],
   read: [['select n from total'], []],
 } satisfies Record<string, [string[], string[]]>

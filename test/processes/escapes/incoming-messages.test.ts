@@ -101,6 +101,34 @@ test('earlier listeners, those added in outside, and later events stay outside t
   expect(seen).toEqual(['earlier false', 'outside false', 'own true', 'earlier false', 'outside false', 'own false'])
 })
 
+test.for(['its budget has ended', 'its callback has thrown'])(
+  'the rest of an upload is refused after %s',
+  async (cause) => {
+    const { incoming, body } = await upload()
+    const results = new EventEmitter()
+    const importing = verdict.transaction(
+      async () => {
+        incoming.on(
+          'data',
+          () =>
+            void store.add('row').then(
+              () => results.emit('row', 'written'),
+              () => results.emit('row', 'refused'),
+            ),
+        )
+        outside(() => body.write('1'))
+        await once(results, 'row')
+        if (cause.includes('thrown')) throw new Error('invalid')
+        await once(incoming, 'end')
+      },
+      { budgetMs: cause.includes('budget') ? 1_000 : 30_000 },
+    )
+    await expect(importing).rejects.toThrow(/invalid|budget/)
+    body.end('2')
+    expect(await once(results, 'row')).toEqual(['refused'])
+  },
+)
+
 test('a later event can write, although the transaction that added its listener has aborted', async () => {
   const { incoming, body } = await upload()
   const written = Promise.withResolvers<unknown>()

@@ -47,7 +47,7 @@ const libraries: Readonly<Record<string, readonly [string, string]>> = {
     const entities = [new EntitySchema({ name: 'reservation', columns: { sku: { type: 'text', primary: true } } })]
     const dataSource = await new DataSource({ type: 'postgres', url: connectionString, entities }).initialize()
     ${start('dataSource')}`,
-    `const [tenant, Reservation, reservation] = ['north', 'reservation', { sku }]
+    `const [tenant, Reservation, reservation] = ['North', 'reservation', { sku }]
     ${block('docs/guides/queries.md', 'search_path')}
     await dataSource.query(insert)`,
   ],
@@ -104,8 +104,8 @@ const schema = `${file('examples/quickstart/stock.sql')}
   create table notes (library text, sku text, ${tenant});
   create table documents (sku text, ${tenant});
   create table reservation (sku text);
-  create schema north;
-  create table north.reservation (sku text)`
+  create schema "North";
+  create table "North".reservation (sku text)`
 
 testRecipes(
   {
@@ -136,7 +136,7 @@ testRecipes(
         const notes = names.toSorted().map((library) => ({ library, tenant: null }))
         expectTrueReplies(result, stored.length, 1)
         expect(await read('stock', 'select library, tenant from notes')).toEqual(stored.flatMap(() => notes))
-        expect(await read('stock', 'select sku from north.reservation')).toHaveLength(stored.length)
+        expect(await read('stock', 'select sku from "North".reservation')).toHaveLength(stored.length)
         expect(await read('stock', 'select sku from public.reservation')).toEqual([])
         expect(await read('stock', 'select tenant from documents')).toEqual(
           stored.map(() => ({ tenant: `${result.round}` })),

@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path'
 const ruleMaps = ['_excludeMetadatas', '_exposeMetadatas', '_transformMetadatas']
 
 interface SerializerRules {
-  /** The fields with `@Exclude()`, as far as they are known. */
-  readonly excluded: readonly string[]
+  /** The fields with `@Exclude()`, or undefined if any field may be hidden. */
+  readonly excluded: readonly string[] | undefined
 }
 
 const knownRules = new WeakMap<object, SerializerRules | undefined>()
@@ -44,7 +44,8 @@ export function serializerRulesOf(prototype: object): SerializerRules | undefine
     const names: unknown[] = storages.flatMap((one) => [
       ...(one?._excludeMetadatas?.get?.(prototype.constructor)?.keys?.() ?? []),
     ])
-    knownRules.set(prototype, mayHaveRules ? { excluded: names.filter((name) => typeof name === 'string') } : undefined)
+    const excluded = hasRules && names.every((name) => typeof name === 'string') ? names : undefined
+    knownRules.set(prototype, mayHaveRules ? { excluded } : undefined)
   }
   return knownRules.get(prototype)
 }

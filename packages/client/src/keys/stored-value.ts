@@ -5,6 +5,8 @@ import { invariant } from '@verdict/runtime/internal'
 import { ClientError } from '../core/errors.ts'
 import { describeClass, hasMembers, prototypesOf, serializerRulesOf } from './classes.ts'
 
+const lostDecorators = 'its decorators, so @Exclude() hides nothing'
+
 /** Deeper values are probably cycles. */
 const maxDepth = 100
 
@@ -76,9 +78,9 @@ function warnOfLosses(value: unknown, owner?: object): undefined {
   if (typeof value !== 'object' || value === null || kind === 'typed') return
   if (isQueryResult(value)) return warnOfLosses(value.rows, owner)
   const classes = prototypesOf(value).slice(0, kind === 'object' ? undefined : -1)
-  if (classes.some((one) => mayShowExcluded(one, value)))
-    return warnOfLoss(value, 'its decorators, so @Exclude() hides nothing')
-  if (hasToJson(value)) return // the object has chosen the form of its response, and that form is stored
+  // `toPostgres` marks an interval of pg, whose JSON has all its data.
+  if (hasToJson(value) || 'toPostgres' in value) return warnOfExcludedIn(value)
+  if (classes.some(serializerRulesOf)) return warnOfLoss(value, lostDecorators)
   if (classes.some(hasMembers)) return warnOfLoss(value, 'its methods and getters')
   const parts = partsOf(value)
   if (Object.getOwnPropertyNames(value).length > parts.length + (kind === 'array' ? 1 : 0))
@@ -87,12 +89,23 @@ function warnOfLosses(value: unknown, owner?: object): undefined {
 }
 
 /** Whether the stored copy may have a field that class-transformer would hide. `toJSON` may have removed it already. */
-function mayShowExcluded(prototype: object, value: object): boolean {
-  const rules = serializerRulesOf(prototype)
-  if (rules === undefined || !hasToJson(value)) return rules !== undefined
-  const stored: object = Object(asJson(value))
-  const isStored = (name: string): boolean => name in stored
-  return rules.excluded.length > 0 ? rules.excluded.some(isStored) : Object.keys(value).every(isStored)
+function mayShowExcluded(value: object): boolean {
+  return prototypesOf(value).some((prototype) => {
+    const rules = serializerRulesOf(prototype)
+    if (rules === undefined || !hasToJson(value)) return rules !== undefined
+    const stored: object = Object(asJson(value))
+    const isStored = (name: string): boolean => name in stored
+    return rules.excluded?.some(isStored) ?? Object.keys(value).every(isStored)
+  })
+}
+
+/** An object with `toJSON` has chosen the form of its response, and that form is stored. Only hidden fields matter. */
+function warnOfExcludedIn(value: object): undefined {
+  JSON.stringify(value, function (this: Record<string, unknown>, name, part: unknown) {
+    const original = this[name]
+    if (kindOf(original) === 'object' && mayShowExcluded(Object(original))) warnOfLoss(Object(original), lostDecorators)
+    return typeof part === 'bigint' ? null : part
+  })
 }
 
 function partsOf(value: object): readonly unknown[] {

@@ -2,7 +2,7 @@
 //   await verdict.transaction(() => pipeline(fileOfMultipartForm, parser, writer))
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { captureContext } from '../capture-context.ts'
-import { currentContext, currentUnit } from '../current.ts'
+import { currentContext, currentUnit, isCodeRunning } from '../current.ts'
 import type { AroundListener } from '../listeners.ts'
 import type { UnitOfWork } from '../unit-of-work.ts'
 import { callSiteOf } from './call-sites.ts'
@@ -28,7 +28,7 @@ export function markStrayCalls(): AroundListener | undefined {
   const unit = currentUnit()
   const trail = currentTrail()
   const within = captureContext()
-  const isAwaited = (): boolean => within(currentContext).phase === 'running'
+  const isAwaited = (): boolean => within(isCodeRunning)
   return (call) => {
     const ranIn = currentUnit()
     return ranIn !== unit && isAwaited() ? strayCalls.run({ trail, ranIn, isAwaited }, call) : call()

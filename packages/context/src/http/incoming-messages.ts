@@ -1,12 +1,14 @@
 // The events of an upload or a download have the context of its socket, so these rows would commit by themselves:
 //   await verdict.transaction(() => pipeline(request, parser, writer))
 // Other streams are left alone, because a shared one, such as a client's socket, also carries the work of other code.
+
 import { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
 import { sharedValue } from '@verdict/protocol/internal'
 import { captureContext } from '../capture-context.ts'
-import { currentContext } from '../current.ts'
+import { currentContext, currentUnit, isCodeRunning } from '../current.ts'
 import { type AroundListener, wrapListeners } from '../listeners.ts'
+import type { UnitOfWork } from '../unit-of-work.ts'
 
 /** Node and undici do not export all of these classes. */
 const incomingClasses: ReadonlySet<string | undefined> = new Set([
@@ -16,25 +18,38 @@ const incomingClasses: ReadonlySet<string | undefined> = new Set([
   'BodyReadable',
 ])
 
+const bodyEvents: ReadonlySet<unknown> = new Set(['data', 'readable', 'end'])
+
+/** The unit of work that has read a part of each body. */
+const readers = new WeakMap<object, UnitOfWork | undefined>()
+
 const binding = sharedValue('binding of incoming messages', () => ({ isInstalled: false }))
 
 /** From now on, a listener that a callback or an operation adds to an incoming message runs in its transaction. */
 export function bindIncomingMessages(): void {
   if (binding.isInstalled) return
   binding.isInstalled = true
-  wrapListeners(Readable.prototype, (stream) =>
-    stream instanceof IncomingMessage || incomingClasses.has(stream.constructor?.name) ? whileRunning() : undefined,
+  wrapListeners(Readable.prototype, (stream, event) =>
+    stream instanceof IncomingMessage || incomingClasses.has(stream.constructor?.name)
+      ? bind(stream, event)
+      : undefined,
   )
 }
 
-/** Once the callback or operation has ended, later events keep their own context. */
-function whileRunning(): AroundListener | undefined {
+/**
+ * Once the callback or operation has ended, events keep their own context. The exception is the rest of a body whose
+ * beginning the transaction has read: unless that commits, the rest must not be written either.
+ */
+function bind(stream: object, event: unknown): AroundListener | undefined {
   const { phase, operation, transaction } = currentContext()
   if (phase !== 'running') return undefined
-  const within = captureContext()
+  const [unit, within, isOfBody] = [currentUnit(), captureContext(), bodyEvents.has(event)]
   return (call) => {
+    const isRunning = within(isCodeRunning)
+    if (isRunning && isOfBody) readers.set(stream, unit)
+    const isRest = isOfBody && readers.get(stream) === unit && (unit?.outcome === undefined || unit.isLost)
     const found = currentContext()
     const isThere = found.operation === operation && found.transaction === transaction
-    return !isThere && within(currentContext).phase === 'running' ? within(call) : call()
+    return !isThere && (isRunning || isRest) ? within(call) : call()
   }
 }

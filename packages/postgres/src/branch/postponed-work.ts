@@ -26,13 +26,16 @@ interface Found {
 
 // Foreign keys, unique constraints and triggers that only raise an error are left out: they change no data, and a late
 // violation aborts the transaction. The statistics may include earlier transactions, so the lock shows what this one
-// has written. The catalogue does not store ON COMMIT, so $1 has the texts that contain this clause.
+// has written. The catalogue does not store ON COMMIT, so $1 has the names of the tables with that clause.
 // `query_to_xml` runs a computed query, and needs no XML library for one without columns.
 const selectWork = String.raw`
   with working as materialized (
     select pg_trigger.oid, tgname, tgrelid, tgtype, tginitdeferred from pg_trigger join pg_proc on pg_proc.oid = tgfoid
     where tgdeferrable and tgenabled <> 'D' and tgfoid >= 16384
-      and (prosrc !~* '\mraise\M' or prosrc ~* '\m(insert\s+into|set|delete\s+from|merge|execute|call)\M|\mperform\s+[\w."]+\s*\(')
+      and (prosrc !~* '\m(raise|assert)\M' or prosrc ~* '\m(insert\s+into|set|delete\s+from|merge|execute|call)\M' or exists (
+        select from pg_proc as called where called.oid >= 16384 and called.provolatile = 'v'
+          and called.proname = any(array(select (regexp_matches(lower(pg_proc.prosrc), '(\w+)"?\s*\(', 'g'))[1]::name))
+      ))
   )
   select exists (select from working) as "hasTriggers",
     (select jsonb_agg(jsonb_build_object('id', oid::text, 'name', quote_ident(tgname), 'isInitiallyDeferred', tginitdeferred, 'changes',
@@ -40,16 +43,15 @@ const selectWork = String.raw`
         + sign(tgtype & 16) * pg_stat_get_xact_tuples_updated(tgrelid)))
       from working where tgrelid = any(array(select relation from pg_locks where pid = pg_backend_pid() and mode = 'RowExclusiveLock'))
     ) as triggers,
-    case when $1 <> '' then (select jsonb_agg(quote_ident(relname)) from pg_class
-      where case when relnamespace = pg_my_temp_schema() and relkind = 'r' and strpos($1, lower(relname)) > 0
+    case when cardinality($1::text[]) > 0 then (select jsonb_agg(quote_ident(relname)) from pg_class
+      where case when relnamespace = pg_my_temp_schema() and relkind = 'r' and lower(relname) = any($1::text[])
         then query_to_xml(format('select from %s limit 1', oid::regclass), false, true, '')::text <> '' end
     ) end as tables`
 
 const onCommit = /\bon\s+commit\s+(?:drop|delete)\b/i
+const definition =
+  /\btable\s+(?:if\s+not\s+exists\s+)?(?:pg_temp\.)?("[^"]+"|[\w$]+)[^;]*?\bon\s+commit\s+(?:drop|delete)\b/gi
 const setConstraints = /\bset\s+constraints\s+(.+?)\s+(deferred|immediate)\b/is
-
-/** The name of a table is at the beginning of its definition. */
-const maxDefinitionLength = 10_000
 
 /** What a connection has learned. A new trigger is noticed after `cacheMs`. */
 interface Knowledge {
@@ -58,6 +60,9 @@ interface Knowledge {
   /** The labels of statements that write no table with such a trigger. */
   readonly harmless: Set<string>
 }
+
+/** Replaces a label that does not show the table, because of a function, a comment or a WITH clause. */
+const anyTable = '*'
 
 const cacheMs = 10_000
 const cache = new WeakMap<Connection, Knowledge>()
@@ -70,7 +75,7 @@ export class PostponedWork {
   readonly #connection: Connection
   /** The labels of the statements that may have written since the last commit was checked. */
   readonly #writes = new Set<string>()
-  readonly #definitions = new Set<string>()
+  readonly #tables = new Set<string>()
   /** For each trigger, the changes for which it has run. */
   readonly #handled = new Map<string, number>()
   #modes: Modes = new Map()
@@ -85,7 +90,8 @@ export class PostponedWork {
 
   /** Notes SQL that runs in the session, and that may create a temporary table. */
   noteSource(text: string): void {
-    if (onCommit.test(text)) this.#definitions.add(copyText(text.slice(0, maxDefinitionLength).toLowerCase()))
+    if (!onCommit.test(text)) return
+    for (const [, name = ''] of text.matchAll(definition)) this.#tables.add(copyText(plainName(name)))
   }
 
   /** A rollback releases locks, after which a statement can look harmless. */
@@ -112,7 +118,9 @@ export class PostponedWork {
     }
     this.#hasCommitted = commitsOnPool
     if (command === 'create' || command === 'do') this.noteSource(text)
-    if (writesOrLocks(text) || functionsIn(text).length > 0) this.#writes.add(labelOf(text))
+    if (functionsIn(text).length > 0) this.#writes.add(anyTable)
+    else if (writesOrLocks(text))
+      this.#writes.add(/^\s*(?:insert|update|delete)\b/i.test(text) ? labelOf(text) : anyTable)
   }
 
   #noteModes(text: string): void {
@@ -132,15 +140,16 @@ export class PostponedWork {
   async #check(earlier: Modes, isAfterCommit: boolean): Promise<void> {
     const [writes, modes, known] = [[...this.#writes], this.#modes, knowledgeOf(this.#connection)]
     const mayHaveTriggers = known.hasTriggers && writes.some((label) => !known.harmless.has(label))
-    if (!mayHaveTriggers && (writes.length === 0 || this.#definitions.size === 0)) return
+    if (!mayHaveTriggers && (writes.length === 0 || this.#tables.size === 0)) return
     const where = surroundingWork()?.what
-    const statement = { name: 'verdict_postponed', text: selectWork, values: [[...this.#definitions].join()] }
+    const statement = { name: 'verdict_postponed', text: selectWork, values: [[...this.#tables]] }
     // A role that may not read the catalogue must not fail the branch.
     const result = await attempt(this.#connection.contain(() => this.#connection.query<Found>(statement)))
     const [found] = result instanceof Error ? [] : result.rows
     if (found === undefined) return
     known.hasTriggers = found.hasTriggers
-    if (found.triggers === null && !this.#hasRolledBack) for (const label of writes) known.harmless.add(label)
+    if (found.triggers === null && !this.#hasRolledBack)
+      for (const label of writes) if (label !== anyTable) known.harmless.add(label)
     for (const trigger of found.triggers ?? []) {
       const { id, name, changes } = trigger
       if (!isDeferred(trigger, earlier) || !isDeferred(trigger, modes)) this.#handled.set(id, changes)
@@ -159,7 +168,7 @@ export class PostponedWork {
     if (this.#hasWarned) return
     this.#hasWarned = true
     const problem = `Code continued after a commit that would have ${work} on a pool. In a Verdict transaction, PostgreSQL does that only at the end. At worst, rows are booked twice, or an invoice has an old total.`
-    warnOfDifference({ problem, remedy: `As the last step of that work, ${remedy}.` }, where)
+    warnOfDifference({ problem, remedy: `Before that COMMIT, ${remedy}.` }, where)
   }
 }
 

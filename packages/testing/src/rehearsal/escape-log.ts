@@ -12,7 +12,7 @@ const maxShareOfTimeLeft = 0.25
 const stoppedEarly = 'The checks for escapes stopped early to save time. Set the option timeoutMs to finish them.'
 
 const skippedRounds =
-  'The checks for escapes in the later overlapping rounds. Set the option timeoutMs to run them there too.'
+  'The checks for escapes in the later overlapping rounds. Pass timeoutMs: 30_000 to run them there too.'
 
 /** Keeps the checks for escapes on during one rehearsal, and collects their reports. */
 export class EscapeLog {

@@ -4,7 +4,7 @@ import { findings } from './findings.ts'
 import { Gate, maxTotalLatenessMs } from './gate.ts'
 import { SceneFailure, type Stage } from './stage.ts'
 
-const skippedRounds = 'Rounds in which one database applies its commits late. Set the option timeoutMs to run them all.'
+const skippedRounds = 'Rounds in which one database applies its commits late. Pass timeoutMs: 30_000 to run them all.'
 
 /**
  * Lets each branch in turn apply its commits late, and warns if only that makes `check` fail. Tests of earlier releases
