@@ -48,7 +48,7 @@ export const mysqlGroupMutants: readonly Mutant[] = [
   ),
   mutant(
     'is sent through a proxy',
-    'if (!(await isDirect(connection))) return false',
+    'if (proxy !== undefined) return proxy',
     '',
     'a proxy gets one statement at a time',
   ),

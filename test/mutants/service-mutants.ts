@@ -50,8 +50,8 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'what a branch leaves in its session is found by the next one',
     package: 'postgres',
-    code: 'if (this.#setup.length === 0) restore(',
-    replacement: 'if (this.#setup.length === 0) void (',
+    code: 'if (this.setup.length === 0) restore(',
+    replacement: 'if (this.setup.length === 0) void (',
     caughtBy: session('a superuser'),
   },
   {
@@ -78,7 +78,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'what the hooks of a pool set up is gone after the first branch',
     package: 'postgres',
-    code: 'for (const statement of this.#setup)',
+    code: 'for (const statement of this.setup)',
     replacement: 'for (const statement of [])',
     caughtBy: session('a hook for each connection'),
   },
@@ -201,7 +201,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'the key of a call that an operator types is run as SQL',
     package: 'mysql',
-    code: "`set sql_mode = 'STRICT_ALL_TABLES'`,",
+    code: "sql_mode = 'STRICT_ALL_TABLES', ",
     replacement: '',
     caughtBy: [test('mysql/branches', 'a call arrives as it was deferred, whatever the operation did to its session')],
   },

@@ -370,6 +370,7 @@ describe.each([
       connectionsLeft: expect.any(Number),
       connections: { server: expect.stringMatching(/.:\d+$/), limit: expect.any(Number), peak: expect.any(Number) },
       tls: 'none',
+      grouping: expect.stringMatching(/^grouped/),
       advice: expect.stringMatching(/^The binary log has/),
     })
     await own.pool.query(`set global ${name} = ${value}`)

@@ -20,7 +20,7 @@ export function missingProviderWarning(): string | undefined {
     return Boolean(dsn && enabled !== false && (tracesSampleRate || tracesSampler))
   })
   if (tracing === undefined) return undefined
-  // Before version 11, Sentry registers a provider unless it is told not to.
+  // Before version 11, Sentry registers a provider by default.
   return Number.parseInt(tracing[0], 10) < 11
     ? warningFor('Sentry', 'Remove `skipOpenTelemetrySetup` from Sentry.init()')
     : warningFor('Sentry', 'Add `enableOpenTelemetrySetup: true` to Sentry.init()')

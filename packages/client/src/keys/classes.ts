@@ -67,7 +67,9 @@ function bundlesTransformer(loaded: readonly string[]): boolean {
   })
 }
 
-/** Node does not list the ES modules that it has loaded, so this returns the entry point and the chunks that it names. */
+/**
+ * Node does not list the ES modules that it has loaded, so this returns the entry point and the chunks that it names.
+ */
 function entryFiles(): readonly string[] {
   const main = realpathSync(process.argv[1] ?? '')
   const chunks = readFileSync(main, 'latin1').match(/(?<=["'])\.{1,2}\/[^"'\n]+\.[cm]?js(?=["'])/g) ?? []

@@ -43,7 +43,9 @@ export function bindIncomingMessages(): void {
 function bind(stream: object, event: unknown): AroundListener | undefined {
   const { phase, operation, transaction } = currentContext()
   if (phase !== 'running') return undefined
-  const [unit, within, isOfBody] = [currentUnit(), captureContext(), bodyEvents.has(event)]
+  const unit = currentUnit()
+  const within = captureContext()
+  const isOfBody = bodyEvents.has(event)
   return (call) => {
     const isRunning = within(isCodeRunning)
     if (isRunning && isOfBody) readers.set(stream, unit)

@@ -138,7 +138,9 @@ export class PostponedWork {
 
   /** Finds the triggers that have waited under the earlier modes, and still do. It never rejects. */
   async #check(earlier: Modes, isAfterCommit: boolean): Promise<void> {
-    const [writes, modes, known] = [[...this.#writes], this.#modes, knowledgeOf(this.#connection)]
+    const writes = [...this.#writes]
+    const modes = this.#modes
+    const known = knowledgeOf(this.#connection)
     const mayHaveTriggers = known.hasTriggers && writes.some((label) => !known.harmless.has(label))
     if (!mayHaveTriggers && (writes.length === 0 || this.#tables.size === 0)) return
     const where = surroundingWork()?.what

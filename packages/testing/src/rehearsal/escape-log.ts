@@ -35,7 +35,9 @@ export class EscapeLog {
     this.watch = watchEscapes('warn', this.#mayStop ? onCost : undefined)
   }
 
-  /** Called after the first overlapping round. The later ones repeat its code, so they get only the time that is left. */
+  /**
+   * Called after the first overlapping round. The later ones repeat its code, so they get only the time that is left.
+   */
   beforeRepeats(): void {
     if (!this.#mayStop || this.#time.leftMs >= 0 || this.found.has(stoppedEarly)) return
     this.#time.skip(skippedRounds)

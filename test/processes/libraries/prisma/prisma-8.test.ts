@@ -49,6 +49,7 @@ test('a query in an open branch sends one statement', async () => {
   await using service = await start(db)
   await service.transaction(async () => {
     await add(db, 'a')
+    await add(db, 'c') // the connection looks for deferred triggers once in ten seconds
     using query = vi.spyOn(pg.Client.prototype, 'query')
     await add(db, 'b')
     const texts = query.mock.calls.map(([statement]) => String(Object(statement).text))

@@ -7,7 +7,9 @@ import { WaitingList } from './waiting-list.ts'
  */
 const lateShare = 0.8
 
-/** Later arrivals of other lanes may pass a waiter for this share of its budget, so a patient batch delays no customer. */
+/**
+ * Later arrivals of other lanes may pass a waiter for this share of its budget, so a patient batch delays no customer.
+ */
 const patienceShare = 0.1
 
 /** A forecast visits every waiter, so it is reused for this long per waiter. */
