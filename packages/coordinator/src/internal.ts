@@ -34,5 +34,6 @@ export { checkFormat, firstFormat, formatOf, newestFormat, raiseFormat } from '.
 export { recordOf, unsettled } from './core/machine/records.ts'
 export { epochOf, horizonOf, restoreEpochOf } from './core/machine/retention.ts'
 export { mayReportToOwner, replyFrom } from './core/waiter.ts'
+export type { StoreMoves } from './restore.ts'
 export { restoreIn } from './restore.ts'
 export { type ReplayResult, replayLog } from './snapshots/replay-log.ts'

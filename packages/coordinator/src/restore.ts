@@ -1,4 +1,4 @@
-import type { Epoch, SessionOperation } from '@verdict/protocol'
+import { type Epoch, ownerName, type ParticipantName, type SessionOperation, type Token } from '@verdict/protocol'
 import { type Entry, type LogIndex, type LogStore, type ReplicaId, type StateSpace, startReplica } from '@verdict/raft'
 import { OverlaySpace } from '@verdict/raft/internal'
 import { noopBus, systemClock, systemRandom, timers, type World } from '@verdict/runtime'
@@ -12,6 +12,7 @@ import {
 import { lastRevision } from './core/machine/coordination/revisions.ts'
 import { type Applied, currentVersion, decisions } from './core/machine/decisions.ts'
 import { formatOf } from './core/machine/format.ts'
+import { storeOf } from './core/machine/participant-stores.ts'
 import { epochOf, epochsOfFreshIds } from './core/machine/retention.ts'
 import { defaultSettings } from './core/settings.ts'
 import type { Manifest } from './manifest.ts'
@@ -58,13 +59,14 @@ export async function restoreGroup(
   store: LogStore,
   wallMs: number,
   laterEntries: readonly Entry[] = [],
+  moves?: StoreMoves,
 ): Promise<Epoch> {
   const alive = timers.setInterval(() => undefined, maxIntervalMs)
   const { epochMs } = defaultSettings
   try {
     return await restoreIn(
       { clock: systemClock, random: systemRandom },
-      { manifest, replica, store, wallMs, epochMs, laterEntries },
+      { manifest, replica, store, wallMs, epochMs, laterEntries, moves },
     )
   } finally {
     timers.clearInterval(alive)
@@ -80,12 +82,20 @@ export interface Restoring {
   readonly epochMs: number
   /** The entries that follow in the log of the replica that the store came from. They may have been committed. */
   readonly laterEntries: readonly Entry[]
+  readonly moves?: StoreMoves | undefined
+}
+
+/** The stores that were restored together with a group, by their fingerprints, and who has done that. */
+export interface StoreMoves {
+  readonly stores: ReadonlyMap<ParticipantName, Token>
+  readonly by: string
+  readonly because: string
 }
 
 /** As `restoreGroup`, with any clock and random numbers. */
 export async function restoreIn(
   world: Pick<World, 'clock' | 'random'>,
-  { manifest, replica, store, wallMs, epochMs, laterEntries }: Restoring,
+  { manifest, replica, store, wallMs, epochMs, laterEntries, moves }: Restoring,
 ): Promise<Epoch> {
   const decidedAtMs = lastDecidedAtMs(store) ?? earliestMs
   const { promise: leading, resolve, reject } = Promise.withResolvers<void>()
@@ -122,6 +132,12 @@ export async function restoreIn(
     await propose({ ...restore, skippedEpochs, later: later.slice(0, maxSettledIds) })
     for (let from = maxSettledIds; from < later.length; from += maxSettledIds)
       await propose({ ...restore, skippedEpochs: 0, later: later.slice(from, from + maxSettledIds) })
+    for (const [participant, mark] of moves?.stores ?? []) {
+      const from = storeOf(running.space, participant)?.mark
+      if (moves === undefined || from === undefined || from === mark) continue
+      const resolution = { by: moves.by, as: ownerName('restore'), because: moves.because, atMs: Math.round(wallMs) }
+      await propose({ kind: 'leave', participant, from, resolution })
+    }
     return epochOf(running.space)
   } finally {
     await running.stop()

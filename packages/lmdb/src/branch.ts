@@ -142,6 +142,12 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     return this.#journal.calls.take(this.#transaction, of)
   }
 
+  rememberCalls(keys: readonly CallKey[], keepMs: number): void {
+    if (!this.#isOpen) throw new Error('The branch has ended, so it cannot receive deferred calls.')
+    if (!keys.every((key) => this.#journal.keys.addCall(this.#transaction, key, keepMs)))
+      throw new Error('Another branch is receiving the same deferred call.')
+  }
+
   /** Commits the work of a deferred call with the calls that it has deferred, and deletes its row. */
   async commitCall(
     key: CallKey,

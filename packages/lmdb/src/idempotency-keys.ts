@@ -1,5 +1,6 @@
+import { hash } from 'node:crypto'
 import type { KeyClaim, NewKey } from '@verdict/participant'
-import { decodeValue, type TransactionId } from '@verdict/protocol'
+import { type CallKey, decodeValue, type Payload, type TransactionId } from '@verdict/protocol'
 import { encodeData, type Write } from './codec.ts'
 import type { Change, Environment } from './environment.ts'
 import { isReserved, reservedPrefix } from './key.ts'
@@ -47,6 +48,32 @@ export class IdempotencyKeys {
     return true
   }
 
+  /** Whether a relayed call is remembered. */
+  hasCall(key: CallKey): boolean {
+    return this.#environment.get('idempotency', markOf(key)) !== undefined
+  }
+
+  /** Remembers a relayed call among the keys, without an id (rule R31). False if another branch does that too. */
+  addCall(transaction: Transaction, key: CallKey, keepMs: number): boolean {
+    return this.add(transaction, '' as TransactionId, {
+      hash: markOf(key),
+      fingerprint: '',
+      value: new Uint8Array() as Payload,
+      keepMs,
+    })
+  }
+
+  /** Returns the transactions that have a key. It reads all keys. */
+  findOf(ids: readonly TransactionId[]): readonly TransactionId[] {
+    const wanted = new Set(ids)
+    const found: TransactionId[] = []
+    for (const { value } of this.#environment.range('idempotency', {})) {
+      const { id } = decodeValue(value) as KeyRow
+      if (wanted.has(id)) found.push(id)
+    }
+    return found
+  }
+
   /** Needs no lock: a key is written again only after it is gone, and writes take effect in their order. */
   async deleteExpired(limit: number): Promise<number> {
     const entries: string[] = []
@@ -77,6 +104,11 @@ function keyChanges(entry: string, row: Write): readonly Change[] {
     { space: 'idempotency', key: entry.slice(timeDigits), value: row },
     { space: 'expiry', key: entry, value: row && Uint8Array.of(0) },
   ]
+}
+
+/** The hash of a client's key has only hexadecimal digits, so it never equals this. */
+function markOf(key: CallKey): string {
+  return `r${hash('sha256', key).slice(1)}`
 }
 
 function formatTime(wallMs: number): string {

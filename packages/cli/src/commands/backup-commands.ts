@@ -3,8 +3,9 @@ import { groupName, maxIdsPerMessage, type Unaccounted } from '@verdict/protocol
 import { isServerVolume, replicaName, settings, storeOfMachine } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
+import { type ApplyOptions, applyEvidence } from '../reconcile/apply.ts'
 import { type RestoredReplica, restoreReplica, type SavedGroup, type SavedReplica, saveGroup } from './backup.ts'
-import { type GroupOptions, jsonOption, minutes, withGroupOptions } from './options.ts'
+import { becauseOption, byOption, jsonOption, minutes, withGroupOptions } from './options.ts'
 import { describeRights, program } from './start-command.ts'
 
 /** Options of a command that saves a group. */
@@ -69,8 +70,25 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
     })
   withGroupOptions(groups.command('reconcile'))
     .description('after a restore, list the transactions that participants hold but the group has no outcome for')
-    .addHelpText('after', '\nExample:\n  verdict group reconcile')
-    .action(async (options: GroupOptions) => {
+    .option(
+      '--apply',
+      "ask every participant's journal, and decide what the answers prove; also for branches in quarantine or of a lost group",
+    )
+    .option(
+      '--abort-unapplied',
+      'with --apply: also abort what no service has committed; confirms that no database has lost commits',
+    )
+    .addOption(byOption())
+    .addOption(becauseOption())
+    .option('--yes', 'with --apply: confirm the plan; without it, the command only shows the plan')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  verdict group reconcile\n  verdict group reconcile --apply --by alice --because "restored the group" --yes',
+    )
+    .action(async (options: ApplyOptions & { readonly apply?: true }) => {
+      if (options.apply) return await applyEvidence(context, options)
+      if (options.yes || options.abortUnapplied)
+        throw new CommandError('usage', '--yes and --abort-unapplied need --apply.')
       const result = await context.withGroupClient(options, async (client): Promise<UnaccountedTransactions> => {
         const { group, unaccounted = [] } = await leaderStatus(client, groupName(options.group))
         return { group, unaccounted: unaccounted.slice(0, maxIdsPerMessage) }
@@ -150,11 +168,11 @@ ${until}The restored group does not contain later decisions.
 ${steps}
 Once the group is running:
 1. If you have also restored a database as a different store, such as a PostgreSQL dump in a new database, record the move.
-   First check that this applies to your copy: docs/operate/backup-and-restore.md#4-record-that-the-databases-are-new
+   First check that this applies to your copy: docs/operate/changing-a-database.md#which-copies-count-as-the-same-store
    ${program()} store moved PARTICIPANT --by NAME --because TEXT --yes
 2. Start all participants.
-3. List the transactions that have no outcome:
-   ${program()} group reconcile
+3. Decide the transactions that have no outcome:
+   ${program()} group reconcile --apply
 `
 }
 
@@ -181,7 +199,7 @@ function describeUnaccounted({ group, unaccounted }: UnaccountedTransactions): s
 2. Wait two minutes. Transactions that a participant knows to be committed finish automatically.
 3. Decide the remaining transactions:
    - If the old log has an outcome, choose it, unless the client received a different one or a participant has rolled back its writes.
-   - Otherwise, if a running participant does not hold it, that participant has rolled back (unless it only read). Abort the transaction.
+   - Otherwise, run this command with --apply. A participant that does not hold it may have committed, so its journal must be read.
    - If it is held "possibly not by all its participants", at least one more took part. Check the data of every service that might have.
    - If all participants hold it, its client may have received either outcome. Check the client's log.
    - If its record may have expired, first check the data of the other participants. They may have applied it before a database was restored.

@@ -1,8 +1,10 @@
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { CommandError } from '@verdict/admin'
 import { groupIdOf, lastDecidedAtMs, type Manifest, restoreGroup } from '@verdict/coordinator'
+import type { StoreMoves } from '@verdict/coordinator/internal'
 import {
   copyLmdbStore,
   identifyLmdbStore,
@@ -184,6 +186,7 @@ export async function restoreReplica(
   from: string,
   { name, folder }: { readonly name: string; readonly folder: string },
   { random, wallMs }: { readonly random: Random; readonly wallMs: () => number },
+  moves?: StoreMoves,
 ): Promise<RestoredReplica> {
   const { store, manifest } = await sourceIn(resolve(from))
   const group = groupIdOf(manifest)
@@ -191,11 +194,24 @@ export async function restoreReplica(
   await checkLocation(group, location)
   const replica = newReplicaId(name, random) as ReplicaId
   const lastDecision = await withStagedStore(location, async (draft) => {
-    const until = await restoreStore({ store, manifest }, draft, replica, wallMs())
+    const until = await restoreStore({ store, manifest }, draft, replica, wallMs(), moves)
     await installStore(draft, location, manifest)
     return until
   })
   return { group, replica, ...location, start: startCommand({ replica: name, ...location }), lastDecision }
+}
+
+/**
+ * Restores a group into a temporary folder, to find a damaged store or a wrong clock before anything is changed.
+ * @throws CommandError
+ */
+export async function tryRestore(
+  from: string,
+  name: string,
+  ports: Parameters<typeof restoreReplica>[2],
+): Promise<void> {
+  const folder = await mkdtemp(join(tmpdir(), 'verdict-restore-'))
+  await withStagingFolder(folder, () => restoreReplica(from, { name, folder }, ports))
 }
 
 /** Returns when the last decision in the store was made. */
@@ -204,6 +220,7 @@ async function restoreStore(
   path: string,
   replica: ReplicaId,
   wallMs: number,
+  moves: StoreMoves | undefined,
 ): Promise<string | null> {
   const { laterEntries, ...identity } = await succeedLmdbStore({ from: store, path, replica })
   const group = groupIdOf(manifest)
@@ -215,7 +232,7 @@ async function restoreStore(
   }
   const opened = await openLmdbStore({ path, ...identity })
   const lastDecision = toIsoTime(lastDecidedAtMs(opened))
-  await restoreGroup(manifest, replica, opened, wallMs, laterEntries)
+  await restoreGroup(manifest, replica, opened, wallMs, laterEntries, moves)
   return lastDecision
 }
 

@@ -14,6 +14,7 @@ import {
 import { type DecisionRisk, unconfirmedRisks } from '@verdict/protocol/internal'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
+import { checkAbort } from '../reconcile/abort-risks.ts'
 import { findTransaction, findUndecided, readRecord, type TransactionView } from '../requests/records.ts'
 import { typedId } from '../requests/typed-ids.ts'
 import { type DecisionOptions, type RequestOptions, withDecisionOptions, withRequestOptions } from './options.ts'
@@ -74,7 +75,7 @@ function withOutcomeOptions(command: Command): Command {
   return withDecisionOptions(command)
     .option(
       '--data-checked',
-      "after a restore: the record may have expired, and you have checked the participants' data",
+      "after a restore: the record may have expired or a journal was not read, and you have checked the participants' data",
     )
     .option('--against-log', 'after a restore: decide although the old log has the opposite outcome')
 }
@@ -82,12 +83,12 @@ function withOutcomeOptions(command: Command): Command {
 async function abort(context: CommandContext, id: string, options: OutcomeOptions): Promise<void> {
   const { by, because } = options
   const warning = 'An abort cannot be undone'
-  const buildOrder = async (client: GroupClient): Promise<Order> => ({
-    kind: 'abort',
-    by,
-    because,
-    ...(await confirmation(client, id, 'aborted', options)),
-  })
+  const buildOrder = async (client: GroupClient): Promise<Order> => {
+    const { held } = await findUndecided(client, typedId(id))
+    const risks = confirmation(held, 'aborted', options)
+    if (held && !options.dataChecked) await checkAbort(client, held, (text) => context.terminal.err(`${text}\n`))
+    return { kind: 'abort', by, because, ...risks }
+  }
   await decide(context, id, options, buildOrder, warning, (operated) => checkAborted(operated))
 }
 
@@ -99,7 +100,7 @@ async function commit(context: CommandContext, id: string, options: CommitOption
     by,
     because,
     ...(partly && { partly }),
-    ...(await confirmation(client, id, 'committed', options)),
+    ...confirmation((await findUndecided(client, typedId(id))).held, 'committed', options),
   })
   await decide(context, id, options, buildOrder, warning, checkCommitted)
 }
@@ -116,20 +117,18 @@ const riskMessages: Readonly<Record<DecisionRisk, string>> = {
  * leader of 0.4.0 does not check.
  * @throws CommandError if the decision has another risk
  */
-async function confirmation(
-  client: GroupClient,
-  id: string,
+function confirmation(
+  held: Unaccounted | undefined,
   outcome: Outcome,
   { dataChecked, againstLog }: OutcomeOptions,
-): Promise<{ readonly confirmed?: readonly DecisionRisk[] }> {
+): { readonly confirmed?: readonly DecisionRisk[] } {
   const confirmed: DecisionRisk[] = []
   if (dataChecked) confirmed.push('expired-record')
   if (againstLog) confirmed.push('against-log')
-  const { held } = await findUndecided(client, typedId(id))
   const risks = held === undefined ? [] : unconfirmedRisks(held, outcome, confirmed)
   if (risks.length === 0) return confirmed.length === 0 ? {} : { confirmed }
   const reasons = risks.map((risk) => riskMessages[risk]).join(' ')
-  throw new CommandError('unsafe', `Nothing was done, because the outcome of ${typedId(id)} is uncertain. ${reasons}`)
+  throw new CommandError('unsafe', `Nothing was done, because the outcome of ${held?.id} is uncertain. ${reasons}`)
 }
 
 async function resolve(context: CommandContext, id: string, options: ResolveOptions): Promise<void> {

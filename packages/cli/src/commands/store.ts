@@ -1,31 +1,39 @@
-import { CommandError, type GroupClient, noReplyError, typedName } from '@verdict/admin'
+import { CommandError, type GroupClient, leaderStatus, noReplyError, typedName } from '@verdict/admin'
 import {
   type GroupId,
+  groupName,
   type KnownStore,
   type Move,
   type ParticipantName,
   participantName,
   type RememberedStore,
+  type Resolution,
 } from '@verdict/protocol'
 import type { Command } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
+import { requestServices } from '../requests/instances.ts'
 import type { Paint } from '../terminal/terminal.ts'
 import { type DecisionOptions, groupOption, withDecisionOptions } from './options.ts'
 import { type ShownResolution, showResolution } from './transaction.ts'
 
 interface MovedOptions extends DecisionOptions {
   readonly group: string
+  readonly again?: true
 }
 
 interface BackOptions extends MovedOptions {
   readonly to?: string
 }
 
+/** Within this time, a move of a running service counts as a repeat even if it gives another reason. */
+const repeatMs = 3_600_000
+
 /** Adds `verdict store moved` and `verdict store back`. */
 export function addStoreCommand(program: Command, context: CommandContext): void {
   const store = program.command('store').description('manage which database (store) each participant uses')
   withDecisionOptions(store.command('moved <participant>'))
     .description('record that a participant has moved, so that it may start on a different database')
+    .option('--again', 'record a further move, although it looks like a repeat of the last one')
     .addOption(groupOption())
     .addHelpText(
       'after',
@@ -47,7 +55,19 @@ async function moved(context: CommandContext, name: string, options: MovedOption
   const { by, because, yes, json } = options
   const participant = participantName(typedName(name))
   const result = await withGroup(context, options, async (client, group) => {
-    const { store, leftStores } = await requestStore(client, group, participant)
+    const { store, leftStores, lastMove } = await requestStore(client, group, participant)
+    const isLikeLast = lastMove && (lastMove.because === because || context.wallMs() - lastMove.atMs < repeatMs)
+    if (
+      isLikeLast &&
+      !options.again &&
+      store.left === undefined &&
+      (await runsOnStore(client, options.group, participant))
+    ) {
+      context.terminal.err(
+        `${participant} has already moved, and is running on its new store, so nothing was changed. For a further move, stop it first, or add --again.\n`,
+      )
+      return showStore(group, participant, store)
+    }
     if (leftStores === undefined)
       context.terminal.err(
         `This group will accept the old store again. To have it refused, first run: verdict group upgrade\n`,
@@ -62,6 +82,14 @@ async function moved(context: CommandContext, name: string, options: MovedOption
     const why = `After this command ${participant} cannot start on this store, and may start once on any other. Check the output above, then add --yes.`
     throw new CommandError('unsafe', `Nothing was done. ${why}`)
   }
+}
+
+/** Whether an instance works on the recorded store, and none is waiting to be accepted on another. */
+async function runsOnStore(client: GroupClient, name: string, participant: ParticipantName): Promise<boolean> {
+  const { group, replica, refusedStores = [] } = await leaderStatus(client, groupName(name))
+  if (refusedStores.some((one) => one.participant === participant)) return false
+  const { instances = [] } = await requestServices(client, group, replica, true)
+  return instances.some((one) => one.participant === participant && !one.isStopping && one.pause === undefined)
 }
 
 async function back(context: CommandContext, name: string, options: BackOptions): Promise<void> {
@@ -107,6 +135,7 @@ interface RecordedStores {
   readonly store: RememberedStore
   /** Undefined if the group's format is too old to refuse them. */
   readonly leftStores: readonly KnownStore[] | undefined
+  readonly lastMove: Resolution | undefined
 }
 
 /** What `verdict store moved` and `verdict store back` print with `--json`. */
@@ -136,8 +165,8 @@ async function requestStore(
       'The command is safe to repeat. If there is still no reply, check with `verdict status` which replica leads.'
     throw noReplyError(client, group, order === undefined ? 'unavailable' : 'unknown', advice)
   }
-  const { store, leftStores } = reply.message
-  if (store !== undefined) return { store, leftStores }
+  const { store, leftStores, lastMove } = reply.message
+  if (store !== undefined) return { store, leftStores, lastMove }
   throw new CommandError(
     'notFound',
     `${group} has no store recorded for ${participant}, so its instances may start on any store. Nothing was changed.`,

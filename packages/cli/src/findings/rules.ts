@@ -1,6 +1,7 @@
 // Everything that the diagnosis looks for. No rule does I/O.
 import type { StatusReport } from '@verdict/protocol'
 import { abandonedCalls } from './abandoned-calls.ts'
+import { differingRevocations, oldTokens } from './access.ts'
 import { backupFindings } from './backups.ts'
 import type { Examination } from './check.ts'
 import { commitFindings } from './commits.ts'
@@ -49,6 +50,8 @@ export const rules: readonly Rule[] = [
   { detect: failingTransactions },
   { detect: commitFindings },
   { detect: backupFindings },
+  { detect: differingRevocations },
+  { detect: oldTokens },
   { detect: checkNats, check: 'NATS', isPrecaution: true },
   { detect: checkMembers, check: 'members', isPrecaution: true },
   { detect: checkVersions, check: 'versions', isPrecaution: true },

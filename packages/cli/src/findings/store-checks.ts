@@ -50,7 +50,7 @@ export function checkOrphans(examination: Examination): readonly Finding[] | und
         summary: `${name}: ${count(old.count, 'transaction')} of the group ${old.group} ${old.count === 1 ? 'has' : 'have'} been prepared for ${describeAge(old.oldestMs)}, and ${old.count === 1 ? 'locks' : 'lock'} rows. This group is ${group}.`,
         action:
           `${copyAdvice} Otherwise start that group, so that it can finish ${old.count === 1 ? 'it' : 'them'}. If the group is permanently lost, ` +
-          `check whether the other databases have committed their part, then commit or roll back ${old.name} to match.`,
+          `run \`verdict group reconcile --apply\`. If that finds no proof, check whether the other databases have committed their part, then commit or roll back ${old.name} to match.`,
       })
     }
   return [...found.values()]

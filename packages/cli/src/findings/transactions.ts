@@ -76,11 +76,10 @@ export function unaccounted({ unaccounted: branches = [] }: StatusReport): reado
       data: 'At risk until you decide, because clients may already have received an outcome.',
       blocked: `The rows that these transactions changed in ${list(holders, 'and')} stay locked.`,
       recovery: 'Running services report what they have committed within two minutes.',
-      action:
-        'Start all services. Then list the remaining transactions, and decide each to match what its client received:',
+      action: 'Start all services and their databases. Then decide the remaining transactions:',
       command: {
-        text: 'verdict group reconcile',
-        effect: 'Changes nothing. Lists these transactions with the evidence for each outcome.',
+        text: 'verdict group reconcile --apply',
+        effect: 'Asks every service, and shows what the answers prove. Changes nothing without `--yes`.',
       },
       manual: 'docs/operate/backup-and-restore.md',
       warning: manualFinishWarning,
@@ -105,7 +104,7 @@ const adviceByKind: Readonly<Record<TroubleKind, (participant: string, id: strin
     data: `Unknown. The database of ${participant} was restored or replaced, and may have lost a commit.`,
     recovery: 'None.',
     action:
-      `Check whether the other services have committed their part. If they have, also commit it in ${participant} (COMMIT PREPARED, ` +
+      `Run \`verdict group reconcile --apply\`. If that finds no proof, check whether the other services have committed their part. If they have, also commit it in ${participant} (COMMIT PREPARED, ` +
       'or XA COMMIT in MySQL). If they have not, allow the rollback:',
     command: {
       text: resolveCommand(id, participant),

@@ -20,11 +20,14 @@ export function isMysqlUrl(url: string): boolean {
 export async function databaseClient(
   variable: string,
   application: string,
+  database?: string,
 ): Promise<{ readonly client: Client; readonly address: { readonly connectionString: string } }> {
   const address = { connectionString: envText(process.env[variable] ?? '') }
   const fault = address.connectionString === '' ? 'It is not set.' : faultInAddress(address, address)
   if (fault !== undefined)
     throw new CommandError('usage', `The variable ${variable} does not contain a database URL: ${fault}`)
+  if (database !== undefined)
+    address.connectionString = address.connectionString.replace(/^(.*?\/\/[^/?]*)[^?]*/, `$1/${database}`)
   const { default: pg } = await import('pg').catch((cause: unknown) => {
     const [why] = messageOf(cause).split('\n')
     throw new CommandError(

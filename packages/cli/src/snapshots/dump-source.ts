@@ -4,7 +4,14 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { CommandError } from '@verdict/admin'
-import { changeOfDumpedSchemas, changeOfDumpedTables, serverMark, unreached } from '@verdict/postgres/internal'
+import {
+  changeOfDumpedSchemas,
+  changeOfDumpedTables,
+  selectGroups,
+  serverMark,
+  unreached,
+} from '@verdict/postgres/internal'
+import type { GroupId } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import { processClock, withTimeLimit } from '@verdict/runtime/internal'
 import type { Client } from 'pg'
@@ -24,6 +31,11 @@ interface Server {
   readonly version: number
 }
 
+interface GroupOfDatabase {
+  readonly group: GroupId
+  readonly isPrepared: boolean
+}
+
 /** SQLSTATE of an attempt to import a snapshot of another database on the same server. */
 const featureNotSupported = '0A000'
 
@@ -36,6 +48,8 @@ export interface DumpSource {
   readonly database: string
   /** Equal for participants that share a database. */
   readonly identity: string
+  /** The groups that have transactions in its journal, and those that have a prepared one. */
+  listGroups(): Promise<readonly GroupOfDatabase[]>
   /** Imports the participant's snapshot, so that the participant can end its branch. */
   keepSnapshot(marks: Readonly<Record<string, string>>): Promise<void>
   /**
@@ -69,6 +83,12 @@ export async function openDumpSource(participant: string, variable: string, sess
     participant,
     database: facts.database,
     identity: `${facts.server} ${facts.database}`,
+    // Without the schema, the snapshot reports the wrong database.
+    listGroups: () =>
+      client.query<GroupOfDatabase>(selectGroups).then(
+        ({ rows }) => rows,
+        () => [],
+      ),
     async keepSnapshot({ snapshot, server }) {
       if (snapshot === undefined)
         throw new CommandError(

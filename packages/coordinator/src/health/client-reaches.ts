@@ -1,5 +1,5 @@
 import type { OwnerName } from '@verdict/protocol'
-import type { ActivityReport, ClientReach } from '@verdict/protocol/internal'
+import type { ActivityReport, ClientReach, ClientToken } from '@verdict/protocol/internal'
 import { BoundedMap } from '@verdict/runtime/internal'
 
 /** A report counts for this long. A busy client sends one every 5 s. */
@@ -14,11 +14,19 @@ const maxClients = 32
  */
 export class ClientReaches {
   readonly #latest = new BoundedMap<string, { readonly reach: ClientReach; readonly atMs: number }>(maxClients)
+  readonly #tokens = new BoundedMap<string, { readonly token: ClientToken; readonly atMs: number }>(maxClients)
 
   add(nowMs: number, owner: OwnerName, { reach, process, isLast }: ActivityReport): void {
     const key = `${owner} ${process}`
+    const authorities = reach?.authorities
+    if (authorities) this.#tokens.set(`${owner} ${authorities}`, { token: { owner, authorities }, atMs: nowMs })
     if (reach === undefined || reach.unreachable.length === 0 || isLast) this.#latest.delete(key)
     else this.#latest.set(key, { reach: { ...reach, owner }, atMs: nowMs })
+  }
+
+  /** The tokens of all clients that are busy, whichever servers they reach. */
+  tokens(nowMs: number): readonly ClientToken[] {
+    return [...this.#tokens.values()].filter(({ atMs }) => nowMs - atMs < shownMs).map(({ token }) => token)
   }
 
   list(nowMs: number): readonly ClientReach[] {

@@ -148,3 +148,17 @@ function rowsByHash(hashes: readonly Buffer[]): string {
   const given = hashes.map(() => 'select ? as wanted').join(' union all ')
   return `(${given}) given straight_join ${keyTable} force index (primary) on hash = wanted`
 }
+
+/** Returns the transactions that have a key. The table has no index for this. */
+export async function findKeysOf(
+  connection: Connection,
+  ids: readonly TransactionId[],
+): Promise<readonly TransactionId[]> {
+  const rows = await attempt(
+    connection.query<{ id: TransactionId }>(`select id from ${keyTable} where id in (?)`, [ids]),
+  )
+  if (!(rows instanceof Error)) return rows.map(({ id }) => id)
+  // A service that may not use the table has stored no key.
+  if (errorNumber(rows) === errorNumbers.unknownTable || errorNumber(rows) === errorNumbers.tableAccessDenied) return []
+  throw rows
+}

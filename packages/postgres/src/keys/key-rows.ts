@@ -1,6 +1,8 @@
 // The table `verdict.idempotency_key` has one row for each key whose transaction has committed. The rules are in
 // packages/client/src/keys/DESIGN.md.
+
 import type { NewKey } from '@verdict/participant'
+import type { TransactionId } from '@verdict/protocol'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
 import { isServerError, sqlState } from '../connection/server-error.ts'
@@ -61,6 +63,21 @@ export async function deleteExpiredKeys(connection: Connection, limit: number): 
     return (await connection.query({ text: deleteExpired, values: [limit] })).rowCount ?? 0
   } catch (error) {
     if (sqlState(error) === sqlStates.undefinedTable || sqlState(error) === sqlStates.lockNotAvailable) return 0
+    throw error
+  }
+}
+
+/** Returns the transactions that have a key. The table has no index for this. */
+export async function findKeysOf(
+  connection: Connection,
+  ids: readonly TransactionId[],
+): Promise<readonly TransactionId[]> {
+  try {
+    const text = 'select id from verdict.idempotency_key where id = any ($1)'
+    return (await connection.query<{ id: TransactionId }>({ text, values: [ids] })).rows.map(({ id }) => id)
+  } catch (error) {
+    // A service that may not use the table has stored no key.
+    if (sqlState(error) === sqlStates.undefinedTable || sqlState(error) === sqlStates.insufficientPrivilege) return []
     throw error
   }
 }

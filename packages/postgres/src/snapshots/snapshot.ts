@@ -25,12 +25,20 @@ const moment = `concat_ws(' ', pg_current_snapshot(), current_setting('transacti
 // The recursion finds each group by one look into the primary key. The ids of a group begin with its own id and `_`,
 // and a backtick is the next character.
 const groupOfRow = `split_part(id, '_', 1) || '_' || split_part(id, '_', 2)`
-const selectFacts = `
+const withGroups = `
   with recursive found(group_id) as (
     (select ${groupOfRow} from verdict.branch order by id limit 1)
     union all
     select (select ${groupOfRow} from verdict.branch where id > group_id || '\`' order by id limit 1) from found where group_id is not null
-  )
+  )`
+
+/** SQL: each group with rows in the journal or with prepared branches, of any participant. */
+export const selectGroups = `${withGroups}
+  select group_id as group, false as "isPrepared" from found where group_id is not null
+  union select split_part(gid, '_', 3) || '_' || split_part(gid, '_', 4), true from pg_prepared_xacts
+    where database = current_database() and starts_with(gid, 'verdict_')`
+
+const selectFacts = `${withGroups}
   select pg_export_snapshot() as snapshot, ${serverMark} as server, ${moment} as moment, array(
     select group_id from found, lateral (
       select from verdict.branch where id > group_id || '_' and id < group_id || '\`' and participant = $1 and state = 'committed' order by id limit 1

@@ -1,7 +1,7 @@
 // What a `verdict server` reports of itself. The report is informational and affects no decision.
 import { z } from 'zod'
 import { note } from '../model/decision-record.ts'
-import { index, objectOf } from '../model/schema.ts'
+import { index, label, objectOf } from '../model/schema.ts'
 import { type ServerLinks, serverLinkFields } from './reach.ts'
 
 /** The state of the scheduled backups of one server. */
@@ -30,12 +30,24 @@ export interface ServerReport extends ServerLinks {
    * @since 0.7
    */
   readonly resentPercent?: number
+  /**
+   * The number of names in its own file of `--revoked`, and a hash of that list.
+   * @since 0.10
+   */
+  readonly revoked?: { readonly count: number; readonly digest: string }
+  /**
+   * While it has two secrets: the name of the newer one's certificate, which every new token contains.
+   * @since 0.10
+   */
+  readonly nextAuthority?: string
 }
 
 export const serverReport: z.ZodType<ServerReport> = objectOf<ServerReport>()({
   ...serverLinkFields,
   writingMs: z.exactOptional(index),
   resentPercent: z.exactOptional(index),
+  revoked: z.exactOptional(z.object({ count: index, digest: label() })),
+  nextAuthority: z.exactOptional(label()),
   backups: z.exactOptional(
     objectOf<BackupReport>()({
       everyMs: index,

@@ -134,3 +134,8 @@ export const owner: z.ZodType<OwnerName> = parsed(ownerName, nameOf(maxOwnerName
 
 /** The start of the incarnation of every group that `startInProcess` creates. */
 export const testGroupPrefix = 'test'
+
+/** Whether a group has the name of the running one, but another id. Only one of them may exist, so it is gone. */
+export function isEarlierIncarnation(other: GroupId, running: GroupId): boolean {
+  return other !== running && parseGroupId(other).name === parseGroupId(running).name
+}

@@ -33,6 +33,7 @@ type ReportingOptions = NatsOptions & Required<Pick<NatsOptions, 'onStatus'>>
 class TokenBus extends FollowingBus<ConnectedBus> {
   readonly #closed: AbortController
   readonly #probe: ReachProbe
+  readonly #authorities: readonly string[]
 
   constructor(connection: ConnectedBus, access: Access, options: ReportingOptions) {
     const closed = new AbortController()
@@ -58,6 +59,7 @@ class TokenBus extends FollowingBus<ConnectedBus> {
       },
     })
     this.#closed = closed
+    this.#authorities = access.authorities ?? []
     // A load balancer's address says nothing about single servers, and a server of release 0.5.0 logs a warning for
     // each probe.
     this.#probe = new ReachProbe(
@@ -73,6 +75,7 @@ class TokenBus extends FollowingBus<ConnectedBus> {
     return {
       server: isConnected ? peerNameOf(server) : undefined,
       hearsLeader: this.hearsLeader,
+      authorities: this.#authorities,
       ...this.#probe.results,
     }
   }

@@ -96,6 +96,8 @@ export interface Access {
   readonly attemptedLogin: string | undefined
   /** Whether it comes from the output of `verdict token`. */
   readonly isToken: boolean
+  /** The names of the certificates in the token. */
+  readonly authorities?: readonly string[]
   readonly options: Pick<
     ConnectionOptions,
     'authenticator' | 'user' | 'pass' | 'token' | 'tls' | 'pingInterval' | 'timeout'

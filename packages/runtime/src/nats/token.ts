@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto'
+import { hash, X509Certificate } from 'node:crypto'
 
 /** What the output of `verdict token` has between `verdict://` and the addresses. */
 export interface Token {
@@ -7,6 +7,8 @@ export interface Token {
   readonly name: string
   /** The certificates of the authorities that sign those of the servers, in PEM. */
   readonly ca: string
+  /** The names of those certificates. */
+  readonly authorities: readonly string[]
 }
 
 /** Returns undefined if a part is missing or damaged. */
@@ -17,10 +19,16 @@ export function readToken(text: string): Token | undefined {
       Buffer.from(jwt.split('.')[1] ?? '', 'base64url').toString(),
     )
     const ca = authorities.map((each) => new X509Certificate(Buffer.from(each, 'base64url')).toString()).join('')
-    return typeof name === 'string' && ca !== '' ? { jwt, name, ca } : undefined
+    const names = authorities.map((each) => authorityName(Buffer.from(each, 'base64url')))
+    return typeof name === 'string' && ca !== '' ? { jwt, name, ca, authorities: names } : undefined
   } catch {
     return undefined
   }
+}
+
+/** Names a certificate in DER, and so the secret from which it was derived. The certificate is public. */
+export function authorityName(certificate: Uint8Array): string {
+  return hash('sha256', certificate).slice(0, 8)
 }
 
 /** Joins the lines into which a terminal or a mail program has wrapped a token. */

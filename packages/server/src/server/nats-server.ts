@@ -10,6 +10,7 @@ import type { Log } from '@verdict/telemetry'
 import { authorityCertificate, serverCertificate, toPem } from './access/certificates.ts'
 import { readRevocations } from './access/revocations.ts'
 import type { Secrets } from './access/secret.ts'
+import { SharedRevocations } from './access/shared-revocations.ts'
 import { type Revocations, type Trust, trustConfiguration } from './access/tokens.ts'
 import { NatsFolder, removeAbandonedFolders } from './nats-folder.ts'
 import { findNatsServer, type NatsProcess, startNatsProcess } from './nats-process.ts'
@@ -38,6 +39,7 @@ export interface NatsServer extends Pick<NatsProcess, 'lost'> {
   readonly address: string
   /** The name with which it greets its clients. */
   readonly name: string
+  readonly revocations: SharedRevocations
   /** Lets the clients move to the other servers, and ends the program. */
   stop(): Promise<void>
 }
@@ -52,7 +54,10 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
       'verdict server needs the program nats-server, version 2.9 or later, on the PATH of a Linux or macOS machine. Install it with `apt install nats-server` ' +
         "(which puts it in /usr/sbin; disable that package's own service) or `brew install nats-server`, or use the Docker image. To use a NATS that already runs, pass --nats.",
     )
-  let revocations: Revocations = revoked === undefined ? new Map() : readRevocations(revoked)
+  const shared = new SharedRevocations(options)
+  if (revoked !== undefined) shared.own = readRevocations(revoked)
+  await shared.fetch()
+  let revocations = shared.all
   const listen = options.listen ?? (isLoopback(self.host) ? self.host : '0.0.0.0')
   removeAbandonedFolders()
   const folder = new NatsFolder()
@@ -75,15 +80,20 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
   log.info({ natsPid: nats.pid, port: self.port }, 'started nats-server')
 
   let lastError: string | undefined
-  const reload = (path: string): void => {
+  const apply = (latest: Revocations): void => {
+    if (String([...latest]) === String([...revocations])) return
+    configure(latest)
+    nats.signal('SIGHUP')
+    // Only now, so that a failed attempt is repeated.
+    revocations = latest
+    log.warn({ names: [...latest.keys()] }, 'applied the revoked tokens')
+  }
+  const reload = (): void => {
     try {
-      const latest = readRevocations(path)
-      if (String([...latest]) !== String([...revocations])) {
-        configure(latest)
-        nats.signal('SIGHUP')
-        // Only now, so that a failed attempt is repeated.
-        revocations = latest
-        log.warn({ names: [...latest.keys()] }, 'applied the revoked tokens')
+      try {
+        if (revoked !== undefined) shared.own = readRevocations(revoked)
+      } finally {
+        apply(shared.all) // a damaged file must not keep the lists of the peers out
       }
       lastError = undefined
     } catch (error) {
@@ -91,10 +101,11 @@ export async function startNatsServer(options: NatsServerOptions, log: Log): Pro
       lastError = messageOf(error)
     }
   }
-  const watching = revoked === undefined ? undefined : setInterval(() => reload(revoked), revocationsMs).unref()
+  const watching = setInterval(reload, revocationsMs).unref()
   return {
     address: addressOf({ host: ['0.0.0.0', '::'].includes(listen) ? '127.0.0.1' : listen, port: self.port }),
     name,
+    revocations: shared,
     lost: nats.lost,
     async stop() {
       clearInterval(watching)

@@ -3,14 +3,15 @@ import { GroupClient } from '@verdict/admin'
 import { groupName, namespace } from '@verdict/protocol'
 import type { ServerReport } from '@verdict/protocol/internal'
 import { connectNats, type NatsAccess, type NatsStatus, systemClock, systemRandom } from '@verdict/runtime'
-import { LeaderBeacon } from '@verdict/runtime/internal'
+import { authorityName, LeaderBeacon } from '@verdict/runtime/internal'
 import type { Configuration } from '../replica/configuration.ts'
 import { logStatus } from '../replica/event-log.ts'
 import { type ProcessState, serveHealth } from '../replica/health.ts'
 import { listen, stopOnSignal } from '../replica/run.ts'
 import { accessOf, type ReplicaContext, RunningReplica } from '../replica/running-replica.ts'
+import { authorityCertificate } from './access/certificates.ts'
 import { serverOwner, serverPermissions } from './access/roles.ts'
-import { mayFound } from './access/secret.ts'
+import { mayFound, newestOf, type Secrets } from './access/secret.ts'
 import { type Holder, makeToken } from './access/tokens.ts'
 import { type BackupSchedule, ScheduledBackups, signalDelayMs } from './backups.ts'
 import { type NatsServer, type NatsServerOptions, startNatsServer } from './nats-server.ts'
@@ -78,7 +79,11 @@ export async function runServer(settings: ServerSettings, context: ReplicaContex
   const scheduled =
     backups && new ScheduledBackups(backups, { ...volume.location, name: self.name, state }, log, stopping.signal)
   const describeServer = (): ServerReport | undefined =>
-    server && { ...server.condition, ...(scheduled && { backups: scheduled.report }) }
+    server && {
+      ...server.condition,
+      ...(nats && describeAccess(secrets, nats)),
+      ...(scheduled && { backups: scheduled.report }),
+    }
 
   const serve = async (): Promise<void> => {
     const bus = await connectNats({
@@ -92,6 +97,7 @@ export async function runServer(settings: ServerSettings, context: ReplicaContex
       },
     })
     await bus.examine?.()
+    nats?.revocations.exchange(bus)
     const beacon = nats && peers.length > 1 ? new LeaderBeacon(bus, systemClock, nats.name) : undefined
     server = new Server({
       name: self.name,
@@ -116,4 +122,15 @@ export async function runServer(settings: ServerSettings, context: ReplicaContex
     await server.run()
   }
   await Promise.all([serve(), lost])
+}
+
+function describeAccess(
+  secrets: Secrets,
+  { revocations }: NatsServer,
+): Pick<ServerReport, 'revoked' | 'nextAuthority'> {
+  const revoked = { count: revocations.own.size, digest: revocations.digest }
+  return {
+    revoked,
+    ...(secrets.length > 1 && { nextAuthority: authorityName(authorityCertificate(newestOf(secrets))) }),
+  }
 }

@@ -27,6 +27,10 @@ export function storeLocation(folder: string, name: string): StoreLocation {
 /** The only file of a closed store. */
 const storeFile = 'data.mdb'
 
+export function hasStore({ dataFolder }: StoreLocation): boolean {
+  return existsSync(join(dataFolder, storeFile))
+}
+
 /** Names that a killed attempt has left, and `lost+found` of a mounted disk. */
 const ignored = /^(draft-.*|lost\+found)$/
 

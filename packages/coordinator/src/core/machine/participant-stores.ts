@@ -16,6 +16,14 @@ const leftStores = new StoredValue<readonly KnownStore[], [ParticipantName]>((pa
 
 const stopMarks = new StoredValue<true, [ParticipantName]>((participant) => `stopped/${participant}`)
 
+/** Only the command line reads this, because replicas of earlier releases lack it. */
+const lastMoves = new StoredValue<Resolution, [ParticipantName]>((participant) => `moved/${participant}`)
+
+/** The move that has led a participant to the store that it uses now. */
+export function lastMoveOf(space: ReadableSpace, participant: ParticipantName): Resolution | undefined {
+  return lastMoves.get(space, participant)
+}
+
 /** The participants for which a group remembers a store. */
 export function participantsWithStores(space: ReadableSpace, limit: number): readonly ParticipantName[] {
   return space.list(prefix, limit).map(([key]) => key.slice(prefix.length) as ParticipantName)
@@ -57,6 +65,7 @@ export function rememberStore(space: StateSpace, participant: ParticipantName, {
   const remembered = storeOf(space, participant)
   if (remembered?.mark === mark || otherStoreOf(space, participant, mark) !== undefined) return
   if (remembered !== undefined) addLeftStore(space, participant, remembered)
+  if (remembered?.left !== undefined) lastMoves.put(space, remembered.left, participant)
   stores.put(space, { mark, text }, participant)
 }
 
@@ -83,6 +92,7 @@ export function returnToStore(space: StateSpace, participant: ParticipantName, f
     participant,
   )
   if (from !== to) addLeftStore(space, participant, remembered)
+  if (lastMoveOf(space, participant) !== undefined) lastMoves.delete(space, participant)
   stores.put(space, target, participant)
 }
 

@@ -1,0 +1,76 @@
+// What the answers of the participants prove about a transaction without an outcome (rule R41). It does no I/O.
+import { type Outcome, type ParticipantName, parseId, type TransactionId, type Unaccounted } from '@verdict/protocol'
+import type { ConsultedParticipant, JournalEntry } from '@verdict/protocol/internal'
+
+/** A transaction that holds locks, and for which the group has no outcome. */
+export interface OpenTransaction {
+  readonly id: TransactionId
+  /** What a restored group knows. Undefined for a branch in quarantine, and for one of a lost group. */
+  readonly unaccounted?: Unaccounted | undefined
+}
+
+export interface Entry extends JournalEntry {
+  readonly participant: ParticipantName
+}
+
+export interface Evidence {
+  /** Undefined if the answers prove nothing. */
+  readonly outcome: Outcome | undefined
+  /** The proof, or what is missing. */
+  readonly why: string
+  readonly prepared: readonly Entry[]
+  /** The services that may have taken part, and whose instance has not read its journal. */
+  readonly unread: readonly ParticipantName[]
+  /** Those that have not answered at all. */
+  readonly silent: readonly ParticipantName[]
+  /** Whether every service that may have taken part has read its journal, and none shows a commit. */
+  readonly isUnapplied: boolean
+}
+
+/**
+ * Only something that a store has is proof. A missing row or key is none: the participant may only have read, its
+ * database may have been restored, or the retention may have passed.
+ * @param services all that the group knows, for a transaction whose participants are unknown
+ */
+export function weighEvidence(
+  { id, unaccounted }: OpenTransaction,
+  answers: readonly ConsultedParticipant[],
+  services: readonly ParticipantName[],
+): Evidence {
+  const entries = answers.flatMap(({ participant, entries: all = [] }) =>
+    all.filter((entry) => entry.id === id).map((entry) => ({ ...entry, participant })),
+  )
+  const prepared = entries.filter(({ state }) => state === 'prepared')
+  const possible = unaccounted?.missing ? [...unaccounted.heldBy, ...unaccounted.missing] : services
+  const answerOf = (name: ParticipantName): ConsultedParticipant | undefined =>
+    answers.find(({ participant }) => participant === name)
+  const silent = possible.filter((name) => answerOf(name) === undefined)
+  const unread = possible.filter((name) => !silent.includes(name) && answerOf(name)?.entries === undefined)
+  const found = (outcome: Outcome | undefined, why: string, isUnapplied = false): Evidence => {
+    return { outcome, why, prepared, unread, silent, isUnapplied }
+  }
+  // An id from newId() can have several attempts, of which only the digest shows the one that is prepared.
+  const isSingle = parseId(id).mark === 'once'
+  const isThisAttempt = ({ digest }: Entry): boolean =>
+    isSingle || (prepared.length > 0 && prepared.every((branch) => branch.digest === digest))
+  const commit = entries.find((entry) => (entry.state === 'committed' || entry.state === 'key') && isThisAttempt(entry))
+  const abort = entries.find(({ state }) => state === 'aborted' && isSingle)
+  if (commit && abort)
+    return found(undefined, `${commit.participant} has committed it, but ${abort.participant} has aborted it.`)
+  if (commit?.state === 'key') return found('committed', `${commit.participant} has stored its idempotency key.`)
+  if (commit) return found('committed', `${commit.participant} has committed it.`)
+  if (abort) return found('aborted', `${abort.participant} has aborted it.`)
+  const gaps = [
+    ...unread.map((name) => `${name} cannot read its database.`),
+    ...silent.map((name) => `${name} has not answered, so start it with release 0.10 or later.`),
+  ]
+  if (gaps.length > 0) return found(undefined, gaps.join(' '))
+  const other = entries.find(({ state }) => state !== 'prepared')
+  if (other || new Set(prepared.map(({ digest }) => digest)).size > 1)
+    return found(undefined, 'Its id was also used for another attempt.')
+  if (unaccounted === undefined || unaccounted.mayBeForgotten)
+    return found(undefined, 'No service has a trace of a commit, but such traces may have expired.')
+  if (unaccounted.inLog === 'committed')
+    return found(undefined, 'No service has committed it, but the old log has, and its client may have received that.')
+  return found(undefined, 'No service shows a commit, but its client may have received either outcome.', true)
+}

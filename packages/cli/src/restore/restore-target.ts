@@ -1,0 +1,138 @@
+import { CommandError } from '@verdict/admin'
+import { unreached } from '@verdict/postgres/internal'
+import { messageOf } from '@verdict/protocol/internal'
+import type { Client } from 'pg'
+import { databaseClient } from '../requests/database.ts'
+import { type Cleanup, CleanupStack } from '../snapshots/cleanup-stack.ts'
+import { libpqEnvironment } from '../snapshots/libpq-environment.ts'
+import { type Dump, loadDump, runScript } from './dump-file.ts'
+
+const unknownDatabase = '3D000'
+
+// Extensions that a provider has installed do not count as data.
+const selectFacts = `
+  select (select system_identifier from pg_control_system())::text as server,
+    current_setting('server_version_num')::int / 10000 as version,
+    (select oid from pg_database where datname = $1)::text as oid,
+    to_regnamespace($2) is not null as "isFilled",
+    array(select name from unnest($3::text[]) as name where to_regrole(name) is null) as "missingRoles",
+    current_setting('max_prepared_transactions') = '0' as "cannotPrepare",
+    (select format('%I.%I', nspname, relname) from pg_class join pg_namespace on pg_namespace.oid = relnamespace
+      where nspname !~ '^pg_|^information_schema$' and relkind in ('r', 'p', 'v', 'm', 'S', 'f')
+        and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = pg_class.oid and deptype = 'e')
+      limit 1) as "anyTable",
+    (select count(*)::int from pg_prepared_xacts where database = $1) as prepared`
+
+interface Facts {
+  readonly server: string
+  readonly version: number
+  /** Null if the database does not exist. */
+  readonly oid: string | null
+  readonly isFilled: boolean
+  readonly missingRoles: readonly string[]
+  readonly cannotPrepare: boolean
+  readonly anyTable: string | null
+  readonly prepared: number
+}
+
+/** What a target has now. `filled` means that this restore has committed the dump there. */
+export interface TargetState {
+  readonly content: 'missing' | 'empty' | 'filled' | 'other'
+  /** Equal for two variables that lead to one database. */
+  readonly place: string
+  /** Its identity as a store, which changes if the database is dropped and created again. */
+  readonly identity: string
+  readonly facts: Facts
+}
+
+/** The PostgreSQL database into which one dump is restored. */
+export class RestoreTarget {
+  readonly variable: string
+  readonly database: string
+  readonly #url: string
+  readonly #dump: Dump
+  /** An empty schema, which commits together with the dump and shows whose data the database has. */
+  readonly #marker: string
+
+  private constructor(variable: string, database: string, url: string, dump: Dump, run: string) {
+    this.variable = variable
+    this.database = database
+    this.#url = url
+    this.#dump = dump
+    this.#marker = `verdict_restore_${run}`
+  }
+
+  /** @throws CommandError if the variable has no URL */
+  static async at(variable: string, dump: Dump, run: string): Promise<RestoreTarget> {
+    const { client, address } = await databaseClient(variable, 'verdict restore')
+    return new RestoreTarget(variable, client.database ?? '', address.connectionString, dump, run)
+  }
+
+  /** Changes nothing. @throws CommandError if the server is unreachable */
+  async examine(): Promise<TargetState> {
+    await using cleanup = new CleanupStack()
+    const client = await this.#connect(cleanup)
+    const [facts] = (await client.query<Facts>(selectFacts, [this.database, this.#marker, this.#dump.roles])).rows
+    if (facts === undefined) throw new Error('broken invariant: the facts of a server are one row')
+    const content =
+      facts.oid === null ? 'missing' : facts.isFilled ? 'filled' : facts.anyTable === null ? 'empty' : 'other'
+    return { content, place: `${facts.server}/${this.database}`, identity: `${facts.server}/${facts.oid}`, facts }
+  }
+
+  /** Says why the dump must not be restored here. */
+  faultIn({ content, facts }: TargetState): string | undefined {
+    const { version, missingRoles, anyTable, prepared } = facts
+    const noRename =
+      prepared > 0
+        ? ' It has prepared transactions, so it cannot be renamed or dropped until they are rolled back.'
+        : ''
+    if (content === 'other')
+      return `The database in ${this.variable} already has data, such as ${anyTable}. Put the name of a new database into that URL, and the command creates it.${noRename}`
+    if (version < this.#dump.version)
+      return `The server in ${this.variable} runs PostgreSQL ${version}, but the dump needs ${this.#dump.version} or later.`
+    if (missingRoles.length > 0)
+      return `The server in ${this.variable} lacks the role ${missingRoles.join(', ')}. Create it first.`
+    return undefined
+  }
+
+  /**
+   * Does what is still missing of creating the database, filling it and applying its properties.
+   * @returns the server's error if it has refused a property, as a provider may
+   * @throws CommandError
+   */
+  async fill({ content }: TargetState, onTable: (name: string) => void): Promise<string | undefined> {
+    await using cleanup = new CleanupStack()
+    const client = await this.#connect(cleanup)
+    const name = client.escapeIdentifier(this.database)
+    const reached = await libpqEnvironment(client, this.#url, cleanup)
+    const env = { ...reached, PGDATABASE: this.database }
+    const failure =
+      content === 'missing' ? await runScript(reached, (input) => input.end(this.#dump.creation(name))) : undefined
+    if (failure !== undefined)
+      throw new CommandError('failure', `The database in ${this.variable} could not be created: ${failure}`)
+    if (content !== 'filled') await loadDump(this.#dump.path, env, `create schema ${this.#marker}`, onTable)
+    return await runScript(env, (input) =>
+      input.end(`set default_transaction_read_only = off;\n${this.#dump.properties(name)}\n`),
+    )
+  }
+
+  /** Removes the marker, once the state of the restore has this database. */
+  async unmark(): Promise<void> {
+    await using cleanup = new CleanupStack()
+    await (await this.#connect(cleanup)).query(`begin read write; drop schema if exists ${this.#marker}; commit`)
+  }
+
+  /** Connects to the database, or to `postgres` on its server if it does not exist yet. */
+  async #connect(cleanup: Cleanup, database?: string): Promise<Client> {
+    const { client, address } = await databaseClient(this.variable, 'verdict restore', database)
+    try {
+      await client.connect()
+    } catch (error) {
+      if (Object(error).code === unknownDatabase && database === undefined)
+        return await this.#connect(cleanup, 'postgres')
+      throw new CommandError('failure', `${this.variable}: ${messageOf(unreached(error, address))}`)
+    }
+    cleanup.defer(() => client.end())
+    return client
+  }
+}

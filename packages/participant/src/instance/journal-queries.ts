@@ -1,0 +1,66 @@
+import { type GroupId, groupOf, maxIdsPerMessage, type TransactionId } from '@verdict/protocol'
+import { isEarlierIncarnation, type JournalEntry, type JournalQuery } from '@verdict/protocol/internal'
+import type { InstanceContext } from './instance-context.ts'
+
+/** More than a participant can have prepared. */
+const maxPrepared = 10_000
+
+/** Answers an operator's queries about the journal (rule R41). */
+export class JournalQueries {
+  readonly #context: InstanceContext
+  #isReading = false
+
+  constructor(context: InstanceContext) {
+    this.#context = context
+  }
+
+  /**
+   * The first answer has no entries, and shows that the instance runs even if its store hangs. One query is read at a
+   * time, which loses nothing, because the operator repeats it. Never rejects.
+   */
+  async answer(group: GroupId, query: JournalQuery): Promise<void> {
+    const { publisher, emit, isDraining } = this.#context
+    publisher.journalAnswer(group, { n: query.n })
+    if (this.#isReading || isDraining()) return
+    this.#isReading = true
+    try {
+      await this.#finish(query)
+      const entries = await (query.ids.length === 0 ? this.#listOrphans(group) : this.#read(query.ids))
+      publisher.journalAnswer(group, { n: query.n, entries })
+    } catch (error) {
+      if (!isDraining()) emit({ kind: 'failed', what: 'reading the journal for an operator', error })
+    } finally {
+      this.#isReading = false
+    }
+  }
+
+  async #finish({ finish }: JournalQuery): Promise<void> {
+    const { participant, resource, emit } = this.#context
+    if (finish?.participant !== participant) return
+    const { id, digest, token, outcome } = finish
+    if ((await resource.finish({ id, digest, token }, outcome)) === 'done') emit({ kind: 'finished', id, outcome })
+  }
+
+  async #listOrphans(group: GroupId): Promise<readonly JournalEntry[]> {
+    const prepared = await this.#context.resource.inDoubt(0, maxPrepared)
+    return prepared
+      .filter(({ id }) => isEarlierIncarnation(groupOf(id), group))
+      .slice(0, maxIdsPerMessage)
+      .map(({ id, digest, token }) => ({ id, state: 'prepared', digest, token }))
+  }
+
+  async #read(ids: readonly TransactionId[]): Promise<readonly JournalEntry[]> {
+    const { resource } = this.#context
+    const entries: JournalEntry[] = []
+    const absent: TransactionId[] = []
+    for (const id of ids) {
+      const row = await resource.look(id)
+      if (row.state === 'nothing') absent.push(id)
+      else if (row.state === 'aborted') entries.push({ id, state: 'aborted' })
+      else if (row.state === 'underway' || ('mode' in row && row.mode === 'lone')) entries.push({ id, state: 'other' })
+      else entries.push({ id, state: row.state, digest: row.digest, token: row.token })
+    }
+    const withKeys = absent.length === 0 ? [] : ((await resource.findKeysOf?.(absent)) ?? [])
+    return [...entries, ...[...new Set(withKeys)].map((id): JournalEntry => ({ id, state: 'key' }))]
+  }
+}

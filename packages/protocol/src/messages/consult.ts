@@ -1,0 +1,123 @@
+// An operator asks the journals of all participants about transactions for which no group has an outcome (rule R41).
+import { z } from 'zod'
+import { type Digest, digest } from '../model/branch-list.ts'
+import { id, type TransactionId } from '../model/id.ts'
+import { maxIdsPerMessage, maxTextLength } from '../model/limits.ts'
+import { type InstanceId, instance, type ParticipantName, participant, type Token, token } from '../model/names.ts'
+import { type Outcome, outcome } from '../model/outcome.ts'
+import { boundedText, index, label, listOf, type MessageSchema, objectOf } from '../model/schema.ts'
+
+/** The most participants whose answers one reply carries. */
+export const maxConsulted = 500
+
+/** An outcome that the journals prove for a branch which the group cannot decide. */
+export interface ProvenOutcome {
+  readonly participant: ParticipantName
+  readonly id: TransactionId
+  readonly digest: Digest
+  readonly token: Token
+  readonly outcome: Outcome
+  readonly by: string
+  readonly because: string
+}
+
+/** What every instance is asked. */
+export interface JournalQuery {
+  /** Identifies the query. A repeat has the same number. */
+  readonly n: number
+  /** If it is empty, the query asks for the prepared branches of earlier groups with this group's name. */
+  readonly ids: readonly TransactionId[]
+  /** The participant applies this outcome before it reads. */
+  readonly finish?: ProvenOutcome
+}
+
+/** What a store has of a transaction. */
+export interface JournalEntry {
+  readonly id: TransactionId
+  /**
+   * `key`: only the idempotency key of its commit is left. `other`: the row is being written, or is that of a one-phase
+   * commit.
+   */
+  readonly state: 'prepared' | 'committed' | 'aborted' | 'key' | 'other'
+  readonly digest?: Digest
+  readonly token?: Token
+}
+
+/** The result of a query at one participant. */
+export interface JournalReading {
+  /** Absent while the instance is reading, and if it cannot read its store. Ids without any trace are left out. */
+  readonly entries?: readonly JournalEntry[]
+}
+
+/**
+ * An operator sends a query to all instances, and gets the answers that the leader has so far.
+ * @since 0.10
+ */
+export interface Consult extends JournalQuery {
+  readonly type: 'consult'
+}
+
+/**
+ * An instance's answer to the query of an announcement.
+ * @since 0.10
+ */
+export interface JournalAnswer extends JournalReading {
+  readonly type: 'journalAnswer'
+  readonly n: number
+  readonly instance: InstanceId
+}
+
+/** The best answer of a participant's instances. */
+export interface ConsultedParticipant extends JournalReading {
+  readonly participant: ParticipantName
+}
+
+/**
+ * The reply to `consult`.
+ * @since 0.10
+ */
+export interface Consulted {
+  readonly type: 'consulted'
+  readonly participants: readonly ConsultedParticipant[]
+}
+
+const queryFields = {
+  n: index,
+  ids: listOf(id, 0, maxIdsPerMessage),
+  finish: z.exactOptional(
+    objectOf<ProvenOutcome>()({
+      participant,
+      id,
+      digest,
+      token,
+      outcome,
+      by: label(),
+      because: boundedText(1, maxTextLength),
+    }),
+  ),
+}
+
+const entry = objectOf<JournalEntry>()({
+  id,
+  state: z.enum(['prepared', 'committed', 'aborted', 'key', 'other']),
+  digest: z.exactOptional(digest),
+  token: z.exactOptional(token),
+})
+
+const entries = z.exactOptional(listOf(entry, 0, maxIdsPerMessage))
+
+export const journalQuery: z.ZodType<JournalQuery> = objectOf<JournalQuery>()(queryFields)
+
+export const consult: MessageSchema<Consult> = objectOf<Consult>()({ type: z.literal('consult'), ...queryFields })
+
+export const journalAnswer: MessageSchema<JournalAnswer> = objectOf<JournalAnswer>()({
+  type: z.literal('journalAnswer'),
+  n: index,
+  instance,
+  entries,
+})
+
+export const consulted: MessageSchema<Consulted> = objectOf<Consulted>()({
+  type: z.literal('consulted'),
+  participants: listOf(objectOf<ConsultedParticipant>()({ participant, entries }), 0, maxConsulted),
+})
