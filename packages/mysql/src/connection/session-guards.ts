@@ -12,7 +12,7 @@ export const withoutGuards: readonly string[] = [
 ]
 
 /** SQL: whether the session has a guard. */
-export const hasGuards = `@@sql_safe_updates or not @@sql_big_selects or @@sql_select_limit < ${noLimit}`
+export const hasGuards: string = `@@sql_safe_updates or not @@sql_big_selects or @@sql_select_limit < ${noLimit}`
 
 /** Returns a statement to which the guards do not apply. The session keeps them. */
 export function unguarded(kind: ServerKind, text: string): string {

@@ -33,7 +33,7 @@ const withGroups = `
   )`
 
 /** SQL: each group with rows in the journal or with prepared branches, of any participant. */
-export const selectGroups = `${withGroups}
+export const selectGroups: string = `${withGroups}
   select group_id as group, false as "isPrepared" from found where group_id is not null
   union select split_part(gid, '_', 3) || '_' || split_part(gid, '_', 4), true from pg_prepared_xacts
     where database = current_database() and starts_with(gid, 'verdict_')`
