@@ -40,6 +40,7 @@ import { rehearsalMutants } from './rehearsal-mutants.ts'
 import { releaseMutants } from './release-mutants.ts'
 import { reportMutants } from './report-mutants.ts'
 import { runtimeMutants } from './runtime-mutants.ts'
+import { recoveryMutants } from './recovery-mutants.ts'
 import { serializableMutants } from './serializable-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
 import { sessionMutants } from './session-mutants.ts'
@@ -87,6 +88,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   http: httpMutants,
   snapshots: snapshotMutants,
   visibility: visibilityMutants,
+  recovery: recoveryMutants,
   serializable: serializableMutants,
   tables: [
     ...lostTableMutants,

@@ -10,6 +10,9 @@ import type { System } from './system.ts'
 /** Pause between two looks at the group. */
 const roundMs = 1_000
 const timeoutMs = 1_000
+/** How long a database stays down, so that the operator may decide without its journal. */
+const outageMs = 2 * evidenceMs
+const signature = ['--by', 'dave', '--because', 'per client log', '--yes']
 
 /**
  * Decides the unaccounted transactions of a restored group (rule R13) once all participants run, as
@@ -23,18 +26,44 @@ export class Reconciler {
 
   constructor(system: System) {
     this.#system = system
+    system.unreadBank?.database.crash() // the end of the faults has started it
     system.simulation.process('reconciler', (world) => this.#main(world)).start()
   }
 
   async #main(world: SimulatedWorld): Promise<void> {
     const groupClient = new GroupClient(world, namespace(), ownerName('admin'), timeoutMs)
+    const { unreadBank } = this.#system
+    if (unreadBank !== undefined) {
+      await new Promise<void>((resolve) => world.clock.after(outageMs, resolve))
+      for (const { id, missing } of await this.#applyEvidence(groupClient, world)) {
+        if (!missing?.some((name) => name === unreadBank.name)) continue
+        const { code } = await runCommand(groupClient, world, 'txn', 'abort', id, ...signature)
+        this.#count(`abort during an outage: ${exitCodeName(code)}`)
+      }
+      unreadBank.database.restart()
+    }
     for (;;) {
       await new Promise<void>((resolve) => world.clock.after(roundMs, resolve))
-      const { code, out } = await runCommand(groupClient, world, 'group', 'reconcile', '--json')
-      if (code !== exitCodes.ok) continue
-      const { unaccounted } = JSON.parse(out) as UnaccountedTransactions
-      for (const found of unaccounted) if (found.ageMs >= evidenceMs) await this.#decide(groupClient, world, found)
+      for (const found of await this.#applyEvidence(groupClient, world)) await this.#decide(groupClient, world, found)
     }
+  }
+
+  /** Lets `--apply` decide what the journals prove (rule R41), and returns the rest of what is old enough. */
+  async #applyEvidence(groupClient: GroupClient, world: SimulatedWorld): Promise<readonly Unaccounted[]> {
+    const list = async (): Promise<readonly Unaccounted[]> => {
+      const { code, out } = await runCommand(groupClient, world, 'group', 'reconcile', '--json')
+      const { unaccounted = [] } = code === exitCodes.ok ? (JSON.parse(out) as UnaccountedTransactions) : {}
+      return unaccounted.filter(({ ageMs }) => ageMs >= evidenceMs)
+    }
+    const before = await list()
+    if (before.length === 0) return []
+    const { code } = await runCommand(groupClient, world, 'group', 'reconcile', '--apply', ...signature)
+    this.#count(`apply: ${exitCodeName(code)}`)
+    return await list()
+  }
+
+  #count(how: string): void {
+    this.done[how] = (this.done[how] ?? 0) + 1
   }
 
   async #decide(groupClient: GroupClient, world: SimulatedWorld, found: Unaccounted): Promise<void> {
@@ -46,12 +75,12 @@ export class Reconciler {
     // All branches voted `prepared`, but some had nothing to commit, or committed before their group and another
     // database were lost.
     const isPartly = what === 'commit' && !isWhole
-    const because = ['--by', 'dave', '--because', 'per client log', '--yes', ...(isPartly ? ['--partly'] : [])]
+    const because = [...signature, ...(isPartly ? ['--partly'] : [])]
     if (found.mayBeForgotten) because.push('--data-checked')
     if (found.inLog === (what === 'commit' ? 'aborted' : 'committed')) because.push('--against-log')
     const { code, err } = await runCommand(groupClient, world, 'txn', what, found.id, ...because)
     const how = `${what}: ${exitCodeName(code)}`
-    this.done[how] = (this.done[how] ?? 0) + 1
+    this.#count(how)
     this.#system.simulation.note('reconciler', `${found.id} ${how} ${err.trimEnd()}`)
   }
 

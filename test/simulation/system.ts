@@ -60,6 +60,8 @@ const maxAwaitedMs = 5_000
 /** No clock runs faster than this (`clockSpread`), with a margin. */
 const fastestClock = 1.6
 
+const databaseIsDownAtRestore = 0.5
+
 export const bankNames = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'] as const
 
 /** Services and clients that replace the usual ones. */
@@ -86,6 +88,8 @@ export class System {
   readonly administrator: Administrator | undefined
   /** Loses all disks of the group and restores it, in histories that have that. */
   readonly disaster: Disaster | undefined
+  /** A bank whose database has gone down with the restore of the group. The reconciler starts it again. */
+  unreadBank: Bank | undefined
   /** Data that stores lost so far. */
   readonly losses = new Losses()
   /** Whether all faults have stopped. */
@@ -130,6 +134,12 @@ export class System {
     const { epochMs } = roles.coordinator
     this.disaster = new Disaster(group, members, { perSecond: backupsPerSecond, epochMs })
     this.disaster.onRestored(() => this.administrator?.repair())
+    const random = simulation.random.fork('outage')
+    if (random.chance(databaseIsDownAtRestore))
+      this.disaster.onRestored(() => {
+        this.unreadBank = random.pick(this.banks)
+        this.unreadBank.database.crash()
+      })
     this.operator.mayBeCommitted = (id) => this.disaster?.hasLost(id) === true
   }
 

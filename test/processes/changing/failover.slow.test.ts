@@ -31,6 +31,7 @@ async function expectOldPrimaryLeft(system: System): Promise<void> {
 }
 
 table('a failover', failover, [
+  { title: 'loses nothing with mishaps', mishaps: 'all' },
   { title: 'to a synchronous standby loses nothing' },
   {
     title: 'commits a branch on the new primary that was prepared on the old one',

@@ -38,6 +38,11 @@ async function logicalCopy(system: System) {
 const killInDoubt = (system: System): Promise<void> => system.whileInDoubt(() => system.bank('payments').service.kill())
 
 table('a blue-green switch', logicalCopy, [
+  {
+    title: 'loses nothing with mishaps',
+    mishaps: 'all',
+    instead: { startService: (system, start) => start().then(() => system.follow('logical moved')) },
+  },
   { title: 'loses nothing' },
   { title: 'loses nothing if the old database stays writable', instead: { makeReadOnly: forgotten } },
   {

@@ -2,6 +2,7 @@ import { leaveStandbyBehind, switchover } from './standby.ts'
 import { forgotten, table } from './table.ts'
 
 table('a switchover', switchover, [
+  { title: 'loses nothing with mishaps', mishaps: 'all' },
   {
     title: 'commits a branch on the new primary that was prepared on the old one',
     instead: { stop: (system, stop) => system.whileInDoubt(stop) },

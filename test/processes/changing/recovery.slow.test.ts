@@ -97,6 +97,8 @@ async function markWithSnapshot(system: System): Promise<void> {
 const markInDoubt = (system: System, mark: () => unknown): Promise<void> => system.whileInDoubt(mark)
 
 table('a point-in-time recovery', recovery, [
+  // It begins with a backup, which needs all services and their databases.
+  { title: 'loses nothing with mishaps', mishaps: 'steps', instead: { mark: markInDoubt } },
   { title: 'to the positions of a backup balances the books' },
   { title: 'to the marks of a snapshot balances the books', instead: { mark: markWithSnapshot } },
   { title: 'rolls back a branch that was prepared at the snapshot', instead: { mark: markInDoubt } },

@@ -19,31 +19,16 @@ import { until } from '../../../infra/servers/until.ts'
 import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { documentedCommands, documentedScript } from '../end-to-end/documented-commands.ts'
-import { schema } from '../end-to-end/rolling/bank.ts'
 import { Address } from './address.ts'
 import { Load } from './load.ts'
+import type { Site } from './mishaps.ts'
+import { tables } from './tables.ts'
 
 export const names = ['orders', 'payments'] as const
 export type Name = (typeof names)[number]
 
 const scriptTimeoutMs = 120_000 // pg_upgrade needs a few seconds on an idle machine
 const checkMs = 10_000 // for which an operator repeats a check that prints `f`
-
-/**
- * Logical replication needs a key in `entry`. While `closed` has a row, a branch that takes cents cannot be prepared. A
- * recovery empties that table.
- */
-const tables = `${schema}
-  alter table entry add id serial primary key;
-  insert into account select n, 0 from generate_series(0, 9) n;
-  create unlogged table closed ();
-  create function wait_while_closed() returns trigger language plpgsql as $$
-    begin
-      while exists (select from closed) loop perform pg_sleep(0.02); end loop;
-      return null;
-    end $$;
-  create constraint trigger slow_vote after insert on entry initially deferred for each row when (new.cents < 0) execute function wait_while_closed();
-`
 
 /** A command or a check of the page has failed, or a service has refused to start. The operator does not continue. */
 export class Stopped extends Error {}
@@ -72,6 +57,11 @@ export class System implements AsyncDisposable {
   readonly load: Load = new Load()
   /** The variables that the page's commands use. */
   readonly variables: Record<string, string> = {}
+  /**
+   * Whether the operator is interrupted after the first command of each block of the page, then runs the whole block,
+   * and finally repeats it. Commands that were already done may fail then, which the operator ignores.
+   */
+  isClumsy = false
   readonly #stack = new AsyncDisposableStack()
   readonly #root = this.#stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-changing-'))).path
   readonly groupFolder: string = join(this.#root, 'group')
@@ -101,6 +91,10 @@ export class System implements AsyncDisposable {
   get client(): Verdict {
     if (this.#client === undefined) throw new Error('The load has not been started.')
     return this.#client
+  }
+
+  get site(): Site {
+    return { folder: this.#root, addressFor: async () => this.#natsUrl, status: () => this.verdict('status') }
   }
 
   /** Makes a folder in which a database server may write. */
@@ -159,10 +153,18 @@ export class System implements AsyncDisposable {
   /** Runs the commands under a marker of the manual. @throws Stopped if one fails. */
   async follow(marker: string, variables: Readonly<Record<string, string>> = {}): Promise<void> {
     const script = documentedScript(marker)
-    if (!script.startsWith('verdict ')) return void (await this.shell(script, variables))
+    if (!script.startsWith('verdict ')) {
+      if (!this.isClumsy) return void (await this.shell(script, variables))
+      const [first = ''] = script.includes('<<') ? [] : script.replaceAll('\\\n', '').split('\n')
+      await this.shell(first, variables)
+      return void (await this.shell(`set +e\n${script}\n${script}\ntrue`, variables))
+    }
     const local = (word: string): string =>
       word.replace(/^\/backup\/[^/]+/, this.backupFolder).replace('/var/lib/verdict', this.groupFolder)
-    for (const [, ...words] of documentedCommands(marker)) await this.verdict(...words.map(local))
+    for (const [, ...words] of documentedCommands(marker)) {
+      await this.verdict(...words.map(local))
+      if (this.isClumsy) await verdictUnder(this.#environment, ...words.map(local))
+    }
   }
 
   /** Repeats the commands under a marker until they all print `t`. @throws Stopped if they do not. */

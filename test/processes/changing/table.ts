@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { postgresPrograms } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 import type { Transfer } from './load.ts'
+import { Mishaps } from './mishaps.ts'
 import { at, names, Stopped, System } from './system.ts'
 
 const patience = { timeout: 45_000, interval: 500 }
@@ -26,6 +27,8 @@ export interface Row<Steps extends AnySteps> {
   readonly title: string
   /** What the operator does instead of a step. */
   readonly instead?: { readonly [Name in keyof Steps]?: (system: System, step: Steps[Name]) => unknown }
+  /** Whether the steps are interrupted and repeated, and other services have `Mishaps` meanwhile. */
+  readonly mishaps?: 'all' | 'steps'
   /** The error of the step at which the operator has to stop. */
   readonly stopsWith?: RegExp
   /** What `verdict status` reports. */
@@ -62,7 +65,10 @@ export function table<Steps extends AnySteps>(
       test(row.title, async () => {
         await using system = new System()
         const procedure = await prepare(system)
+        await using mishaps = row.mishaps === 'all' ? await Mishaps.begin(system.site) : undefined
+        system.isClumsy = row.mishaps !== undefined
         expect(await carryOut(system, procedure, row)).toMatch(row.stopsWith ?? /^$/)
+        await mishaps?.end()
         await system.load.seeSeveral(row.refuses ? 'failed' : 'committed')
         const endedBefore = system.load.transfers.length
         await expect.poll(() => system.verdict('status'), patience).toMatch(row.status ?? /All is well/)

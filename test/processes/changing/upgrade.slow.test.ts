@@ -40,6 +40,7 @@ async function upgrade(system: System) {
 }
 
 table('pg_upgrade', upgrade, [
+  { title: 'loses nothing with mishaps', mishaps: 'all' },
   { title: 'loses nothing' },
   {
     title: 'with a running service refuses transfers, and status names the other store',

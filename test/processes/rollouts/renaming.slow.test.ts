@@ -1,35 +1,9 @@
-import { createPool } from 'mysql2/promise'
-import pg from 'pg'
 import { startService } from 'verdict'
 import { expect, test } from 'vitest'
-import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { startNats } from '../../../infra/servers/nats.ts'
-import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { createReplica } from './group.ts'
-
-interface Pool {
-  query(text: string): Promise<unknown>
-  end(): Promise<void>
-}
-
-/** Starts a server, and returns a function that opens a pool. Undefined if the server is not available. */
-async function startDatabase(kind: string, stack: AsyncDisposableStack): Promise<(() => Pool) | undefined> {
-  const own = (pool: Pool): Pool => stack.adopt(pool, () => pool.end())
-  if (kind === 'PostgreSQL') {
-    const { url } = stack.adopt(await startPostgres(), (server) => server.stop())
-    return () => own(new pg.Pool({ connectionString: url }))
-  }
-  const programs = kind === 'MySQL' ? mysqlPrograms() : mariaDbPrograms()
-  if (programs === undefined) return undefined
-  const { url } = stack.adopt(await startMysql(programs), (server) => server.stop())
-  const admin = own(createPool(url))
-  await admin.query('create database shop')
-  await admin.query('set global transaction isolation level read committed')
-  return () => own(createPool(new URL('/shop', url).href))
-}
-
-const kinds = ['PostgreSQL', 'MySQL', 'MariaDB']
+import { kinds, startDatabase } from './pools.ts'
 
 test.for(kinds)('the calls of a renamed service are reported on %s', { timeout: 120_000 }, async (kind, { skip }) => {
   await using stack = new AsyncDisposableStack()
@@ -68,3 +42,25 @@ test.for(kinds)('the calls of a renamed service are reported on %s', { timeout: 
   await again[Symbol.asyncDispose]()
   expect(await run('doctor')).toMatchObject({ code: 0, out: expect.not.stringContaining('deferred') })
 })
+
+test.for(kinds)(
+  'a request that is repeated across a rename runs once on %s',
+  { timeout: 120_000 },
+  async (kind, { skip }) => {
+    await using stack = new AsyncDisposableStack()
+    const openPool = (await startDatabase(kind, stack)) ?? skip(`${kind} is not available.`)
+    const { url: servers } = stack.use(await startNats())
+    await (await createReplica(servers, stack)).start()
+    const start = async (options: { name: string; formerName?: string }) =>
+      stack.use(await startService({ ...options, servers, database: openPool(), signals: [] }))
+    const [orders, checkout] = [
+      await start({ name: 'orders' }),
+      await start({ name: 'checkout', formerName: 'orders' }),
+    ]
+    const place = async (service: typeof orders, idempotencyKey: string): Promise<unknown> =>
+      (await service.transaction(() => (service === orders ? 'old' : 'new'), { idempotencyKey })).value
+    expect([await place(orders, 'anna'), await place(checkout, 'anna')]).toEqual(['old', 'old'])
+    expect([await place(checkout, 'ben'), await place(orders, 'ben')]).toEqual(['new', 'new'])
+    expect(await place(await start({ name: 'stock' }), 'anna')).toBe('new')
+  },
+)

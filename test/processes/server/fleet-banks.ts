@@ -88,6 +88,21 @@ export class Banks implements AsyncDisposable {
     return this.#results.slice(from).filter(({ code }) => code !== 'committed')
   }
 
+  /** Pauses the load, and runs `meanwhile` when no branch is prepared. */
+  async whileSettled(meanwhile: () => Promise<void>): Promise<void> {
+    await this.#stopLoad()
+    await until(async () => (await query(this.#database, 'select gid from pg_prepared_xacts')).length === 0)
+    await meanwhile()
+    this.#isLoaded = true
+    if (this.#services.length > 0) this.#callers = kinds.map((kind) => this.#call(kind))
+  }
+
+  /** Stops the services until the next `deploy`. */
+  async stop(): Promise<void> {
+    await Promise.all(this.#services.map((service) => service.kill()))
+    this.#services = []
+  }
+
   /** Ends the load, and compares both databases with each other and with the outcomes that the callers received. */
   async expectBalancedBooks(): Promise<void> {
     await this.#stopLoad()

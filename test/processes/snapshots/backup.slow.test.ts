@@ -13,7 +13,7 @@ import { z } from 'zod'
 import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { type PostgresServer, postgresPrograms, startPostgres } from '../../../infra/servers/postgres.ts'
-import { cleanEnvironment, startOptions } from '../../../infra/servers/process.ts'
+import { cleanEnvironment, lineOf, startOptions } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { saveGroup } from '../../../packages/cli/src/commands/backup.ts'
@@ -141,9 +141,18 @@ const commandsUnder = (marker: string): string[][] =>
   )
 
 /** Runs the commands under a marker of the manual, and returns the output of each. */
-async function follow(marker: string): Promise<string[]> {
+function follow(marker: string): Promise<string[]> {
+  return runAll(commandsUnder(marker))
+}
+
+/** Runs steps of the manual of 0.9.0, which must keep working. */
+function followOld(...lines: string[]): Promise<string[]> {
+  return runAll(lines.map((line) => line.replace('BACKUP', join(backups, 'shop-2026-03-01')).split(' ')))
+}
+
+async function runAll(commands: readonly string[][]): Promise<string[]> {
   const outputs: string[] = []
-  for (const [program = '', ...words] of commandsUnder(marker)) {
+  for (const [program = '', ...words] of commands) {
     if (program === 'verdict') {
       const { code, out, err } = await verdictUnder(environment(), ...words)
       expect({ code, err }).toEqual({ code: 0, err: '' })
@@ -364,7 +373,11 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     const sentBefore = sentKeys.splice(0)
 
     server = stack.use(await startPostgres())
-    await follow('system restore databases')
+    await followOld(
+      ...['orders', 'payments'].map(
+        (name) => `pg_restore --create --exit-on-error --dbname postgres BACKUP/${name}.dump`,
+      ),
+    )
     const restored = await balancedBooks()
     expect(restored).toEqual(expect.arrayContaining([1, ...waiting]))
     expect(restored).not.toContain(late)
@@ -374,7 +387,9 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
       expect.stringMatching(/store moved.*Start all participants.*group reconcile/s),
     ])
     await startReplica()
-    await follow('system restore stores')
+    await followOld(
+      ...Object.keys(databases).map((name) => `verdict store moved ${name} --by alice --because restored --yes`),
+    )
     await startServices()
     await transfer()
     expect(await balancedBooks()).toEqual([...restored, lastTransfer])
@@ -385,10 +400,70 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     expect(await idsIn('orders', 'mailed')).toEqual(waiting)
     expect(sentKeys).toHaveLength(waiting.length)
     expect(sentBefore).toEqual(expect.arrayContaining(sentKeys))
-    expect(await follow('system restore check')).toEqual([
+    expect(await followOld('verdict group reconcile', 'verdict hazards')).toEqual([
       expect.stringContaining('has an outcome for every transaction'),
       expect.stringContaining(': 0 with an open hazard, 0 in trouble'),
     ])
+  })
+
+  test('the rows of a lost group with the same name do not stop a backup', async () => {
+    const lost = 'main_ct7ikp4z5ebxm'
+    const row = `'${lost}_aaaaaae_shop_kbs2hzn5wd3f6kq4x7u3a', 'orders', 'committed', '1', '', ''`
+    await query(at('orders'), `insert into verdict.branch (id, participant, state, xid, digest, token) values (${row})`)
+    const { out } = await verdictUnder(environment(), ...backupOf(orders, payments, ledger, '--json'))
+    rmSync(join(backups, 'new'), { recursive: true })
+    expect(JSON.parse(out)).toMatchObject({ ignoredGroups: [lost] })
+  })
+
+  test('verdict restore overwrites nothing, continues after it was killed, and then changes nothing', async () => {
+    const backup = join(backups, 'shop-2026-03-01')
+    rmSync(backup, { recursive: true })
+    await query(server, `alter database orders set statement_timeout = '7min'`)
+    await follow('system backup')
+    const saved = await balancedBooks()
+    await transfer()
+    await system.disposeAsync()
+    const [[, ...restore] = []] = commandsUnder('system restore')
+    const env = { ...environment(), PATH: `${tools}:${programs}` }
+    expect(await verdictUnder(env, ...restore)).toMatchObject({ code: 5, err: expect.stringContaining('n1') })
+    rmSync(data, { recursive: true })
+    expect(await verdictUnder(env, ...restore)).toMatchObject({
+      code: 5,
+      err: expect.stringContaining('already has data'),
+    })
+    expect(await balancedBooks()).toEqual([...saved, lastTransfer])
+
+    server = stack.use(await startPostgres())
+    Object.assign(env, { ORDERS_DATABASE_URL: at('orders').url, PAYMENTS_DATABASE_URL: at('payments').url })
+    const unconfirmed = await verdictUnder(env, ...restore.filter((word) => word !== '--yes'))
+    expect([unconfirmed.code, await query(server, `select from pg_database where datname = 'orders'`)]).toEqual([5, []])
+    const main = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
+    for (const progress of [
+      /Restoring public\.orders/,
+      /Restored the database orders/,
+      /Restored the database payments/,
+    ]) {
+      const command = spawn(process.execPath, [...startOptions, main, ...restore], { env: cleanEnvironment(env) })
+      const closed = once(command, 'close')
+      await lineOf(command.stderr, progress, 'verdict restore')
+      command.kill('SIGKILL')
+      await closed
+      await vi.waitFor(async () => expect(await sessions(`application_name = 'psql'`)).toBe(0), patience)
+    }
+    expect(await verdictUnder(env, ...restore)).toMatchObject({ code: 0 })
+    expect(await balancedBooks()).toEqual(saved)
+    expect(await query(at('orders'), 'show statement_timeout')).toEqual([{ statement_timeout: '7min' }])
+    expect(await query(at('orders'), `select from pg_namespace where nspname like 'verdict_restore%'`)).toEqual([])
+
+    await startReplica()
+    await startServices()
+    await transfer()
+    expect(await verdictUnder(env, ...restore)).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('nothing was changed'),
+    })
+    await transfer()
+    expect(await balancedBooks()).toEqual([...saved, lastTransfer - 1, lastTransfer])
   })
 
   test('a database named postgres is restored on a new server, with its idempotency keys', async () => {
@@ -404,7 +479,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     expect(ended).toMatchObject({ code: 0, err: '' })
     await system.disposeAsync()
     server = stack.use(await startPostgres())
-    await follow('system restore postgres')
+    await followOld('pg_restore --single-transaction --dbname postgres BACKUP/audit.dump')
     expect(await idsIn('postgres', 'audit')).toEqual([7])
     expect(await idsIn('postgres', 'verdict.idempotency_key')).toEqual([receipt.id])
   })

@@ -1,10 +1,8 @@
-import { namespace, ownerName, type TransactionId } from '@verdict/protocol'
+import type { TransactionId } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import { exitCodes } from '../../../packages/admin/src/process/exit-codes.ts'
-import { GroupClient } from '../../../packages/admin/src/requests/group-client.ts'
 import type { UnaccountedTransactions } from '../../../packages/cli/src/commands/backup-commands.ts'
-import { runCommand } from '../run-command.ts'
-import { Run } from './client.ts'
+import { commandLine } from './command-line.ts'
 import { Stage } from './stage.ts'
 
 const retention = { keptEpochs: 30, epochMs: 1_000 }
@@ -43,19 +41,6 @@ async function returnAfterRetention(stage: Stage, id: TransactionId): Promise<vo
   await stage.until(() => stage.group.record(id) === undefined)
   for (const name of ['gamma', 'delta']) stage.service(name).restart()
   await stage.pass(evidenceWaitMs)
-}
-
-/** Returns a function that runs a command of `verdict` against the group. */
-function commandLine(stage: Stage): (...args: string[]) => ReturnType<typeof runCommand> {
-  const machine = stage.simulation.process('operator')
-  machine.start()
-  const groupClient = new GroupClient(machine.world, namespace(), ownerName('admin'), 1_000)
-  return async (...args) => {
-    const result = runCommand(groupClient, machine.world, ...args)
-    const run = new Run(result)
-    await stage.until(() => run.done)
-    return await result
-  }
 }
 
 function preparedCount(stage: Stage): number {

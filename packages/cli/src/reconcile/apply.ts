@@ -121,7 +121,6 @@ async function carryOut(
       outcome === 'committed'
         ? { kind: 'commit', partly: true, ...signature, ...risks }
         : { kind: 'abort', ...signature, ...risks }
-    if (secondsToWait(unaccounted.ageMs) > 0) return false
     const found = (await client.sendOrder(group, { type: 'operate', id, order }, 'operated'))?.message.found
     return found?.kind === 'recorded' && found.outcome === outcome
   }

@@ -93,6 +93,14 @@ export const idempotencyKeyRules: readonly Rule[] = [
     assert.equal(await resource.finish(note, 'committed'), 'done')
     await assertStored(resource, note)
   }),
+  keyRule('it shows an operator that its transaction has committed', async (fixture, resource) => {
+    if (resource.findKeysOf === undefined) return
+    assert.deepEqual(await resource.findKeysOf([fixture.note().id]), [], 'before the first key')
+    const prepared = await prepareKey(resource, keyedNote(fixture))
+    const committed = await commitKey(resource, keyedNote(fixture))
+    assert.deepEqual(await resource.findKeysOf([prepared.id, committed.id, fixture.note().id]), [committed.id])
+    assert.equal(await resource.finish(prepared, 'aborted'), 'done')
+  }),
   keyRule('a claimed, prepared or busy key blocks no other key', async (fixture, resource) => {
     const prepared = await prepareKey(resource, keyedNote(fixture))
     const holder = await openClaimed(resource, keyedNote(fixture))

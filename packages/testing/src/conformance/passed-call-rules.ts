@@ -4,7 +4,7 @@ import { type CallKey, encodePayload, type GroupId, groupOf, participantName } f
 import { callKey } from '@verdict/protocol/internal'
 import { rule } from './deferred-call-rules.ts'
 import type { Rule } from './rule.ts'
-import type { StoreFixture } from './store-fixture.ts'
+import { type StoreFixture, until } from './store-fixture.ts'
 
 const mailer = participantName('mailer')
 const stock = participantName('stock')
@@ -97,6 +97,38 @@ export const passedCallRules: readonly Rule[] = [
       await last.rollback()
     }),
   ),
+  ...(['committed', 'aborted'] as const).map((outcome) =>
+    rule(`a received call is remembered only with its branch, which is ${outcome} after a crash`, async (...args) => {
+      const [fixture, resource, { received }] = args
+      if (received === undefined) return
+      const note = fixture.note()
+      const [key, other] = [callKey(note.id, 1), callKey(note.id, 2)]
+      const branch = await fixture.open(resource)
+      await received.remember(branch.session, [key], 600_000)
+      assert.deepEqual(await branch.prepare(note), { kind: 'prepared' })
+      assert.equal(await (await fixture.crash()).finish(note, outcome), 'done')
+      const after = fixture.facts.calls
+      assert.deepEqual(await after?.received?.find([other, key]), outcome === 'committed' ? [key] : [])
+      assert.deepEqual((await after?.list(groupOf(note.id)))?.calls, [], 'a remembered key is no call')
+    }),
+  ),
+  rule('a received call is remembered once, and until it expires', async (fixture, resource, { received }) => {
+    if (received === undefined) return
+    const { id } = fixture.note()
+    const [kept, expired] = [callKey(id, 1), callKey(id, 2)]
+    const [first, second] = [await fixture.open(resource), await fixture.open(resource)]
+    await received.remember(first.session, [kept], 600_000)
+    await received.remember(first.session, [expired], 1)
+    assert.deepEqual(await first.commit({ ...fixture.note(), rowAlways: false }), { kind: 'committed' })
+    await assert.rejects(received.remember(second.session, [kept], 600_000))
+    await second.rollback()
+    await until(
+      () => received.deleteExpired(10),
+      (count) => count > 0,
+      'an expired key is not deleted',
+    )
+    assert.deepEqual(await received.find([kept, expired]), [kept])
+  }),
   rule('two branches never take the same call along', async (fixture, resource, calls) => {
     const { id } = await storeCalls(fixture, resource, (branchNote) => [calling(branchNote, 1), calling(branchNote, 2)])
     const group = groupOf(id)

@@ -1,0 +1,42 @@
+import { type Digest, participantName, type TransactionId } from '@verdict/protocol'
+import type { JournalEntry } from '@verdict/protocol/internal'
+import { expect, test } from 'vitest'
+import { weighEvidence } from '../src/reconcile/evidence.ts'
+import { id } from './samples.ts'
+
+const [orders, payments, stock] = [participantName('orders'), participantName('payments'), participantName('stock')]
+const [once, kept] = [id(1, 'once'), id(2, 'kept')]
+const [own, other] = ['a' as Digest, 'b' as Digest]
+
+type Trace = Omit<JournalEntry, 'id'> | 'nothing' | 'unread'
+
+/** `orders` is prepared, and the other participants have these traces. */
+function weigh(of: TransactionId, traces: readonly Trace[], more = {}) {
+  const answers = [{ state: 'prepared', digest: own } as const, ...traces].map((trace, at) => ({
+    participant: [orders, payments, stock][at] ?? expect.unreachable(),
+    ...(trace !== 'unread' && { entries: trace === 'nothing' ? [] : [{ id: of, ...trace }] }),
+  }))
+  const unaccounted = { id: of, heldBy: [orders], missing: [payments, stock], ageMs: 0, ...more }
+  const { outcome, isUnapplied } = weighEvidence({ id: of, unaccounted }, answers, [orders, payments, stock])
+  return outcome ?? (isUnapplied ? 'unapplied' : 'open')
+}
+
+test.each<[string, TransactionId, Trace[], string]>([
+  ['a committed row', once, [{ state: 'committed' }], 'committed'],
+  ['an idempotency key', once, [{ state: 'key' }, 'unread'], 'committed'],
+  ['an aborted row', once, [{ state: 'aborted' }], 'aborted'],
+  ['rows that contradict each other', once, [{ state: 'aborted' }, { state: 'committed' }], 'open'],
+  ['a silent service', once, ['nothing'], 'open'],
+  ['an unread journal', once, ['nothing', 'unread'], 'open'],
+  ['a row that is being written', once, ['nothing', { state: 'other' }], 'open'],
+  ['no trace', once, ['nothing', 'nothing'], 'unapplied'],
+  ['a committed row of a kept id', kept, [{ state: 'committed', digest: own }], 'committed'],
+  ['the commit of another attempt', kept, [{ state: 'committed', digest: other }, 'nothing'], 'open'],
+  ['an aborted row of a kept id', kept, [{ state: 'aborted' }, 'nothing'], 'open'],
+])('R41: the result of %s', (_, of, traces, result) => {
+  expect(weigh(of, traces)).toBe(result)
+})
+
+test.each([{ mayBeForgotten: true }, { inLog: 'committed' }])('R41: no trace means nothing with %o', (more) => {
+  expect(weigh(once, ['nothing', 'nothing'], more)).toBe('open')
+})

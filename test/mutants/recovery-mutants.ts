@@ -1,0 +1,22 @@
+import { attack, type Catcher, histories, inFile, type Mutant, test } from './mutant.ts'
+
+function mutant(home: string, fault: string, code: string, replacement: string, ...caughtBy: Catcher[]): Mutant {
+  return { fault, package: home, code, replacement, caughtBy }
+}
+
+const silence = attack('reconcile', 'proves no abort if its database is down')
+const cancelled = (title: string): Catcher => test('postgres/deferred-calls', title)
+
+/** What protects an operator's procedures: restores, failovers, renames and replaced machines. */
+export const recoveryMutants: readonly Mutant[] = [
+  mutant('cli', 'R41: txn abort takes silence for a rollback', 'if (unknown.length > 0)\n    throw refuse(', 'if (false)\n    throw refuse(', silence, histories('groups that lose all disks, and go on from a backup')),
+  mutant('cli', 'R41: an unread journal counts as empty', "if (gaps.length > 0) return found(undefined, gaps.join(' '))", '', silence),
+  mutant('cli', 'R41: a row that may have expired counts as missing', 'unaccounted === undefined || unaccounted.mayBeForgotten)', 'unaccounted === undefined)', test('cli/evidence', 'no trace means nothing with { mayBeForgotten: true }')),
+  mutant('cli', 'R41: the commit of another attempt counts', ' && isThisAttempt(entry))', ')', test('cli/evidence', 'the commit of another attempt')),
+  mutant('coordinator', 'R41: an outcome is passed on that the log can still decide', ' && this.#isStranded(finish)', '', attack('reconcile', 'that its log can still decide')),
+  mutant('participant', 'R31: a receiver forgets a relayed call', 'if (received === undefined) return calls', 'return calls', inFile('test/processes/rollouts/restored-sender', 'on PostgreSQL')),
+  mutant('sql', 'R13: an own commit counts after a cancelled wait', 'if (!connection.unconfirmed) return result', 'return result', cancelled('claim starts no attempt')),
+  mutant('postgres', 'R13: an attempt is done after a cancelled wait', "this.#connection.unconfirmed ? 'busy' : 'committed'", "'committed'", cancelled('whatever its operation has set')),
+  mutant('client', 'a renamed service hashes its keys under the new name', 'this.#context.formerName ?? ', '', inFile('test/processes/rollouts/renaming', 'runs once on PostgreSQL')),
+  mutant('server', 'a server admits clients before it has the lists of its peers', 'await shared.fetch()', '', inFile('test/processes/server/mishaps', 'although its own list is empty')),
+]
