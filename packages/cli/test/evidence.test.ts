@@ -40,3 +40,14 @@ test.each<[string, TransactionId, Trace[], string]>([
 test.each([{ mayBeForgotten: true }, { inLog: 'committed' }])('R41: no trace means nothing with %o', (more) => {
   expect(weigh(once, ['nothing', 'nothing'], more)).toBe('open')
 })
+
+test('R41: an aborted row proves nothing if it may come from a forced rollback', () => {
+  expect(weigh(once, [{ state: 'aborted' }, 'nothing'], { mayBeForgotten: true })).toBe('open')
+  const answers = [{ participant: payments, entries: [{ id: once, state: 'aborted' } as const] }]
+  expect(weighEvidence({ id: once }, answers, [payments]).outcome).toBe('aborted')
+  expect(weighEvidence({ id: once, isQuarantined: true }, answers, [payments]).outcome).toBeUndefined()
+})
+
+test('R41: a transaction with an unknown list is not unapplied while the service that began it is unknown', () => {
+  expect(weigh(once, ['nothing', 'nothing'], { missing: undefined })).toBe('open')
+})

@@ -1,4 +1,11 @@
-import { type Epoch, ownerName, type ParticipantName, type SessionOperation, type Token } from '@verdict/protocol'
+import {
+  type Epoch,
+  type KnownStore,
+  type OwnerName,
+  ownerName,
+  type ParticipantName,
+  type SessionOperation,
+} from '@verdict/protocol'
 import { type Entry, type LogIndex, type LogStore, type ReplicaId, type StateSpace, startReplica } from '@verdict/raft'
 import { OverlaySpace } from '@verdict/raft/internal'
 import { noopBus, systemClock, systemRandom, timers, type World } from '@verdict/runtime'
@@ -85,9 +92,12 @@ export interface Restoring {
   readonly moves?: StoreMoves | undefined
 }
 
-/** The stores that were restored together with a group, by their fingerprints, and who has done that. */
+/** The owner under which a restore records its moves. */
+export const restoreOwner: OwnerName = ownerName('restore')
+
+/** The stores that were restored together with a group, and who has done that. */
 export interface StoreMoves {
-  readonly stores: ReadonlyMap<ParticipantName, Token>
+  readonly stores: ReadonlyMap<ParticipantName, KnownStore>
   readonly by: string
   readonly because: string
 }
@@ -132,11 +142,12 @@ export async function restoreIn(
     await propose({ ...restore, skippedEpochs, later: later.slice(0, maxSettledIds) })
     for (let from = maxSettledIds; from < later.length; from += maxSettledIds)
       await propose({ ...restore, skippedEpochs: 0, later: later.slice(from, from + maxSettledIds) })
-    for (const [participant, mark] of moves?.stores ?? []) {
+    for (const [participant, known] of moves?.stores ?? []) {
       const from = storeOf(running.space, participant)?.mark
-      if (moves === undefined || from === undefined || from === mark) continue
-      const resolution = { by: moves.by, as: ownerName('restore'), because: moves.because, atMs: Math.round(wallMs) }
+      if (moves === undefined || from === undefined || from === known.mark) continue
+      const resolution = { by: moves.by, as: restoreOwner, because: moves.because, atMs: Math.round(wallMs) }
       await propose({ kind: 'leave', participant, from, resolution })
+      await propose({ kind: 'stand', participant, store: known })
     }
     return epochOf(running.space)
   } finally {

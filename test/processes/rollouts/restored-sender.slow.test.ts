@@ -1,3 +1,4 @@
+import { encodePayload } from '@verdict/protocol'
 import { startService } from 'verdict'
 import { expect, test } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
@@ -34,7 +35,10 @@ test.for(kinds)('R31: a restored sender does not repeat a call on %s', { timeout
     await expect.poll(() => refunded, patience).toContain('anna')
     await expect.poll(waiting, patience).toEqual([])
   }
-  await using sender = await start('orders')
-  await sender.transaction((tx) => tx.after('payments').refund?.('ben'))
+  // A job that runs again may defer another call under the same key.
+  const ben = Buffer.from(encodePayload('ben', 'an input')).toString('hex')
+  await pool.query(`update saved set input = ${kind === 'PostgreSQL' ? `'\\x${ben}'` : `x'${ben}'`}`)
+  await pool.query(`insert into ${table} select * from saved`)
+  await start('orders')
   await expect.poll(() => refunded, patience).toEqual(['anna', 'ben'])
 })

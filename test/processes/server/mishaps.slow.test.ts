@@ -191,7 +191,7 @@ describe.skipIf(!canRunServers())('with mishaps', { timeout: 400_000 }, () => {
     await mishaps.expectTransfer()
     expect(await run(cluster, ...reconcile)).toMatchObject({
       code: 0,
-      out: 'No transaction is waiting for an outcome.\n',
+      out: expect.stringContaining('No transaction is waiting'),
     })
     await banks.expectBalancedBooks()
   })

@@ -19,6 +19,7 @@ import { replicaInGroup } from '../../../infra/servers/verdict.ts'
 import { saveGroup } from '../../../packages/cli/src/commands/backup.ts'
 import { documentedFields } from '../../../packages/cli/test/reference.ts'
 import { type Ended, verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
+import { refuseUnfinishedRestore } from '../../../packages/server/src/server/unfinished-restore.ts'
 import { documentedCommands } from '../end-to-end/documented-commands.ts'
 
 // Follows docs/operate/backup-and-restore.md. `orders` has its own database, and `payments` shares one with `ledger`.
@@ -419,6 +420,11 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     const backup = join(backups, 'shop-2026-03-01')
     rmSync(backup, { recursive: true })
     await query(server, `alter database orders set statement_timeout = '7min'`)
+    await query(
+      at('orders'),
+      `comment on database orders is E'first\\n-- last';
+      create function grant_to(name text) returns text return format('\nGRANT USAGE ON SCHEMA %1$I TO %1$I;\n', name)`,
+    )
     await follow('system backup')
     const saved = await balancedBooks()
     await transfer()
@@ -448,6 +454,8 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
       await lineOf(command.stderr, progress, 'verdict restore')
       command.kill('SIGKILL')
       await closed
+      if (progress.source.includes('orders'))
+        expect(() => refuseUnfinishedRestore(data, 'n1')).toThrow('has not finished')
       await vi.waitFor(async () => expect(await sessions(`application_name = 'psql'`)).toBe(0), patience)
     }
     expect(await verdictUnder(env, ...restore)).toMatchObject({ code: 0 })
@@ -456,11 +464,21 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     expect(await query(at('orders'), `select from pg_namespace where nspname like 'verdict_restore%'`)).toEqual([])
 
     await startReplica()
+    await query(server, 'create database copy template orders')
+    const misplaced = defineParticipant({ name: 'orders', resource: postgres({ connectionString: at('copy').url }) })
+    await expect(misplaced.serve({ servers, onEvent() {} })).rejects.toThrow('the restored PostgreSQL database orders')
+    const moved = await verdictUnder(env, 'store', 'moved', 'payments', '--by', 'alice', '--because', 'habit', '--yes')
+    expect(moved).toMatchObject({ code: 0, err: expect.stringContaining('nothing was changed') })
     await startServices()
     await transfer()
     expect(await verdictUnder(env, ...restore)).toMatchObject({
       code: 0,
       out: expect.stringContaining('nothing was changed'),
+    })
+    const elsewhere = { ...env, ORDERS_DATABASE_URL: at('other').url }
+    expect(await verdictUnder(elsewhere, ...restore)).toMatchObject({
+      code: 5,
+      err: expect.stringContaining('other databases'),
     })
     await transfer()
     expect(await balancedBooks()).toEqual([...saved, lastTransfer - 1, lastTransfer])

@@ -65,7 +65,7 @@ test('R41: a committed row proves a commit, which is shown first, and applied on
   await stage.until(() => stage.beta.balance() === 110)
   expect(await verdict(...apply, ...signature)).toMatchObject({
     code: 0,
-    out: 'No transaction is waiting for an outcome.\n',
+    out: expect.stringContaining('No transaction is waiting'),
   })
 })
 

@@ -92,7 +92,7 @@ function checkReasons({ by, because }: Partial<DecisionOptions>): void {
 
 /** The option `--by`, which records the operator's name. */
 export function byOption(): Option {
-  return new Option('--by <name>', 'your name, which is recorded; required except for settings').argParser(
+  return new Option('--by <name>', 'your name, which is recorded; required except for settings and restores').argParser(
     textUpTo(maxLabelLength),
   )
 }

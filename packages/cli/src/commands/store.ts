@@ -1,4 +1,5 @@
 import { CommandError, type GroupClient, leaderStatus, noReplyError, typedName } from '@verdict/admin'
+import { restoreOwner } from '@verdict/coordinator/internal'
 import {
   type GroupId,
   groupName,
@@ -54,31 +55,41 @@ export function addStoreCommand(program: Command, context: CommandContext): void
 async function moved(context: CommandContext, name: string, options: MovedOptions): Promise<void> {
   const { by, because, yes, json } = options
   const participant = participantName(typedName(name))
-  const result = await withGroup(context, options, async (client, group) => {
-    const { store, leftStores, lastMove } = await requestStore(client, group, participant)
-    const isLikeLast = lastMove && (lastMove.because === because || context.wallMs() - lastMove.atMs < repeatMs)
-    if (
-      isLikeLast &&
-      !options.again &&
-      store.left === undefined &&
-      (await runsOnStore(client, options.group, participant))
-    ) {
-      context.terminal.err(
-        `${participant} has already moved, and is running on its new store, so nothing was changed. For a further move, stop it first, or add --again.\n`,
-      )
-      return showStore(group, participant, store)
-    }
-    if (leftStores === undefined)
-      context.terminal.err(
-        `This group will accept the old store again. To have it refused, first run: verdict group upgrade\n`,
-      )
-    if (!yes) return showStore(group, participant, store)
-    // The command names the store that was shown. If it arrives again later, it forgets no newer one.
-    const order = { from: store.mark, by, because }
-    return showStore(group, participant, (await requestStore(client, group, participant, { order })).store)
-  })
+  const { isRepeat, ...result } = await withGroup(
+    context,
+    options,
+    async (client, group): Promise<ShownStore & { readonly isRepeat?: true }> => {
+      const { store, leftStores, lastMove } = await requestStore(client, group, participant)
+      if (lastMove !== undefined && store.left === undefined && !options.again) {
+        const isRecent = context.wallMs() - lastMove.atMs < repeatMs
+        const isAlike = isRecent || lastMove.because === because
+        if (
+          (isRecent && lastMove.as === restoreOwner) ||
+          (isAlike && (await runsOnStore(client, options.group, participant)))
+        ) {
+          context.terminal.err(
+            `${participant} has already moved to this store, so nothing was changed. For a further move, add --again.\n`,
+          )
+          return { ...showStore(group, participant, store), isRepeat: true }
+        }
+        // A script may move a stopped service twice.
+        if (isAlike)
+          context.terminal.err(
+            `${participant} has already moved to this store. If you repeat the command by mistake, \`verdict store back\` undoes it.\n`,
+          )
+      }
+      if (leftStores === undefined)
+        context.terminal.err(
+          `This group will accept the old store again. To have it refused, first run: verdict group upgrade\n`,
+        )
+      if (!yes) return showStore(group, participant, store)
+      // The command names the store that was shown. If it arrives again later, it forgets no newer one.
+      const order = { from: store.mark, by, because }
+      return showStore(group, participant, (await requestStore(client, group, participant, { order })).store)
+    },
+  )
   print(context, json, result, (data) => describeStore(data, context.terminal.paint))
-  if (!yes) {
+  if (!yes && !isRepeat) {
     const why = `After this command ${participant} cannot start on this store, and may start once on any other. Check the output above, then add --yes.`
     throw new CommandError('unsafe', `Nothing was done. ${why}`)
   }

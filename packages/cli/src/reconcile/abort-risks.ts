@@ -1,6 +1,6 @@
 import { CommandError, findGroup, type GroupClient } from '@verdict/admin'
 import { groupOf, parseGroupId, type Unaccounted } from '@verdict/protocol'
-import { weighEvidence } from './evidence.ts'
+import { isOwner, weighEvidence } from './evidence.ts'
 import { Journals } from './journals.ts'
 
 /**
@@ -22,7 +22,9 @@ export async function checkAbort(client: GroupClient, held: Unaccounted, warn: (
     new CommandError('unsafe', `Nothing was done, because an abort could leave ${id} applied only in part. ${problem}`)
   if (outcome === 'committed') throw refuse(`${why} Run \`verdict group reconcile --apply\`.`)
   if (outcome === 'aborted') return
-  const stopped = silent.filter((name) => missing?.includes(name) && !journals.running.includes(name))
+  const stopped = silent.filter(
+    (name) => (missing?.includes(name) ?? isOwner(name, id)) && !journals.running.includes(name),
+  )
   const unknown = [...unread, ...stopped].filter((name) => !held.heldBy.includes(name))
   if (unknown.length > 0)
     throw refuse(

@@ -55,7 +55,7 @@ export async function applyEvidence(context: CommandContext, options: ApplyOptio
     const { group, leader } = await findGroup(client, groupName(options.group))
     const journals = await Journals.of(client, group, leader)
     const { steps, unread } = await makePlan(client, journals, options)
-    if (!json) context.terminal.out(describePlan(steps, unread))
+    if (!json) context.terminal.out(describePlan(steps, journals.services, unread))
     const transactions = []
     for (const step of steps) {
       const { id, outcome = null, evidence } = step
@@ -88,7 +88,7 @@ async function makePlan(
   const { unaccounted = [], troubles = [] } = await leaderStatus(client, groupName(group))
   const all: OpenTransaction[] = [
     ...unaccounted.map((one) => ({ id: one.id, unaccounted: one })),
-    ...troubles.filter(({ kind }) => kind === 'quarantined').map(({ id }) => ({ id })),
+    ...troubles.filter(({ kind }) => kind === 'quarantined').map(({ id }) => ({ id, isQuarantined: true })),
     ...orphans.flatMap(({ entries = [] }) => entries.map(({ id }) => ({ id }))),
   ]
   const open = all.filter((one, at) => all.findIndex(({ id }) => id === one.id) === at).slice(0, maxIdsPerMessage)
@@ -140,22 +140,24 @@ function secondsToWait(ageMs: number): number {
   return Math.ceil((defaultSettings.evidenceMs - ageMs) / 1_000)
 }
 
-function describePlan(steps: readonly Step[], unread: readonly string[]): string {
+function describePlan(steps: readonly Step[], services: readonly string[], unread: readonly string[]): string {
   const lines = steps.map(({ id, outcome, evidence, unaccounted }) => {
-    const action = outcome === undefined ? 'leave' : outcome === 'committed' ? 'commit' : 'abort'
     const holders = unaccounted?.heldBy ?? evidence.prepared.map(({ participant }) => participant)
     const seconds = outcome && unaccounted ? secondsToWait(unaccounted.ageMs) : 0
-    const wait = seconds > 0 ? ` Repeat this command in ${seconds} s.` : ''
+    const action = outcome === undefined ? 'leave' : seconds > 0 ? 'wait' : outcome === 'committed' ? 'commit' : 'abort'
+    const wait = seconds > 0 ? ` Services may still report its outcome, so it can be decided only in ${seconds} s.` : ''
     return `${action.padEnd(6)}  ${id}  held by ${holders.join(', ')}\n        ${evidence.why}${wait}\n`
   })
   const left = steps.filter(({ outcome }) => outcome === undefined)
   const advice = [
     steps.length === 0 && 'No transaction is waiting for an outcome.',
+    `The group knows ${services.join(', ') || 'no service'}. If you have other services, start them and repeat this command.`,
     unread.length > 0 &&
-      `The journal of ${unread.join(', ')} was not read. Start the service and its database, or retire the service.`,
+      `The journal of ${unread.join(', ')} was not read. Start the service and its database before you decide anything manually, because it may have committed.`,
     left.some(({ evidence }) => evidence.isUnapplied) &&
       'Where no service shows a commit, --abort-unapplied keeps the databases consistent, unless a database has lost commits, or the group was already restored once since this backup. First look for these ids in the logs of your clients, and commit any that a client has confirmed.',
-    left.some(({ unaccounted }) => unaccounted) &&
+    unread.length === 0 &&
+      left.some(({ unaccounted }) => unaccounted) &&
       'To decide a transaction from the data of its services, run `verdict txn commit` or `verdict txn abort`.',
     left.some(({ unaccounted }) => !unaccounted) &&
       'A branch in quarantine, or of a lost group, must otherwise be finished manually: docs/operate/runbooks/in-doubt.md.',

@@ -1,5 +1,13 @@
 // What the answers of the participants prove about a transaction without an outcome (rule R41). It does no I/O.
-import { type Outcome, type ParticipantName, parseId, type TransactionId, type Unaccounted } from '@verdict/protocol'
+import {
+  maxOwnerNameLength,
+  type Outcome,
+  ownerOf,
+  type ParticipantName,
+  parseId,
+  type TransactionId,
+  type Unaccounted,
+} from '@verdict/protocol'
 import type { ConsultedParticipant, JournalEntry } from '@verdict/protocol/internal'
 
 /** A transaction that holds locks, and for which the group has no outcome. */
@@ -7,6 +15,7 @@ export interface OpenTransaction {
   readonly id: TransactionId
   /** What a restored group knows. Undefined for a branch in quarantine, and for one of a lost group. */
   readonly unaccounted?: Unaccounted | undefined
+  readonly isQuarantined?: boolean
 }
 
 export interface Entry extends JournalEntry {
@@ -33,7 +42,7 @@ export interface Evidence {
  * @param services all that the group knows, for a transaction whose participants are unknown
  */
 export function weighEvidence(
-  { id, unaccounted }: OpenTransaction,
+  { id, unaccounted, isQuarantined }: OpenTransaction,
   answers: readonly ConsultedParticipant[],
   services: readonly ParticipantName[],
 ): Evidence {
@@ -59,12 +68,15 @@ export function weighEvidence(
     return found(undefined, `${commit.participant} has committed it, but ${abort.participant} has aborted it.`)
   if (commit?.state === 'key') return found('committed', `${commit.participant} has stored its idempotency key.`)
   if (commit) return found('committed', `${commit.participant} has committed it.`)
-  if (abort) return found('aborted', `${abort.participant} has aborted it.`)
+  // Where a database may have lost a commit, the row may come from a forced rollback (rule R16).
+  if (abort && !isQuarantined && !unaccounted?.mayBeForgotten)
+    return found('aborted', `${abort.participant} has aborted it.`)
   const gaps = [
     ...unread.map((name) => `${name} cannot read its database.`),
-    ...silent.map((name) => `${name} has not answered, so start it with release 0.10 or later.`),
+    ...silent.map((name) => `${name} has not answered. It is down, or older than release 0.10.`),
   ]
   if (gaps.length > 0) return found(undefined, gaps.join(' '))
+  if (abort) return found(undefined, `${abort.participant} has rolled it back, but possibly on an operator's command.`)
   const other = entries.find(({ state }) => state !== 'prepared')
   if (other || new Set(prepared.map(({ digest }) => digest)).size > 1)
     return found(undefined, 'Its id was also used for another attempt.')
@@ -72,5 +84,15 @@ export function weighEvidence(
     return found(undefined, 'No service has a trace of a commit, but such traces may have expired.')
   if (unaccounted.inLog === 'committed')
     return found(undefined, 'No service has committed it, but the old log has, and its client may have received that.')
+  if (unaccounted.missing === undefined && !possible.some((name) => isOwner(name, id)))
+    return found(
+      undefined,
+      `It was begun by ${ownerOf(id)}, which the group does not know. If that is a service, start it.`,
+    )
   return found(undefined, 'No service shows a commit, but its client may have received either outcome.', true)
+}
+
+/** Whether a service has begun the transaction. An id has only the beginning of a long name. */
+export function isOwner(service: ParticipantName, id: TransactionId): boolean {
+  return service.slice(0, maxOwnerNameLength) === ownerOf(id)
 }

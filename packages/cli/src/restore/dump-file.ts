@@ -1,25 +1,37 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { CommandError } from '@verdict/admin'
 import { messageOf } from '@verdict/protocol/internal'
+import { CleanupStack } from '../snapshots/cleanup-stack.ts'
 
 /** Enough for the table of contents of a million objects. */
 const maxBuffer = 2 ** 28
 
 const identifier = String.raw`(?:"(?:[^"]|"")+"|[^\s;"]+)`
 
+const ownership = new RegExp(`^ALTER .* OWNER TO (${identifier});$`)
+const grant = new RegExp(`GRANT .* TO (${identifier})(?: WITH GRANT OPTION)?;$`)
+
 /** What a dump of `verdict backup` needs of its target. */
 export interface Dump {
   readonly path: string
   /** The major version of the server that was dumped. */
   readonly version: number
+  readonly encoding: string | undefined
+  /** The objects to restore, as a list for `pg_restore`. */
+  readonly contents: string
   /** The roles that own its objects or have privileges, as SQL names. */
   readonly roles: readonly string[]
   /** Returns the statement that creates its database under a name, which is given in SQL. */
   creation(name: string): string
+  /** Returns the statement that gives that database its owner. */
+  ownership(name: string): string
   /** Returns the script with the owner, the settings and the privileges of that database. */
   properties(name: string): string
 }
@@ -33,26 +45,38 @@ export async function readDump(path: string): Promise<Dump> {
   const schema = await restore(path, '--create', '--schema-only', '--file=-')
   await readData(path)
   // In the script, each object follows a comment with its type.
-  const sections = schema
-    .split(/^--\n-- Name: /m)
-    .filter((one) => /^.*; Type: DATABASE|^DATABASE .*; Type: (ACL|COMMENT);/.test(one))
-  const lines = sections
+  const sections = schema.split(/^--\n-- Name: /m)
+  const ofType = (type: RegExp): readonly string[] => sections.filter((one) => type.test(one))
+  const lines = ofType(/^.*; Type: DATABASE|^DATABASE .*; Type: ACL;/)
     .flatMap((one) => one.split('\n').slice(1))
     .filter((line) => !/^(\\|--|SET |SELECT |$)/.test(line))
   const creation = lines.find((line) => line.startsWith('CREATE DATABASE '))
   if (creation === undefined) throw damaged(path, 'it describes no database')
-  const rename = (sql: string, name: string): string =>
-    sql.replace(new RegExp(`\\bDATABASE ${identifier}`), () => `DATABASE ${name}`)
-  const roles = schema.matchAll(
-    new RegExp(`^(?:ALTER .* OWNER|GRANT .*) TO (${identifier})(?: WITH GRANT OPTION)?;$`, 'gm'),
+  const owner = lines.filter((line) => ownership.test(line))
+  const comment = ofType(/^DATABASE .*; Type: COMMENT;/).flatMap(
+    (one) => /^COMMENT ON DATABASE .*';$/ms.exec(one) ?? [],
   )
+  const scriptOf = (statements: readonly string[], name: string): string =>
+    statements.map((sql) => sql.replace(new RegExp(`\\bDATABASE ${identifier}`), () => `DATABASE ${name}`)).join('\n')
   return {
     path,
     version: Number(/Dumped from database version: (\d+)/.exec(list)?.[1]),
-    roles: [...new Set(Array.from(roles, ([, role = 'PUBLIC']) => role))].filter((role) => role !== 'PUBLIC'),
-    creation: (name) => rename(creation, name),
-    properties: (name) => lines.flatMap((line) => (line === creation ? [] : rename(line, name))).join('\n'),
+    encoding: / ENCODING = '(\w+)'/.exec(creation)?.[1],
+    roles: [...new Set(sections.flatMap(rolesIn))].filter((role) => role !== 'PUBLIC'),
+    // Only a superuser may comment on an extension that another superuser has installed.
+    contents: list.replaceAll(/^.* COMMENT - EXTENSION .*\n/gm, ''),
+    creation: (name) => scriptOf([creation], name),
+    ownership: (name) => scriptOf(owner, name),
+    properties: (name) => scriptOf([...lines.filter((line) => line !== creation), ...comment], name),
   }
+}
+
+/** The owner of an object comes last in its section, and the body of a function may look like a statement. */
+function rolesIn(section: string): readonly string[] {
+  const lines = section.split('\n')
+  const isPrivileges = /^.*; Type: (DEFAULT )?ACL;/.test(section)
+  const statements = isPrivileges ? lines : lines.filter((line) => ownership.test(line)).slice(-1)
+  return statements.flatMap((line) => (ownership.exec(line) ?? grant.exec(line))?.[1] ?? [])
 }
 
 async function restore(path: string, ...args: readonly string[]): Promise<string> {
@@ -87,12 +111,17 @@ function damaged(path: string, why: string): CommandError {
  * @throws CommandError
  */
 export async function loadDump(
-  path: string,
+  { path, contents }: Dump,
   env: NodeJS.ProcessEnv,
   first: string,
   onTable: (name: string) => void,
 ): Promise<void> {
-  const reader = spawn('pg_restore', ['--single-transaction', '--verbose', '--file=-', path], {
+  await using cleanup = new CleanupStack()
+  const folder = await mkdtemp(join(tmpdir(), 'verdict-restore-'))
+  cleanup.defer(() => rm(folder, { recursive: true, force: true }))
+  const list = join(folder, 'contents')
+  await writeFile(list, contents)
+  const reader = spawn('pg_restore', ['--single-transaction', '--verbose', `--use-list=${list}`, '--file=-', path], {
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   createInterface(reader.stderr).on('line', (line) => {
@@ -113,7 +142,7 @@ export async function loadDump(
   )
 }
 
-/** Runs the script that `write` sends to `psql`. Returns the error that has stopped it, without any data of rows. */
+/** Runs the script that `write` sends to `psql`. Returns its errors, without any data of rows. */
 export async function runScript(
   env: NodeJS.ProcessEnv,
   write: (input: NodeJS.WritableStream) => void,
@@ -128,5 +157,7 @@ export async function runScript(
       { cause },
     )
   })
-  return child.exitCode === 0 ? undefined : errors.replaceAll(/^WARNING:.*\n/gm, '').trim()
+  return child.exitCode === 0 && !/^(psql:\S+ )?ERROR:/m.test(errors)
+    ? undefined
+    : errors.replaceAll(/^(WARNING|NOTICE):.*\n/gm, '').trim()
 }

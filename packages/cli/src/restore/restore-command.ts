@@ -5,10 +5,9 @@ import { userInfo } from 'node:os'
 import { join, resolve } from 'node:path'
 import { CommandError } from '@verdict/admin'
 import { groupIdOf } from '@verdict/coordinator'
-import { fingerprintOf } from '@verdict/participant/internal'
-import { participantName } from '@verdict/protocol'
+import { type KnownStore, type ParticipantName, participantName } from '@verdict/protocol'
 import { readText } from '@verdict/runtime'
-import { checkLocation, hasStore, readManifest, replicaName, storeLocation } from '@verdict/server'
+import { checkLocation, hasStore, readManifest, replicaName, restoreFile, storeLocation } from '@verdict/server'
 import type { Command } from 'commander'
 import { type CommandContext, print } from '../command-context.ts'
 import { restoreReplica, tryRestore } from '../commands/backup.ts'
@@ -16,7 +15,7 @@ import { byOption, jsonOption } from '../commands/options.ts'
 import { databaseVariables, type SystemBackup } from '../snapshots/backup-command.ts'
 import { backupFile, checkBackupVersion, groupFolder } from '../snapshots/backup-version.ts'
 import { readDump } from './dump-file.ts'
-import { type RestoreState, readState, stateFile, writeState } from './restore-state.ts'
+import { type RestoreState, readState, writeState } from './restore-state.ts'
 import { RestoreTarget, type TargetState } from './restore-target.ts'
 
 interface RestoreOptions {
@@ -81,21 +80,33 @@ async function restore(context: CommandContext, name: string, options: RestoreOp
   const backup = readBackup(from)
   const { group, takenAt } = backup
   const location = storeLocation(options.folder, name)
-  const file = join(resolve(options.folder), stateFile)
+  const file = join(resolve(options.folder), restoreFile)
   let state = readState(file, `${group} ${takenAt} ${name}`, hasStore(location))
   const save = async (changes: Partial<RestoreState>): Promise<void> => {
     state = { ...state, ...changes }
     await writeState(file, state)
   }
-  if (state.step === 'done') return { group, takenAt, hasChanged: false }
+  if (state.step === 'done') {
+    if ((await findParts(from, backup, options.database, state)).every(({ isComplete }) => isComplete))
+      return { group, takenAt, hasChanged: false }
+    throw new CommandError(
+      'unsafe',
+      `Nothing was changed, because this backup was already restored into other databases. To restore it again, move the content of ${options.folder} aside.`,
+    )
+  }
 
   say(`Checking the backup of ${takenAt}, and its targets.`)
+  if (hasStore(location))
+    throw new CommandError(
+      'unsafe',
+      `Nothing was changed, because ${options.folder} still has the store of ${name}. Stop its server, and move the content of that folder aside.`,
+    )
   await checkLocation(groupIdOf(readManifest(join(from, groupFolder, 'manifest.json'))), location)
   await tryRestore(join(from, groupFolder), name, context)
   const parts = await findParts(from, backup, options.database, state)
   for (const { file: dump, target, found, isComplete } of parts) {
     say(
-      `${dump} goes to the ${found.content === 'missing' ? 'new ' : ''}database ${target.database}${isComplete ? ', which is complete' : ''}.`,
+      `${dump} goes to the ${found.content === 'missing' ? 'new ' : ''}database ${target.database} at ${target.address}${isComplete ? ', which is complete' : ''}.`,
     )
     if (found.facts.cannotPrepare)
       say(`Set max_prepared_transactions on the server in ${target.variable} if its service needs it.`)
@@ -103,7 +114,7 @@ async function restore(context: CommandContext, name: string, options: RestoreOp
   if (backup.excluded.length > 0)
     say(`The backup lacks ${backup.excluded.join(', ')}, whose data will not match the rest.`)
   if (backup.version === undefined)
-    say('A backup of 0.4 needs further steps: docs/operate/upgrades/to-0-5.md#restoring-a-backup-of-040.')
+    say('A backup of 0.4 needs a further step: docs/operate/upgrades/to-0-5.md#restoring-a-backup-of-040.')
   if (!options.yes)
     throw new CommandError(
       'unsafe',
@@ -111,6 +122,7 @@ async function restore(context: CommandContext, name: string, options: RestoreOp
     )
 
   await save({})
+  say('If this command is interrupted or fails, repeat it. Complete databases are kept.')
   for (const { file: dump, target, found, isComplete } of parts) {
     if (!isComplete) {
       const refused = await target.fill(found, (table) => say(`Restoring ${table} in ${target.database}.`))
@@ -122,11 +134,13 @@ async function restore(context: CommandContext, name: string, options: RestoreOp
     await target.unmark()
   }
   await save({ step: 'group' })
-  const stores = parts.flatMap(({ file: dump, participants }) =>
-    participants.map((one) => [participantName(one), fingerprintOf(state.databases[dump] ?? '')] as const),
-  )
+  const stores = new Map<ParticipantName, KnownStore>()
+  for (const { participants, target } of parts) {
+    const store = await target.asStore()
+    for (const one of participants) stores.set(participantName(one), store)
+  }
   const moves = {
-    stores: new Map(stores),
+    stores,
     by: options.by ?? userInfo().username,
     because: `restored the backup of ${takenAt}`,
   }
@@ -186,7 +200,7 @@ async function findParts(
 function describe({ group, takenAt, hasChanged }: RestoredSystem, name: string): string {
   if (!hasChanged) return `The backup of ${takenAt} was already restored, so nothing was changed.\n`
   return `Restored ${group} and its databases as of ${takenAt}.
-1. Give every server except ${name} an empty volume, and start all servers with the existing secret.
+1. Start ${name} with the existing secret. Any other servers need empty volumes.
 2. Start the services on the restored databases.
 3. Take a new backup.
 `

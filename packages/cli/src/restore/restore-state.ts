@@ -6,9 +6,6 @@ import { CommandError } from '@verdict/admin'
 import { messageOf } from '@verdict/protocol/internal'
 import { readText } from '@verdict/runtime'
 
-/** The file in the server's volume by which a repeated `verdict restore` continues. */
-export const stateFile = 'restore.json'
-
 /** How far a restore has come. */
 export interface RestoreState {
   /** Identifies the backup. */

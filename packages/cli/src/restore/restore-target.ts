@@ -1,5 +1,7 @@
 import { CommandError } from '@verdict/admin'
-import { unreached } from '@verdict/postgres/internal'
+import { fingerprintOf } from '@verdict/participant/internal'
+import { lineageOf, replacementNote, unreached } from '@verdict/postgres/internal'
+import { cutText, type KnownStore } from '@verdict/protocol'
 import { messageOf } from '@verdict/protocol/internal'
 import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
@@ -14,9 +16,11 @@ const selectFacts = `
   select (select system_identifier from pg_control_system())::text as server,
     current_setting('server_version_num')::int / 10000 as version,
     (select oid from pg_database where datname = $1)::text as oid,
+    (select pg_encoding_to_char(encoding) from pg_database where datname = $1) as encoding,
     to_regnamespace($2) is not null as "isFilled",
     array(select name from unnest($3::text[]) as name where to_regrole(name) is null) as "missingRoles",
     current_setting('max_prepared_transactions') = '0' as "cannotPrepare",
+    (select rolsuper or rolcreatedb from pg_roles where rolname = current_user) as "mayCreate",
     (select format('%I.%I', nspname, relname) from pg_class join pg_namespace on pg_namespace.oid = relnamespace
       where nspname !~ '^pg_|^information_schema$' and relkind in ('r', 'p', 'v', 'm', 'S', 'f')
         and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = pg_class.oid and deptype = 'e')
@@ -28,9 +32,11 @@ interface Facts {
   readonly version: number
   /** Null if the database does not exist. */
   readonly oid: string | null
+  readonly encoding: string | null
   readonly isFilled: boolean
   readonly missingRoles: readonly string[]
   readonly cannotPrepare: boolean
+  readonly mayCreate: boolean
   readonly anyTable: string | null
   readonly prepared: number
 }
@@ -49,14 +55,16 @@ export interface TargetState {
 export class RestoreTarget {
   readonly variable: string
   readonly database: string
+  readonly address: string
   readonly #url: string
   readonly #dump: Dump
   /** An empty schema, which commits together with the dump and shows whose data the database has. */
   readonly #marker: string
 
-  private constructor(variable: string, database: string, url: string, dump: Dump, run: string) {
+  private constructor(variable: string, { database = '', host, port }: Client, url: string, dump: Dump, run: string) {
     this.variable = variable
     this.database = database
+    this.address = `${host}:${port}`
     this.#url = url
     this.#dump = dump
     this.#marker = `verdict_restore_${run}`
@@ -65,7 +73,7 @@ export class RestoreTarget {
   /** @throws CommandError if the variable has no URL */
   static async at(variable: string, dump: Dump, run: string): Promise<RestoreTarget> {
     const { client, address } = await databaseClient(variable, 'verdict restore')
-    return new RestoreTarget(variable, client.database ?? '', address.connectionString, dump, run)
+    return new RestoreTarget(variable, client, address.connectionString, dump, run)
   }
 
   /** Changes nothing. @throws CommandError if the server is unreachable */
@@ -81,15 +89,19 @@ export class RestoreTarget {
 
   /** Says why the dump must not be restored here. */
   faultIn({ content, facts }: TargetState): string | undefined {
-    const { version, missingRoles, anyTable, prepared } = facts
+    const { version, encoding, missingRoles, anyTable, prepared } = facts
     const noRename =
       prepared > 0
         ? ' It has prepared transactions, so it cannot be renamed or dropped until they are rolled back.'
         : ''
     if (content === 'other')
       return `The database in ${this.variable} already has data, such as ${anyTable}. Put the name of a new database into that URL, and the command creates it.${noRename}`
+    if (content === 'missing' && !facts.mayCreate)
+      return `The database in ${this.variable} does not exist, and its role may not create one. Create it empty, or use an administrator's URL.`
     if (version < this.#dump.version)
       return `The server in ${this.variable} runs PostgreSQL ${version}, but the dump needs ${this.#dump.version} or later.`
+    if (encoding !== null && encoding !== 'UTF8' && encoding !== this.#dump.encoding)
+      return `The database in ${this.variable} has the encoding ${encoding}, but the dump has ${this.#dump.encoding}. Put the name of a new database into that URL, and the command creates it.`
     if (missingRoles.length > 0)
       return `The server in ${this.variable} lacks the role ${missingRoles.join(', ')}. Create it first.`
     return undefined
@@ -110,10 +122,28 @@ export class RestoreTarget {
       content === 'missing' ? await runScript(reached, (input) => input.end(this.#dump.creation(name))) : undefined
     if (failure !== undefined)
       throw new CommandError('failure', `The database in ${this.variable} could not be created: ${failure}`)
-    if (content !== 'filled') await loadDump(this.#dump.path, env, `create schema ${this.#marker}`, onTable)
+    // The owner may be the only role that can create objects. If this fails, the properties report it.
+    await runScript(env, (input) => input.end(this.#dump.ownership(name)))
+    if (content !== 'filled') await loadDump(this.#dump, env, `create schema ${this.#marker}`, onTable)
     return await runScript(env, (input) =>
-      input.end(`set default_transaction_read_only = off;\n${this.#dump.properties(name)}\n`),
+      input.end(`\\unset ON_ERROR_STOP\nset default_transaction_read_only = off;\n${this.#dump.properties(name)}\n`),
     )
+  }
+
+  /** What a service on the restored database reports to its group. */
+  async asStore(): Promise<KnownStore> {
+    const { identity } = await this.examine()
+    await using cleanup = new CleanupStack()
+    const client = await this.#connect(cleanup)
+    const { rows } = await client.query<{ note: string | null }>(
+      `select obj_description(to_regclass('verdict.branch'), 'pg_class') as note`,
+    )
+    const note = rows[0]?.note
+    const replacement = note?.startsWith(replacementNote) ? note.slice(replacementNote.length) : null
+    return {
+      mark: fingerprintOf(lineageOf(identity, replacement)),
+      text: cutText(`the restored PostgreSQL database ${this.database} at ${this.address}`),
+    }
   }
 
   /** Removes the marker, once the state of the restore has this database. */

@@ -64,7 +64,6 @@ export async function answerWithdrawal(
   // A job that a two-phase commit has relayed is still at its sender only if the sender's database was restored from a
   // backup.
   if ((await store.find(received)) !== undefined) return { isWithdrawn: false }
-  if ((await store.received?.find([received]))?.length) return { isWithdrawn: false }
   if (store.receive === undefined) return { isWithdrawn: true }
   if (store.withdraw !== undefined) return { isWithdrawn: await store.withdraw(received, group) }
   const message = `The outbox of ${participant} implements \`receive\`, but not \`withdraw\`.`

@@ -9,6 +9,11 @@ export function textOf(database: string, { address }: Connection): string {
   return `the PostgreSQL database ${database} at ${address}`
 }
 
+/** A journal that replaces a lost one counts as another store. */
+export function lineageOf(place: string, replacement: string | null): string {
+  return replacement === null ? place : `${place}/${replacement}`
+}
+
 /** The identity of a store. A physical standby has the identity of its primary, and a logical copy has its own. */
 export function identityOf(
   connection: Connection,
@@ -17,7 +22,7 @@ export function identityOf(
 ): StoreIdentity {
   return {
     place,
-    lineage: replacement === null ? place : `${place}/${replacement}`,
+    lineage: lineageOf(place, replacement),
     text: textOf(database, connection),
     owner: isSuperuser ? 'a superuser' : `the role ${role}`,
   }

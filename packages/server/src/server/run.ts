@@ -16,6 +16,7 @@ import { type Holder, makeToken } from './access/tokens.ts'
 import { type BackupSchedule, ScheduledBackups, signalDelayMs } from './backups.ts'
 import { type NatsServer, type NatsServerOptions, startNatsServer } from './nats-server.ts'
 import { Server } from './server.ts'
+import { refuseUnfinishedRestore } from './unfinished-restore.ts'
 import { Volume } from './volume.ts'
 
 /** How long a request to the group may take. The server repeats it. */
@@ -46,6 +47,7 @@ export async function runServer(settings: ServerSettings, context: ReplicaContex
   const { secrets, self, peers, data, replica: replicaSettings, backups, listenMs, retentionMinutes } = settings
   const { log } = context
   const within = namespace(replicaSettings.namespace)
+  refuseUnfinishedRestore(data, self.name)
   const volume = new Volume(data, self.name)
   const stopping = new AbortController()
   let nats: NatsServer | undefined
