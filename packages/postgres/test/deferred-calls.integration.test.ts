@@ -53,6 +53,47 @@ async function taken(of: CallTry | undefined): Promise<OpenCall> {
 
 const rows = () => testDb.sql('select key, state, tries, begun, reason from verdict.call')
 
+describe('R13: after a cancelled wait for the synchronous standby', () => {
+  /** Runs `work` while every commit waits for a standby that does not exist, and cancels its wait. */
+  async function cancelled<T>(work: () => Promise<T>): Promise<T> {
+    const setStandby = async (name: string): Promise<void> => {
+      await testDb.sql(`alter system set synchronous_standby_names = '${name}'`)
+      await testDb.sql('select pg_reload_conf()')
+      const isSet = `select where current_setting('synchronous_standby_names') = '${name}'`
+      await until(async () => (await testDb.sql(isSet)).length === 1)
+      await testDb.sql('checkpoint') // commits wait only after the checkpointer has read the setting
+    }
+    await setStandby('absent')
+    try {
+      const cancel = "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'"
+      const [result] = await Promise.all([work(), until(async () => (await testDb.sql(cancel)).length > 0)])
+      return result
+    } finally {
+      await setStandby('')
+    }
+  }
+
+  test.each(['claim', 'claimNew'] as const)('%s starts no attempt', async (method) => {
+    const { key, claiming } = await deferred()
+    const claim = async () => await (method === 'claim' ? calls.claim(claiming) : calls.claimNew?.(key, 0))
+    await expect(cancelled(claim)).rejects.toThrow('synchronous standby')
+  })
+
+  test('an attempt does not count as done, whatever its operation has set', async () => {
+    const call = await taken((await deferred()).first)
+    const { sql } = call.session as PostgresSession
+    await sql.query('set local synchronous_commit = off')
+    await sql.query('set local client_min_messages = error')
+    expect(await cancelled(() => call.commit())).toEqual({ kind: 'busy' })
+  })
+
+  test('a floor does not count as raised', async () => {
+    const { id } = makeNote()
+    const raise = () => resource.raiseFloor('other_ct7ikp4z5ebxm' as GroupId, parseId(id).epoch)
+    await expect(cancelled(raise)).rejects.toThrow('synchronous standby')
+  })
+})
+
 describe('a call exists', () => {
   test('once its prepared branch is committed, though that wrote nothing else', async () => {
     const note = deferring()
@@ -269,46 +310,5 @@ test('a participant runs without deferred calls if the server refuses to create 
   expect(facts.calls).toBeUndefined()
   expect(await (await testDb.debited(other, 'a5')).commit({ ...makeNote(), rowAlways: false })).toEqual({
     kind: 'committed',
-  })
-})
-
-describe('R13: after a cancelled wait for the synchronous standby', () => {
-  /** Runs `work` while every commit waits for a standby that does not exist, and cancels its wait. */
-  async function cancelled<T>(work: () => Promise<T>): Promise<T> {
-    const setStandby = async (name: string): Promise<void> => {
-      await testDb.sql(`alter system set synchronous_standby_names = '${name}'`)
-      await testDb.sql('select pg_reload_conf()')
-      const isSet = `select where current_setting('synchronous_standby_names') = '${name}'`
-      await until(async () => (await testDb.sql(isSet)).length === 1)
-      await testDb.sql('checkpoint') // commits wait only after the checkpointer has read the setting
-    }
-    await setStandby('absent')
-    try {
-      const cancel = "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'"
-      const [result] = await Promise.all([work(), until(async () => (await testDb.sql(cancel)).length > 0)])
-      return result
-    } finally {
-      await setStandby('')
-    }
-  }
-
-  test.each(['claim', 'claimNew'] as const)('%s starts no attempt', async (method) => {
-    const { key, claiming } = await deferred()
-    const claim = async () => await (method === 'claim' ? calls.claim(claiming) : calls.claimNew?.(key, 0))
-    await expect(cancelled(claim)).rejects.toThrow('synchronous standby')
-  })
-
-  test('an attempt does not count as done, whatever its operation has set', async () => {
-    const call = await taken((await deferred()).first)
-    const { sql } = call.session as PostgresSession
-    await sql.query('set local synchronous_commit = off')
-    await sql.query('set local client_min_messages = error')
-    expect(await cancelled(() => call.commit())).toEqual({ kind: 'busy' })
-  })
-
-  test('a floor does not count as raised', async () => {
-    const { id } = makeNote()
-    const raise = () => resource.raiseFloor(groupOf(id), parseId(id).epoch)
-    await expect(cancelled(raise)).rejects.toThrow('synchronous standby')
   })
 })

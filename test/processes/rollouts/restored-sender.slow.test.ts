@@ -14,8 +14,8 @@ test.for(kinds)('R31: a restored sender does not repeat a call on %s', { timeout
   await (await createReplica(servers, stack)).start()
   const refunded: string[] = []
   const operations = { refund: (customer: string): void => void refunded.push(customer) }
-  const start = async (name: string) =>
-    stack.use(await startService({ name, servers, database: openPool(), signals: [], operations }))
+  const start = async (name: string, database = openPool()) =>
+    stack.use(await startService({ name, servers, database, signals: [], operations }))
   const pool = openPool()
   const table = kind === 'PostgreSQL' ? 'verdict.call' : 'verdict_call'
   const waiting = async (): Promise<unknown> => {
@@ -23,8 +23,13 @@ test.for(kinds)('R31: a restored sender does not repeat a call on %s', { timeout
     return Array.isArray(result) ? result[0] : (result as { rows: unknown }).rows
   }
 
-  const orders = await start('orders')
-  await orders.transaction((tx) => tx.after('payments').refund?.('anna'))
+  await pool.query('create table cancellation (id integer)')
+  const database = openPool()
+  const orders = await start('orders', database)
+  await orders.transaction(async (tx) => {
+    await database.query('insert into cancellation values (1)')
+    tx.after('payments').refund?.('anna')
+  })
   await orders[Symbol.asyncDispose]()
   await pool.query(`create table saved as select * from ${table}`)
   await start('payments')

@@ -150,7 +150,7 @@ describe.skipIf(!canRunServers())('with mishaps', { timeout: 400_000 }, () => {
     const mishaps = stack.use(await Mishaps.begin(site, () => run(cluster, 'group', 'save', '--to', backup, ...store)))
     await banks.whileSettled(() => loseVolumes(cluster))
     const restore = ['group', 'restore', 'a', '--from', backup, '--folder', server.data, '--yes']
-    expect([(await run(cluster, ...restore)).code, (await run(cluster, ...restore)).code]).toEqual([0, 5])
+    expect([(await run(cluster, ...restore)).code, (await run(cluster, ...restore)).code]).toEqual([0, 1])
     await startTwice(server)
     await server.ready()
     await mishaps.start('east')

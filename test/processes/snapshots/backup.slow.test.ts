@@ -464,6 +464,7 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
     expect(await query(at('orders'), `select from pg_namespace where nspname like 'verdict_restore%'`)).toEqual([])
 
     await startReplica()
+    await expect.poll(async () => (await verdictUnder(env, 'status')).out, patience).toContain('led by')
     await query(server, 'create database copy template orders')
     const misplaced = defineParticipant({ name: 'orders', resource: postgres({ connectionString: at('copy').url }) })
     await expect(misplaced.serve({ servers, onEvent() {} })).rejects.toThrow('the restored PostgreSQL database orders')
