@@ -142,10 +142,12 @@ export class LmdbBranch implements OpenBranch<LmdbSession> {
     return this.#journal.calls.take(this.#transaction, of)
   }
 
-  rememberCalls(keys: readonly CallKey[], keepMs: number): void {
+  rememberCalls(keys: readonly CallKey[], keepMs: number): readonly CallKey[] {
     if (!this.#isOpen) throw new Error('The branch has ended, so it cannot receive deferred calls.')
-    if (!keys.every((key) => this.#journal.keys.addCall(this.#transaction, key, keepMs)))
+    const fresh = keys.filter((key) => !this.#journal.keys.hasCall(key))
+    if (!fresh.every((key) => this.#journal.keys.addCall(this.#transaction, key, keepMs)))
       throw new Error('Another branch is receiving the same deferred call.')
+    return fresh
   }
 
   /** Commits the work of a deferred call with the calls that it has deferred, and deletes its row. */

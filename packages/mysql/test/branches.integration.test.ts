@@ -401,7 +401,10 @@ describe.each([
     try {
       await expect
         .poll(async () => (await own.resource.examine?.())?.findings, { interval: 500 })
-        .toMatchObject([{ severity: 'error', what: expect.stringContaining('synchronous standby') }])
+        .toMatchObject([
+          { severity: 'error', what: expect.stringContaining('synchronous standby') },
+          { severity: 'warning', what: expect.stringContaining('expected AFTER_SYNC') },
+        ])
     } finally {
       await own.pool.query('set global rpl_semi_sync_master_enabled = OFF')
       await waiting

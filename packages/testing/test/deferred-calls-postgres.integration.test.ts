@@ -129,7 +129,8 @@ test('a service writes to its own database while the mailer is down, and the mai
   await verdict.idle()
   const sent = (await pool.query('select id, key from sent order by id')).rows
   expect(sent).toMatchObject([{ id: '4', key: `${receipt.id}.1.orders` }, { id: '5' }])
-  expect(await rows()).toEqual([])
+  const remembered = { participant: '(received)', called: '' }
+  expect(await rows()).toEqual([remembered, remembered])
   await own.end()
 })
 

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { mysqlPrograms } from '../../../infra/servers/mysql.ts'
+import { bundledPackages } from '../../../infra/servers/process.ts'
 import { newProject } from '../../processes/install/new-project.ts'
 
 const files = [
@@ -27,7 +28,8 @@ test.skipIf(mysqlPrograms() === undefined).each(['3.11.0', '3.21.1', 'latest'])(
     const hook = `${import.meta.resolve('./other-mysql2.ts')}?${pathToFileURL(user.path('.')).href}`
     const options = {
       cwd: join(import.meta.dirname, '../../..'),
-      env: { ...process.env, NODE_OPTIONS: `--import=${hook}`, NO_COLOR: '1' },
+      // The bundle of this run lacks the private modules that those tests import.
+      env: { ...process.env, [bundledPackages]: undefined, NODE_OPTIONS: `--import=${hook}`, NO_COLOR: '1' },
     }
     const run = (command: string, ...args: string[]) => promisify(execFile)(command, args, options)
     const found = await run('node', '--input-type=module', '-e', "console.log(import.meta.resolve('mysql2'))")

@@ -45,7 +45,7 @@ export async function readPostgres(bank: string, url: string): Promise<Books> {
     const accounts = await client.query<{ id: number; cents: string }>('select id, cents from account')
     const entries = await client.query<{ transfer: string; account: number; cents: string }>('select * from entry')
     const receipts = await client.query<Receipt>('select * from receipt')
-    const calls = await client.query<{ key: string }>('select key from verdict.call')
+    const calls = await client.query<{ key: string }>(`select key from verdict.call where participant <> '(received)'`)
     const rows = await client.query<{ id: string; state: string }>('select id, state from verdict.branch')
     const free = await client.query<{ id: number }>(freeAccounts)
     const held = await client.query<{ gid: string }>('select gid from pg_prepared_xacts')

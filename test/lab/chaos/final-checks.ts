@@ -18,7 +18,7 @@ const patientMs = 15_000 // for the answer of a database on a machine that is bu
 
 const openInPostgres = `select gid as what from pg_prepared_xacts
   union all select 'open: ' || query from pg_stat_activity where state like 'idle in transaction%'
-  union all select 'deferred call, ' || state || ': ' || key from verdict.call`
+  union all select 'deferred call, ' || state || ': ' || key from verdict.call where participant <> '(received)'`
 
 /** Prepared ones too, and those that XA RECOVER no longer lists though they hold their locks. */
 const openInMysql = `select concat('transaction of session ', trx_mysql_thread_id, ' since ', trx_started) as what

@@ -219,7 +219,11 @@ test('delayed calls keep their times through a crash of the database', async () 
   await running().database('orders').restart()
   await expect.poll(emails).toContainEqual({ order: 9999 })
   expect(Date.now()).toBeGreaterThanOrEqual(at)
-  expect(await ask("delete from verdict.call where due > now() + interval '23 hours' returning key")).toHaveLength(1)
+  expect(
+    await ask(
+      "delete from verdict.call where due > now() + interval '23 hours' and participant <> '(received)' returning key",
+    ),
+  ).toHaveLength(1)
 })
 
 test('a call with one attempt is not repeated after its database crashed during the request', async () => {

@@ -7,8 +7,8 @@ import { now } from './time.ts'
 
 const owner = receivedOwner as ParticipantName
 
-/** Returns the keys that a committed branch has remembered. */
-export async function findReceived(
+/** Returns the keys that no committed branch has remembered. */
+export async function findNew(
   connection: Connection,
   participant: ParticipantName,
   keys: readonly CallKey[],
@@ -17,7 +17,7 @@ export async function findReceived(
   const { text, values } = rowsByKey('verdict_call', owner, marks)
   const rows = await connection.query<{ mark: string }>(`select call_key as mark from ${text}`, values)
   const found = new Set(rows.map(({ mark }) => mark))
-  return keys.filter((_, at) => found.has(marks[at] ?? ''))
+  return keys.filter((_, at) => !found.has(marks[at] ?? ''))
 }
 
 /** The columns are not empty, because an `sql_mode` of MariaDB takes an empty text for NULL. */

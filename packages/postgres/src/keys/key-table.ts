@@ -48,7 +48,7 @@ export class KeyTable {
 
   /** Runs `confirmKey` on a session of phase two, whose commits wait for the standby. */
   confirm(hash: string): Promise<KeyClaim> {
-    return this.#sessions.runLookup((connection) => confirmKey(connection, hash))
+    return this.#sessions.runLookup((connection) => confirmKey(connection, hash), { kind: 'busy' })
   }
 
   #ensure(): Promise<void> {

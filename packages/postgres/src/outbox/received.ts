@@ -1,31 +1,23 @@
 import type { CallKey, ParticipantName } from '@verdict/protocol'
 import { receivedMark, receivedOwner } from '@verdict/sql'
-import type { Connection, Statement } from '../connection/connection.ts'
+import type { Connection } from '../connection/connection.ts'
 
-/** Returns the keys that a committed branch has remembered. */
-export async function findReceived(
+/** Returns the keys that are new. `begun` puts their rows into the index `call_begun`, which orders them by expiry. */
+export async function insertReceived(
   connection: Connection,
   participant: ParticipantName,
   keys: readonly CallKey[],
+  keepMs: number,
 ): Promise<readonly CallKey[]> {
+  const byMark = new Map(keys.map((key) => [receivedMark(participant, key), key]))
   const { rows } = await connection.query<{ key: string }>({
-    name: 'verdict_received',
-    text: `select key from verdict.call where participant = '${receivedOwner}' and key = any ($1)`,
-    values: [keys.map((key) => receivedMark(participant, key))],
-  })
-  const found = new Set(rows.map(({ key }) => key))
-  return found.size === 0 ? [] : keys.filter((key) => found.has(receivedMark(participant, key)))
-}
-
-/** `begun` puts the rows into the index `call_begun`, which orders them by their expiry. */
-export function insertReceived(participant: ParticipantName, keys: readonly CallKey[], keepMs: number): Statement {
-  return {
     name: 'verdict_remember',
     text: `insert into verdict.call (participant, key, group_id, called, operation, input, due, begun, state)
       select '${receivedOwner}', key, '', '', '', '', clock_timestamp() + $2::float8 * interval '1 millisecond', true, 'discarded'
-      from unnest($1::text[]) as key`,
-    values: [keys.map((key) => receivedMark(participant, key)), keepMs],
-  }
+      from unnest($1::text[]) as key on conflict do nothing returning key`,
+    values: [[...byMark.keys()], keepMs],
+  })
+  return rows.flatMap(({ key }) => byMark.get(key) ?? [])
 }
 
 export async function deleteReceived(connection: Connection, _: ParticipantName, limit: number): Promise<number> {

@@ -36,7 +36,8 @@ export function journalMethods<Connection extends PooledConnection, Scope>(
       const finished = sessions.runPhaseTwo((connection) => statements.finish(connection, scope(), key, ending))
       return await sessions.busyIfTransient(finished, onBusy)
     },
-    look: async (id) => started().sessions.runLookup((connection) => statements.lookUp(connection, scope(), id)),
+    look: async (id) =>
+      started().sessions.runLookup((connection) => statements.lookUp(connection, scope(), id), { state: 'underway' }),
     inDoubt: async (minAgeMs, limit) =>
       started().sessions.runLookup((connection) => statements.listInDoubt(connection, scope(), minAgeMs, limit)),
     async tombstone(id, digest, onBusy) {

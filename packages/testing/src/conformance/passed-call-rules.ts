@@ -106,9 +106,12 @@ export const passedCallRules: readonly Rule[] = [
       const branch = await fixture.open(resource)
       await received.remember(branch.session, [key], 600_000)
       assert.deepEqual(await branch.prepare(note), { kind: 'prepared' })
-      assert.equal(await (await fixture.crash()).finish(note, outcome), 'done')
-      const after = fixture.facts.calls
-      assert.deepEqual(await after?.received?.find([other, key]), outcome === 'committed' ? [key] : [])
+      const restarted = await fixture.crash()
+      assert.equal(await restarted.finish(note, outcome), 'done')
+      const [after, next] = [fixture.facts.calls, await fixture.open(restarted)]
+      const fresh = await after?.received?.remember(next.session, [other, key], 600_000)
+      await next.rollback()
+      assert.deepEqual(fresh, outcome === 'committed' ? [other] : [other, key])
       assert.deepEqual((await after?.list(groupOf(note.id)))?.calls, [], 'a remembered key is no call')
     }),
   ),
@@ -116,18 +119,18 @@ export const passedCallRules: readonly Rule[] = [
     if (received === undefined) return
     const { id } = fixture.note()
     const [kept, expired] = [callKey(id, 1), callKey(id, 2)]
-    const [first, second] = [await fixture.open(resource), await fixture.open(resource)]
+    const first = await fixture.open(resource)
     await received.remember(first.session, [kept], 600_000)
     await received.remember(first.session, [expired], 1)
     assert.deepEqual(await first.commit({ ...fixture.note(), rowAlways: false }), { kind: 'committed' })
-    await assert.rejects(received.remember(second.session, [kept], 600_000))
-    await second.rollback()
     await until(
       () => received.deleteExpired(10),
       (count) => count > 0,
       'an expired key is not deleted',
     )
-    assert.deepEqual(await received.find([kept, expired]), [kept])
+    const second = await fixture.open(resource)
+    assert.deepEqual(await received.remember(second.session, [kept, expired], 600_000), [expired])
+    await second.rollback()
   }),
   rule('two branches never take the same call along', async (fixture, resource, calls) => {
     const { id } = await storeCalls(fixture, resource, (branchNote) => [calling(branchNote, 1), calling(branchNote, 2)])

@@ -34,7 +34,10 @@ export function moduleOf(folder: string, specifier: string): string {
 /** Waits until the databases have no calls left. Name a database that forwards calls before their receiver. */
 export async function awaitCalls(system: System, ...databases: string[]): Promise<void> {
   for (const name of databases) {
-    const calls = () => system.database(name).query('select operation, state, tries, due from verdict.call')
+    const calls = () =>
+      system
+        .database(name)
+        .query(`select operation, state, tries, due from verdict.call where participant <> '(received)'`)
     await system.settle()
     await expect.poll(calls, { interval: 200, timeout: 120_000 }).toEqual([])
   }
