@@ -7,7 +7,7 @@ import { startHazardResolver } from './hazard-resolver.ts'
 import { drawConfig, type Overrides } from './history-config.ts'
 import { Invariants } from './invariants.ts'
 import { Nemesis } from './nemesis.ts'
-import { Reconciler } from './reconciler.ts'
+import { outageMs, Reconciler } from './reconciler.ts'
 import { drawRoleSettings } from './role-settings.ts'
 import { System } from './system.ts'
 
@@ -85,7 +85,8 @@ export async function runHistory(seed: number, options: HistoryOptions = {}): Pr
   startHazardResolver(system, invariants)
   const isDone = (): boolean => system.clients.every((client) => client.isDone) && system.jobClient?.isDone !== false
   const leftovers = (): string[] => invariants.leftovers()
-  await rest(simulation, () => isDone() && leftovers().length === 0, restWithinMs, leftovers)
+  const withinMs = restWithinMs + (system.unreadBank === undefined ? 0 : outageMs)
+  await rest(simulation, () => isDone() && leftovers().length === 0, withinMs, leftovers)
   await simulation.run({ untilMs: simulation.nowMs + afterglowMs })
   const differences = (): string[] => [...leftovers(), ...invariants.replicaStates()]
   // Late messages may have started something, which must end as well.

@@ -11,7 +11,7 @@ import type { System } from './system.ts'
 const roundMs = 1_000
 const timeoutMs = 1_000
 /** How long a database stays down, so that the operator may decide without its journal. */
-const outageMs = 2 * evidenceMs
+export const outageMs: number = 2 * evidenceMs
 const signature = ['--by', 'dave', '--because', 'per client log', '--yes']
 
 /**

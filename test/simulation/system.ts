@@ -137,6 +137,7 @@ export class System {
     const random = simulation.random.fork('outage')
     if (random.chance(databaseIsDownAtRestore))
       this.disaster.onRestored(() => {
+        if (this.isCalm) return
         this.unreadBank = random.pick(this.banks)
         this.unreadBank.database.crash()
       })

@@ -48,12 +48,12 @@ export class IdempotencyKeys {
     return true
   }
 
-  /** Whether a relayed call is remembered. */
+  /** Whether a forwarded call is remembered. */
   hasCall(key: CallKey): boolean {
     return this.#environment.get('idempotency', markOf(key)) !== undefined
   }
 
-  /** Remembers a relayed call among the keys, without an id (rule R31). False if another branch does that too. */
+  /** Remembers a forwarded call among the keys, without an id (rule R31). False if another branch does that too. */
   addCall(transaction: Transaction, key: CallKey, keepMs: number): boolean {
     return this.add(transaction, '' as TransactionId, {
       hash: markOf(key),
@@ -106,9 +106,9 @@ function keyChanges(entry: string, row: Write): readonly Change[] {
   ]
 }
 
-/** The hash of a client's key has only hexadecimal digits, so it never equals this. */
+/** No client's key is hashed from a text with this beginning. It is stored, so it must never change. */
 function markOf(key: CallKey): string {
-  return `r${hash('sha256', key).slice(1)}`
+  return hash('sha256', `(received) ${key}`)
 }
 
 function formatTime(wallMs: number): string {

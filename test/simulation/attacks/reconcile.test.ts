@@ -132,11 +132,11 @@ test('R41: the leader passes no outcome on for a branch that its log can still d
     because: 'a guess',
   } as const
   const answers = stage.wire.request('admin', under.operate(stage.group.id, ownerName('admin')), {
-    type: 'consult',
+    type: 'readJournals',
     n: 1,
     ids: [id],
     finish,
   })
   await stage.pass(1_000)
-  expect([answers[0]?.type, stage.alpha.balance()]).toEqual(['consulted', 100])
+  expect([answers[0]?.type, stage.alpha.balance()]).toEqual(['journalsRead', 100])
 })

@@ -2,7 +2,7 @@
 import { CommandError, findGroup, type GroupClient, leaderStatus } from '@verdict/admin'
 import { defaultSettings } from '@verdict/coordinator'
 import { type GroupId, groupName, maxIdsPerMessage, type Order, type Outcome } from '@verdict/protocol'
-import type { ConsultedParticipant } from '@verdict/protocol/internal'
+import type { ParticipantJournal } from '@verdict/protocol/internal'
 import { type CommandContext, print } from '../command-context.ts'
 import type { GroupOptions } from '../commands/options.ts'
 import { count } from '../findings/finding.ts'
@@ -127,7 +127,7 @@ async function carryOut(
   let isDone = evidence.prepared.length > 0
   for (const { participant, digest, token } of evidence.prepared) {
     if (digest === undefined || token === undefined) throw new Error('broken invariant: a prepared branch has a token')
-    const hasEnded = (answers: readonly ConsultedParticipant[]): boolean =>
+    const hasEnded = (answers: readonly ParticipantJournal[]): boolean =>
       answers.some((one) => one.participant === participant && one.entries?.every(({ state }) => state !== 'prepared'))
     const finish = { participant, id, digest, token, outcome, ...signature }
     isDone = hasEnded(await journals.ask({ ids: [id], finish }, hasEnded)) && isDone

@@ -8,7 +8,7 @@ import {
   type TransactionId,
   type Unaccounted,
 } from '@verdict/protocol'
-import type { ConsultedParticipant, JournalEntry } from '@verdict/protocol/internal'
+import type { JournalEntry, ParticipantJournal } from '@verdict/protocol/internal'
 
 /** A transaction that holds locks, and for which the group has no outcome. */
 export interface OpenTransaction {
@@ -43,7 +43,7 @@ export interface Evidence {
  */
 export function weighEvidence(
   { id, unaccounted, isQuarantined }: OpenTransaction,
-  answers: readonly ConsultedParticipant[],
+  answers: readonly ParticipantJournal[],
   services: readonly ParticipantName[],
 ): Evidence {
   const entries = answers.flatMap(({ participant, entries: all = [] }) =>
@@ -51,7 +51,7 @@ export function weighEvidence(
   )
   const prepared = entries.filter(({ state }) => state === 'prepared')
   const possible = unaccounted?.missing ? [...unaccounted.heldBy, ...unaccounted.missing] : services
-  const answerOf = (name: ParticipantName): ConsultedParticipant | undefined =>
+  const answerOf = (name: ParticipantName): ParticipantJournal | undefined =>
     answers.find(({ participant }) => participant === name)
   const silent = possible.filter((name) => answerOf(name) === undefined)
   const unread = possible.filter((name) => !silent.includes(name) && answerOf(name)?.entries === undefined)

@@ -1,6 +1,6 @@
 import { CommandError, type GroupClient } from '@verdict/admin'
 import type { GroupId, ParticipantName } from '@verdict/protocol'
-import type { ConsultedParticipant, JournalQuery, KnownService } from '@verdict/protocol/internal'
+import type { JournalQuery, KnownService, ParticipantJournal } from '@verdict/protocol/internal'
 import { sleep } from '@verdict/runtime/internal'
 import { requestServices } from '../requests/instances.ts'
 
@@ -39,13 +39,13 @@ export class Journals {
    */
   async ask(
     query: Omit<JournalQuery, 'n'>,
-    isDone: (answers: readonly ConsultedParticipant[]) => boolean = () => true,
-  ): Promise<readonly ConsultedParticipant[]> {
+    isDone: (answers: readonly ParticipantJournal[]) => boolean = () => true,
+  ): Promise<readonly ParticipantJournal[]> {
     const { clock, random } = this.#client.world
-    const message = { type: 'consult', n: Math.floor(random.fraction() * 2 ** 31), ...query } as const
+    const message = { type: 'readJournals', n: Math.floor(random.fraction() * 2 ** 31), ...query } as const
     const untilMs = clock.nowMs() + this.#client.timeoutMs
     for (let round = 0; ; round += 1) {
-      const reply = await this.#client.sendOrder(this.#group, message, 'consulted')
+      const reply = await this.#client.sendOrder(this.#group, message, 'journalsRead')
       if (reply === undefined)
         throw new CommandError(
           'unavailable',

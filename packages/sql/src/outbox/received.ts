@@ -1,4 +1,4 @@
-// A receiver remembers relayed calls in its table of calls (rule R31). A new table would stop logical subscribers.
+// A receiver remembers forwarded calls in its table of calls (rule R31). A new table would stop logical subscribers.
 import { hash } from 'node:crypto'
 import type { CallKey, ParticipantName } from '@verdict/protocol'
 

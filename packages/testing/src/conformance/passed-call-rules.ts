@@ -102,13 +102,15 @@ export const passedCallRules: readonly Rule[] = [
       const [fixture, resource, { received }] = args
       if (received === undefined) return
       const note = fixture.note()
-      const [key, other] = [callKey(note.id, 1), callKey(note.id, 2)]
+      const key = callKey(note.id, 1)
+      const other = callKey(note.id, 2)
       const branch = await fixture.open(resource)
       await received.remember(branch.session, [key], 600_000)
       assert.deepEqual(await branch.prepare(note), { kind: 'prepared' })
       const restarted = await fixture.crash()
       assert.equal(await restarted.finish(note, outcome), 'done')
-      const [after, next] = [fixture.facts.calls, await fixture.open(restarted)]
+      const after = fixture.facts.calls
+      const next = await fixture.open(restarted)
       const fresh = await after?.received?.remember(next.session, [other, key], 600_000)
       await next.rollback()
       assert.deepEqual(fresh, outcome === 'committed' ? [other] : [other, key])
@@ -118,7 +120,8 @@ export const passedCallRules: readonly Rule[] = [
   rule('a received call is remembered once, and until it expires', async (fixture, resource, { received }) => {
     if (received === undefined) return
     const { id } = fixture.note()
-    const [kept, expired] = [callKey(id, 1), callKey(id, 2)]
+    const kept = callKey(id, 1)
+    const expired = callKey(id, 2)
     const first = await fixture.open(resource)
     await received.remember(first.session, [kept], 600_000)
     await received.remember(first.session, [expired], 1)

@@ -25,7 +25,7 @@ const listSchema = z.object({
 })
 
 /** No group can have this name. Only servers may use the subject, also at a NATS of an earlier release. */
-const subjectIn = (namespace: Namespace): string => cardSubject(namespace, '_revoked')
+const subjectIn = (namespace: Namespace): string => cardSubject(namespace, 'revoked_tokens')
 
 interface Cluster {
   readonly secrets: Secrets

@@ -8,7 +8,7 @@ import { type Outcome, outcome } from '../model/outcome.ts'
 import { boundedText, index, label, listOf, type MessageSchema, objectOf } from '../model/schema.ts'
 
 /** The most participants whose answers one reply carries. */
-export const maxConsulted = 500
+export const maxJournals = 500
 
 /** An outcome that the journals prove for a branch which the group cannot decide. */
 export interface ProvenOutcome {
@@ -53,8 +53,8 @@ export interface JournalReading {
  * An operator sends a query to all instances, and gets the answers that the leader has so far.
  * @since 0.10
  */
-export interface Consult extends JournalQuery {
-  readonly type: 'consult'
+export interface ReadJournals extends JournalQuery {
+  readonly type: 'readJournals'
 }
 
 /**
@@ -68,17 +68,17 @@ export interface JournalAnswer extends JournalReading {
 }
 
 /** The best answer of a participant's instances. */
-export interface ConsultedParticipant extends JournalReading {
+export interface ParticipantJournal extends JournalReading {
   readonly participant: ParticipantName
 }
 
 /**
- * The reply to `consult`.
+ * The reply to `readJournals`.
  * @since 0.10
  */
-export interface Consulted {
-  readonly type: 'consulted'
-  readonly participants: readonly ConsultedParticipant[]
+export interface JournalsRead {
+  readonly type: 'journalsRead'
+  readonly participants: readonly ParticipantJournal[]
 }
 
 const queryFields = {
@@ -108,7 +108,10 @@ const entries = z.exactOptional(listOf(entry, 0, maxIdsPerMessage))
 
 export const journalQuery: z.ZodType<JournalQuery> = objectOf<JournalQuery>()(queryFields)
 
-export const consult: MessageSchema<Consult> = objectOf<Consult>()({ type: z.literal('consult'), ...queryFields })
+export const readJournals: MessageSchema<ReadJournals> = objectOf<ReadJournals>()({
+  type: z.literal('readJournals'),
+  ...queryFields,
+})
 
 export const journalAnswer: MessageSchema<JournalAnswer> = objectOf<JournalAnswer>()({
   type: z.literal('journalAnswer'),
@@ -117,7 +120,7 @@ export const journalAnswer: MessageSchema<JournalAnswer> = objectOf<JournalAnswe
   entries,
 })
 
-export const consulted: MessageSchema<Consulted> = objectOf<Consulted>()({
-  type: z.literal('consulted'),
-  participants: listOf(objectOf<ConsultedParticipant>()({ participant, entries }), 0, maxConsulted),
+export const journalsRead: MessageSchema<JournalsRead> = objectOf<JournalsRead>()({
+  type: z.literal('journalsRead'),
+  participants: listOf(objectOf<ParticipantJournal>()({ participant, entries }), 0, maxJournals),
 })
