@@ -83,9 +83,10 @@ export async function runHistory(seed: number, options: HistoryOptions = {}): Pr
   system.administrator?.repair()
   const reconciler = system.disaster && new Reconciler(system)
   startHazardResolver(system, invariants)
-  const isDone = (): boolean => system.clients.every((client) => client.isDone) && system.jobClient?.isDone !== false
+  const isDone = (): boolean =>
+    system.clients.every((client) => client.isDone) && system.jobClient?.isDone !== false && !reconciler?.isInOutage
   const leftovers = (): string[] => invariants.leftovers()
-  const withinMs = restWithinMs + (system.unreadBank === undefined ? 0 : outageMs)
+  const withinMs = restWithinMs + (system.hasOutage ? outageMs : 0)
   await rest(simulation, () => isDone() && leftovers().length === 0, withinMs, leftovers)
   await simulation.run({ untilMs: simulation.nowMs + afterglowMs })
   const differences = (): string[] => [...leftovers(), ...invariants.replicaStates()]

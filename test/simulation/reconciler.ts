@@ -3,6 +3,7 @@ import type { SimulatedWorld } from '@verdict/runtime/simulated'
 import { exitCodes } from '../../packages/admin/src/process/exit-codes.ts'
 import { GroupClient } from '../../packages/admin/src/requests/group-client.ts'
 import type { UnaccountedTransactions } from '../../packages/cli/src/commands/backup-commands.ts'
+import type { Reconciliation } from '../../packages/cli/src/reconcile/apply.ts'
 import { evidenceMs } from './role-settings.ts'
 import { exitCodeName, runCommand } from './run-command.ts'
 import type { System } from './system.ts'
@@ -14,6 +15,10 @@ const timeoutMs = 1_000
 export const outageMs: number = 2 * evidenceMs
 const signature = ['--by', 'dave', '--because', 'per client log', '--yes']
 
+function pause(world: SimulatedWorld, ms: number): Promise<void> {
+  return new Promise((resolve) => world.clock.after(ms, resolve))
+}
+
 /**
  * Decides the unaccounted transactions of a restored group (rule R13) once all participants run, as
  * docs/operate/backup-and-restore.md describes. The clients' results decide. If the group may have deleted a commit
@@ -22,30 +27,47 @@ const signature = ['--by', 'dave', '--because', 'per client log', '--yes']
 export class Reconciler {
   /** Commands that ended, by name and result. */
   readonly done: Record<string, number> = {}
+  /** Whether a database is down, or is going to be. */
+  isInOutage: boolean
   readonly #system: System
 
   constructor(system: System) {
     this.#system = system
+    this.isInOutage = system.hasOutage
     system.unreadBank?.database.crash() // the end of the faults has started it
     system.simulation.process('reconciler', (world) => this.#main(world)).start()
   }
 
   async #main(world: SimulatedWorld): Promise<void> {
     const groupClient = new GroupClient(world, namespace(), ownerName('admin'), timeoutMs)
-    const { unreadBank } = this.#system
-    if (unreadBank !== undefined) {
-      await new Promise<void>((resolve) => world.clock.after(outageMs, resolve))
-      for (const { id, missing } of await this.#applyEvidence(groupClient, world)) {
-        if (!missing?.some((name) => name === unreadBank.name)) continue
-        const { code } = await runCommand(groupClient, world, 'txn', 'abort', id, ...signature)
-        this.#count(`abort during an outage: ${exitCodeName(code)}`)
-      }
-      unreadBank.database.restart()
-    }
+    if (this.isInOutage) await this.#decideInOutage(groupClient, world)
     for (;;) {
-      await new Promise<void>((resolve) => world.clock.after(roundMs, resolve))
+      await pause(world, roundMs)
       for (const found of await this.#applyEvidence(groupClient, world)) await this.#decide(groupClient, world, found)
     }
+  }
+
+  /** Tries to abort whatever the bank without a database seems to lack, and then starts that database (rule R41). */
+  async #decideInOutage(groupClient: GroupClient, world: SimulatedWorld): Promise<void> {
+    while (this.#system.unreadBank === undefined) await pause(world, roundMs)
+    const { name, database } = this.#system.unreadBank
+    const hasCommitted = (id: TransactionId): boolean => database.effects().some((effect) => effect.name.id === id)
+    await pause(world, outageMs)
+    const boldest = ['group', 'reconcile', '--apply', '--abort-unapplied', '--json']
+    const { out } = await runCommand(groupClient, world, ...boldest)
+    const { transactions: plan = [] } = out === '' ? {} : (JSON.parse(out) as Reconciliation)
+    for (const { id, outcome } of plan)
+      if (outcome === 'aborted' && hasCommitted(id))
+        throw new Error(`R41: the plan aborts ${id}, which ${name} has committed`)
+    for (const { id, missing } of await this.#applyEvidence(groupClient, world)) {
+      if (missing?.includes(name) === false) continue
+      const { code } = await runCommand(groupClient, world, 'txn', 'abort', id, ...signature)
+      this.#count(`abort during an outage: ${exitCodeName(code)}`)
+      if (code === exitCodes.ok && hasCommitted(id))
+        throw new Error(`R41: txn abort has accepted ${id}, which ${name} has committed`)
+    }
+    database.restart()
+    this.isInOutage = false
   }
 
   /** Lets `--apply` decide what the journals prove (rule R41), and returns the rest of what is old enough. */

@@ -88,7 +88,9 @@ export class System {
   readonly administrator: Administrator | undefined
   /** Loses all disks of the group and restores it, in histories that have that. */
   readonly disaster: Disaster | undefined
-  /** A bank whose database has gone down with the restore of the group. The reconciler starts it again. */
+  /** Whether a bank's database goes down when the group is restored. */
+  readonly hasOutage: boolean = false
+  /** That bank, from the restore on. The reconciler starts its database again. */
   unreadBank: Bank | undefined
   /** Data that stores lost so far. */
   readonly losses = new Losses()
@@ -135,10 +137,13 @@ export class System {
     this.disaster = new Disaster(group, members, { perSecond: backupsPerSecond, epochMs })
     this.disaster.onRestored(() => this.administrator?.repair())
     const random = simulation.random.fork('outage')
-    if (random.chance(databaseIsDownAtRestore))
+    this.hasOutage = random.chance(databaseIsDownAtRestore)
+    if (this.hasOutage)
       this.disaster.onRestored(() => {
-        if (this.isCalm) return
-        this.unreadBank = random.pick(this.banks)
+        // The silence of a bank matters most if it has committed what another one still holds.
+        const held = new Set(this.banks.flatMap(({ database }) => database.prepared().map(({ name }) => name.id)))
+        const ahead = this.banks.filter(({ database }) => database.effects().some(({ name }) => held.has(name.id)))
+        this.unreadBank = random.pick(ahead.length > 0 ? ahead : this.banks)
         this.unreadBank.database.crash()
       })
     this.operator.mayBeCommitted = (id) => this.disaster?.hasLost(id) === true
