@@ -6,7 +6,7 @@ import { testsOfPatches } from '../../test-runner/node-patches.ts'
 import { isTimed, setOf, type TestSet, testFiles, testSets } from '../../test-runner/test-sets.ts'
 import { publicFolders } from '../previous/public-tests.ts'
 import type { Case, Command } from './case.ts'
-import { countPath, countRuns, countScenario } from './counts.ts'
+import { countPath, countRuns, countScenario, countStates } from './counts.ts'
 import type { Tree } from './fingerprint.ts'
 import { freshSearches, replays } from './searches.ts'
 
@@ -156,6 +156,22 @@ function properties(tree: Tree): Case[] {
   }))
 }
 
+/** The searches of all states, with wider bounds than in CI. */
+const models: readonly Case[] = [
+  {
+    part: 'model',
+    name: 'the commit protocol',
+    entries: ['test/protocol/model.ts'],
+    commands: () => [{ script: 'model', args: ['--large'], count: countStates }],
+  },
+  {
+    part: 'model',
+    name: 'consensus',
+    entries: ['packages/raft/test/search/every-state.ts'],
+    commands: () => [{ script: 'model:raft', args: [], count: countStates }],
+  },
+]
+
 function mutants(): Case[] {
   return Array.from({ length: mutantShares }, (_, index) => ({
     part: `mutants-${index + 1}`,
@@ -203,6 +219,7 @@ export function longCases(tree: Tree): Case[] {
     ...natsTests(tree, oldestNats),
     ...[imageNats, oldestNats].flatMap((version) => hosts(version, ['all'])),
     ...properties(tree),
+    ...models,
     ...freshSearches,
     ...mutants(),
   ]

@@ -50,6 +50,12 @@ export function countRuns(output: string): Counts {
   return { passed: Math.max(0, all - failed), failed, skipped: 0 }
 }
 
+/** Reads the states that a model has visited. Only the exit code shows a counterexample. */
+export function countStates(output: string): Counts {
+  const lines = [...output.matchAll(/^(?:together|raft:|paxos:) +(\d+) states/gim)]
+  return { ...noCounts, passed: lines.reduce((sum, [, states]) => sum + Number(states), 0) }
+}
+
 /**
  * Reads the differential test's line for each pair of server and library. `passes` are the findings that are correct.
  */

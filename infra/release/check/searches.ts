@@ -115,6 +115,29 @@ function differential(name: string, fixedSeeds: number, args: readonly string[])
   return { ...search, replay: (from, seeds) => search.replay(from, seeds).map((command) => ({ ...command, env })) }
 }
 
+/** Serializable transactions on real databases. Each run of the test file has one seed. */
+function histories(): Search {
+  const file = 'test/processes/serializable/histories.slow.test.ts'
+  const run = (seed: number): Command => ({
+    script: 'test',
+    args: [file],
+    env: { SEED: String(seed) },
+    count: countTests,
+  })
+  function* search(first: number, minutes: number): Iterable<Command> {
+    const endMs = performance.now() + minutes * 60_000
+    for (let seed = first; performance.now() < endMs; seed += 1) yield run(seed)
+  }
+  return {
+    part: 'histories',
+    entries: [file],
+    needs: ['servers'],
+    fixedSeeds: 0,
+    search,
+    replay: (seed) => [run(seed)],
+  }
+}
+
 const searches: readonly Search[] = [
   simulator('system', 25, [
     [],
@@ -174,6 +197,7 @@ const searches: readonly Search[] = [
     45,
     (from, seeds) => ({ script: 'races', args: ['--from', from, '--seeds', seeds], count: countRuns }),
   ),
+  histories(),
   chaos('calls', '--calls'),
   chaos('mysql', '--mysql'),
   // Only here can a replica outlive its NATS server, or the reverse.

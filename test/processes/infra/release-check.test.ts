@@ -15,6 +15,7 @@ import {
   countPrograms,
   countRuns,
   countScenario,
+  countStates,
   countTests,
   hasPassed,
 } from '../../../infra/release/check/counts.ts'
@@ -278,6 +279,8 @@ test('the summary of each command gives its counts', () => {
     ...counts,
     skipped: 1,
   })
+  expect(countStates('commit   5 states   9 transitions\ntogether   8 states   12 transitions').passed).toBe(8)
+  expect(countStates('paxos: 5 states, 1 entries committed\nraft: 3 states, 1 entries committed').passed).toBe(8)
   const pairs = 'postgres, pg, strict: 5 equal, 1 hang (1.0 s)\nmysql, knex, strict: 3 equal (0.5 s)'
   expect(countPrograms(pairs, ['equal'])).toEqual(counts)
   const scenarios = 'nats-server\nok      a-b: fine\nFAILED  a-b,a-c: paused\nskipped a:b: no tool'

@@ -9,6 +9,8 @@ export interface Database extends AsyncDisposable {
   readonly change: (text: string) => Promise<boolean>
   /** Like `change`, but catches a unique violation. */
   readonly tryInsert: (text: string) => Promise<boolean>
+  /** Takes a connection out of the pool. */
+  readonly checkOut: () => Promise<Pick<Database, 'query'> & Disposable>
 }
 
 export function openDatabase(url: string): Database {
@@ -38,6 +40,10 @@ function openPostgres(connectionString: string): Database {
         client.release()
       }
     },
+    async checkOut() {
+      const client = await pool.connect()
+      return { query: async (text) => (await client.query(text)).rows, [Symbol.dispose]: () => client.release() }
+    },
     [Symbol.asyncDispose]: () => pool.end(),
   }
 }
@@ -49,6 +55,13 @@ function openMysql(uri: string): Database {
     query: async (text) => (await pool.query<RowDataPacket[]>(text))[0],
     change: async (text) => (await pool.query<ResultSetHeader>(text))[0].affectedRows === 1,
     tryInsert: (text) => pool.query(text).then(() => true, falseIfDuplicate),
+    async checkOut() {
+      const connection = await pool.getConnection()
+      return {
+        query: async (text) => (await connection.query<RowDataPacket[]>(text))[0],
+        [Symbol.dispose]: () => connection.release(),
+      }
+    },
     [Symbol.asyncDispose]: () => pool.end(),
   }
 }

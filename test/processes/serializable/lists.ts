@@ -4,6 +4,8 @@ import type { Database } from '../races/database.ts'
 export interface Request {
   readonly id: number
   readonly item?: number
+  /** How the inner transaction ends, if the step runs in one. What it has read counts even after a rollback. */
+  readonly inner?: 'commit' | 'rollback'
 }
 
 export const listCount = 400

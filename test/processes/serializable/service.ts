@@ -15,7 +15,15 @@ if (name === 'lmdb') {
   }
   await startService({ ...shared, database: lmdb({ path: address, durability: 'weak' }), operations: { step } })
 } else {
-  const { pool, query } = openDatabase(address)
-  await startService({ ...shared, database: pool, operations: { step: (request: Request) => runStep(query, request) } })
+  const { pool, query, checkOut } = openDatabase(address)
+  const step = async (request: Request): Promise<string> => {
+    if (request.inner === undefined) return await runStep(query, request)
+    using connection = await checkOut()
+    await connection.query('begin')
+    const list = await runStep(connection.query, request)
+    await connection.query(request.inner)
+    return list
+  }
+  await startService({ ...shared, database: pool, operations: { step } })
 }
 console.log('ready')

@@ -125,7 +125,9 @@ export class System {
 
   #newRequest(random: (below: number) => number, appends: boolean): Request {
     this.#steps += 1
-    return { id: this.#firstList + random(activeLists), ...(appends && { item: ++this.#lastItem }) }
+    const inner = pick([undefined, appends ? 'commit' : 'rollback'] as const, random)
+    const id = this.#firstList + random(activeLists)
+    return { id, ...(appends && { item: ++this.#lastItem }), ...(inner && { inner }) }
   }
 
   async #transact(random: (below: number) => number, options: TransactionOptions): Promise<Observed> {
