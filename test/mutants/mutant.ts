@@ -60,9 +60,13 @@ export function conformance(store: string, title: string): Catcher {
   return inFile(`packages/testing/test/conformance/${store}`, title)
 }
 
-/** Histories of the whole system that have something all the time. */
-export function histories(bias: keyof typeof biases): Catcher {
-  const { from, seeds: count, given } = biases[bias]
+/**
+ * Histories of the whole system that have something all the time.
+ * @param firstSeed for a fault that the usual seeds of this mix do not reach
+ */
+export function histories(bias: keyof typeof biases, firstSeed?: number): Catcher {
+  const { from: usual, seeds: count, given } = biases[bias]
+  const from = firstSeed ?? usual
   return { kind: 'histories', simulator: 'test/simulation/simulate.ts', from, count, given }
 }
 

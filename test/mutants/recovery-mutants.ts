@@ -15,7 +15,7 @@ export const recoveryMutants: readonly Mutant[] = [
     'if (unknown.length > 0)\n    throw refuse(',
     'if (false)\n    throw refuse(',
     silence,
-    histories('groups that lose all disks, and go on from a backup'),
+    histories('groups that lose all disks, and go on from a backup', 300_129),
   ),
   mutant(
     'cli',

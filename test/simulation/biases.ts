@@ -163,7 +163,7 @@ export const biases = {
     ],
     from: 300_040,
     seeds: 15,
-    rareSeeds: [300_044],
+    rareSeeds: [300_044, 300_129],
   },
   'branches that wait for earlier commits after a lock': {
     given: [

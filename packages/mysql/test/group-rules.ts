@@ -193,7 +193,7 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
       [(port: string) => `${'a'.repeat(70)}:${port}`, 'grouped'],
       [() => `${'a'.repeat(60)}:0`.padEnd(63, '0'), 'not grouped'],
     ] as const)('a host name whose port the server cuts off is no sign of a proxy (%#)', async ([peerOf, expected]) => {
-      const { query } = OwnConnection.prototype
+      const query: OwnConnection['query'] = Reflect.get(OwnConnection.prototype, 'query')
       const spy = vi.spyOn(OwnConnection.prototype, 'query').mockImplementation(async function (
         this: OwnConnection,
         ...args

@@ -40,6 +40,7 @@ export class BusyShop {
       // Without a key, an order that runs twice leaves two rows.
       await shop.query(name, 'create table book (id int)')
       await shop.query(name, 'create table notice (id int, writer text, runner text); create table closed ()')
+      await shop.query(name, 'create table prize (draw int, id int); create index on prize (draw)')
       await shop.#startInstance(name, release)
     }
     end.defer(() => shop.#stopLoad())
@@ -67,8 +68,8 @@ export class BusyShop {
   }
 
   /** For each service, starts an instance of the release, and then stops the earlier instance. */
-  async replaceServices(release: Release): Promise<void> {
-    for (const name of names) {
+  async replaceServices(release: Release, order: readonly ServiceName[] = names): Promise<void> {
+    for (const name of order) {
       const earlier = this.#instances.get(name)
       await this.#startInstance(name, release)
       await this.expectOrders()

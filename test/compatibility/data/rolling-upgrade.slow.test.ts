@@ -14,6 +14,7 @@ import { type Environment, Process } from '../../../infra/servers/process.ts'
 import { replicaEnvironment } from '../../../infra/servers/verdict.ts'
 import { version } from '../../../packages/cli/src/version.ts'
 import { ordersPerNotice } from '../../hosts/programs/notices.ts'
+import { drawOf } from '../../hosts/programs/prizes.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
 import { BusyShop } from './busy-shop.ts'
 import { commits, hasCommit, previousVersion, testsUpgradeFrom, versionsWithServers } from './released-sources.ts'
@@ -35,6 +36,19 @@ async function expectReplicas(operator: Environment, expected: object): Promise<
   const status = async (): Promise<GroupStatus> =>
     JSON.parse(await verdict(currentRelease, operator, 'status', '--json'))
   await expect.poll(status).toMatchObject({ replicas: [expected, expected, expected] })
+}
+
+/** Each draw in which a serializable order took part has one winner, whose customer was told so. */
+async function expectOneWinnerOfEachDraw(shop: BusyShop): Promise<void> {
+  const values = [...shop.responses.values()].map((body) => (body as { value: { id: number; hasWon?: boolean } }).value)
+  const competitors = values.filter(({ hasWon }) => hasWon !== undefined).toSorted((one, other) => one.id - other.id)
+  const winners = competitors.filter(({ hasWon }) => hasWon).map(({ id }) => id)
+  expect(winners.length).toBeLessThan(competitors.length)
+  expect(winners.map(drawOf)).toEqual([...new Set(competitors.map(({ id }) => drawOf(id)))])
+  for (const [rest, service] of (['orders', 'stock'] as const).entries()) {
+    const recorded = await shop.query<{ id: number }>(service, 'select id from prize order by id')
+    expect(recorded.map(({ id }) => id)).toEqual(winners.filter((id) => id % 2 === rest))
+  }
 }
 
 async function upgradeAndRollBack(shop: BusyShop, old: Release, replaceGroup: (release: Release) => Promise<void>) {
@@ -110,7 +124,7 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).eac
 )
 
 test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits[previousVersion]))(
-  `idempotency keys and waiting deferred calls survive an upgrade from ${previousVersion} and a rollback`,
+  `idempotency keys, waiting deferred calls and serializable transactions survive an upgrade from ${previousVersion} and a rollback`,
   options,
   async () => {
     await using end = new AsyncDisposableStack()
@@ -126,22 +140,36 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits[previousVersio
     const services = ['orders', 'stock'] as const
     const noticesOf = (service: 'orders' | 'stock', ids: readonly number[]): Promise<unknown> =>
       shop.query(service, `select id, writer <> runner as crossed from notice where id in (${ids.join()}) order by id`)
-    await shop.startLoad()
-
-    for (const release of [currentRelease, old, currentRelease]) {
-      const firstId = shop.responses.size + 2 * ordersPerNotice
-      await expect.poll(() => shop.responses.size).toBeGreaterThan(firstId + 3 * ordersPerNotice)
-      const noticed = [...shop.responses.keys()].filter((id) => id % ordersPerNotice === 0)
-      const waiting = noticed.filter((id) => id > firstId).toSorted((one, other) => one - other)
-      for (const service of services) expect(await noticesOf(service, waiting)).toEqual([])
-
+    const serializing: Release = { ...currentRelease, env: { SERIALIZABLE: '1' } }
+    const replaceServers = async (release: Release): Promise<void> => {
       for (const server of cluster.members) {
         expect(await server.stop()).toBe(0)
         server.start(serverOf(release))
         await cluster.ready()
         await shop.expectOrders()
       }
-      await shop.replaceServices(release)
+    }
+    const anchors = (): Promise<unknown> =>
+      shop.query('stock', "select gid from pg_prepared_xacts where starts_with(gid, 'verdict-anchor_')")
+    await shop.startLoad()
+
+    // Serializable transactions run while the servers go back, and while they are upgraded for the second time.
+    for (const [release, first] of [
+      [serializing, 'servers'],
+      [old, 'servers'],
+      [serializing, 'services'],
+    ] as const) {
+      const firstId = shop.responses.size + 2 * ordersPerNotice
+      await expect.poll(() => shop.responses.size).toBeGreaterThan(firstId + 3 * ordersPerNotice)
+      const noticed = [...shop.responses.keys()].filter((id) => id % ordersPerNotice === 0)
+      const waiting = noticed.filter((id) => id > firstId).toSorted((one, other) => one - other)
+      for (const service of services) expect(await noticesOf(service, waiting)).toEqual([])
+
+      if (first === 'servers') await replaceServers(release)
+      // The service that sets the option is upgraded last, and goes back first.
+      await shop.replaceServices(release, release === old ? services : services.toReversed())
+      if (first === 'services') await replaceServers(release)
+      if (release === old) expect(await anchors()).toEqual([])
 
       for (const service of services)
         await expect.poll(() => noticesOf(service, waiting)).toEqual(waiting.map((id) => ({ id, crossed: true })))
@@ -150,6 +178,7 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits[previousVersio
     }
 
     await shop.audit()
+    await expectOneWinnerOfEachDraw(shop)
     const all = [...shop.responses.keys()]
       .filter((id) => id % ordersPerNotice === 0)
       .toSorted((one, other) => one - other)

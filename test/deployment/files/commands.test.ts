@@ -114,7 +114,7 @@ test.each([
   ['docs/operate/{deployment,managing-servers}.md', 7],
   ['docs/operate/security.md', 3],
   ['docs/operate/own-nats.md', 20],
-  ['docs/operate/backup-and-restore.md', 7],
+  ['docs/operate/backup-and-restore.md', 5],
   ['docs/operate/{upgrading,upgrades/*}.md', 2],
   ['docs/operate/runbooks/*.md', 18],
   ['infra/deploy/helm/README.md', 10],

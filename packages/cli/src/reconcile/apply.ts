@@ -85,7 +85,7 @@ async function makePlan(
   { group, abortUnapplied }: ApplyOptions,
 ): Promise<{ readonly steps: readonly Step[]; readonly unread: readonly string[] }> {
   const orphans = await journals.ask({ ids: [] })
-  const { unaccounted = [], troubles = [] } = await leaderStatus(client, groupName(group))
+  const { unaccounted = [], troubles } = await leaderStatus(client, groupName(group))
   const all: OpenTransaction[] = [
     ...unaccounted.map((one) => ({ id: one.id, unaccounted: one })),
     ...troubles.filter(({ kind }) => kind === 'quarantined').map(({ id }) => ({ id, isQuarantined: true })),

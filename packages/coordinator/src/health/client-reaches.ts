@@ -19,7 +19,7 @@ export class ClientReaches {
   add(nowMs: number, owner: OwnerName, { reach, process, isLast }: ActivityReport): void {
     const key = `${owner} ${process}`
     const authorities = reach?.authorities
-    if (authorities) this.#tokens.set(`${owner} ${authorities}`, { token: { owner, authorities }, atMs: nowMs })
+    if (authorities) this.#tokens.set(`${owner} ${authorities.join()}`, { token: { owner, authorities }, atMs: nowMs })
     if (reach === undefined || reach.unreachable.length === 0 || isLast) this.#latest.delete(key)
     else this.#latest.set(key, { reach: { ...reach, owner }, atMs: nowMs })
   }
