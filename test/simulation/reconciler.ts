@@ -1,4 +1,11 @@
-import { namespace, type Outcome, ownerName, type TransactionId, type Unaccounted } from '@verdict/protocol'
+import {
+  namespace,
+  type Outcome,
+  ownerName,
+  participantName,
+  type TransactionId,
+  type Unaccounted,
+} from '@verdict/protocol'
 import type { SimulatedWorld } from '@verdict/runtime/simulated'
 import { exitCodes } from '../../packages/admin/src/process/exit-codes.ts'
 import { GroupClient } from '../../packages/admin/src/requests/group-client.ts'
@@ -51,7 +58,7 @@ export class Reconciler {
   async #decideInOutage(groupClient: GroupClient, world: SimulatedWorld): Promise<void> {
     while (this.#system.unreadBank === undefined) await pause(world, roundMs)
     const { name, database } = this.#system.unreadBank
-    const hasCommitted = (id: TransactionId): boolean => database.effects().some((effect) => effect.name.id === id)
+    const hasCommitted = (id: string): boolean => database.effects().some((effect) => effect.name.id === id)
     await pause(world, outageMs)
     const boldest = ['group', 'reconcile', '--apply', '--abort-unapplied', '--json']
     const { out } = await runCommand(groupClient, world, ...boldest)
@@ -60,7 +67,7 @@ export class Reconciler {
       if (outcome === 'aborted' && hasCommitted(id))
         throw new Error(`R41: the plan aborts ${id}, which ${name} has committed`)
     for (const { id, missing } of await this.#applyEvidence(groupClient, world)) {
-      if (missing?.includes(name) === false) continue
+      if (missing?.includes(participantName(name)) === false) continue
       const { code } = await runCommand(groupClient, world, 'txn', 'abort', id, ...signature)
       this.#count(`abort during an outage: ${exitCodeName(code)}`)
       if (code === exitCodes.ok && hasCommitted(id))
