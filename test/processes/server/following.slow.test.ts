@@ -86,6 +86,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a process with a token of thre
         hearsLeader: true,
         reached: cluster.members.flatMap(({ name }) => (name === hanging.name ? [] : name)),
         unreachable: [`127.0.0.1:${hanging.port}`],
+        authorities: [expect.stringMatching(/^[0-9a-f]{8}$/)],
       })
     // Only client connections (`cid`) count, because the handshake of a route (`rid`) to the hanging server times out.
     for (const server of cluster.members)
