@@ -33,6 +33,11 @@ export const differences: readonly Difference[] = [
     reason: 'A called service now lists the prepared branches without a lock, so that it reads no old data.',
   })),
   {
+    file: 'packages/testing/test/deferred-calls-postgres.integration.test.ts',
+    titles: ['while the mailer is down'],
+    reason: "It expects Verdict's own table of calls to be empty, where the receiver now remembers relayed calls.",
+  },
+  {
     file: 'packages/participant/test/graceful-shutdown.slow.test.ts',
     titles: [
       'a shutdown closes an event stream',
