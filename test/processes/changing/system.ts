@@ -17,6 +17,7 @@ import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { until } from '../../../infra/servers/until.ts'
 import { replicaInGroup } from '../../../infra/servers/verdict.ts'
+import { exitCodes } from '../../../packages/admin/src/process/exit-codes.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
 import { documentedCommands, documentedScript } from '../end-to-end/documented-commands.ts'
 import { Address } from './address.ts'
@@ -80,6 +81,14 @@ export class System implements AsyncDisposable {
     await Promise.all(names.map((name) => this.startService(name)))
     await this.startLoad()
     await this.load.seeSeveral('committed')
+    // A service that has started before the group's first entry is recorded only with its next periodic check (R9).
+    await Promise.all(names.map((name) => until(() => this.#hasRecordedStore(name))))
+  }
+
+  /** Without `--yes`, the command only shows the recorded store. */
+  async #hasRecordedStore(name: Name): Promise<boolean> {
+    const { code } = await verdictUnder(this.#environment, 'store', 'moved', name, '--by', 'ada', '--because', 'a look')
+    return code === exitCodes.unsafe
   }
 
   bank(name: Name): Bank {
