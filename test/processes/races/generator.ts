@@ -118,10 +118,14 @@ function nest(random: SeededRandom, pending: PlacedAction[], chain: readonly Ser
   return steps
 }
 
-/** Moves all statements of a race into one service. */
+/**
+ * Moves all statements of a race into one service. No database knows of a lease, so its holder waits until the commit is
+ * applied, as it would after a plain `COMMIT`.
+ */
 export function onOneDatabase({ programs }: Race, service: ServiceName): Race {
   const move = (program: Program): Program => ({
     ...program,
+    ...(program.hasLease && { options: {} }),
     owner: service,
     steps: flatten(program.owner, program.steps).map(([, action]) => action),
     ...(program.job && { job: { service, reads: service } }),
