@@ -1,0 +1,60 @@
+// A receiver recognises a repeated call by a stored hash (rule R31). If a later release computed that hash differently,
+// a sender that is restored after the upgrade would make its calls again. So the formulas are written out here.
+
+import { hash } from 'node:crypto'
+import { mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { lmdb } from '@verdict/lmdb'
+import { defineParticipant, type Resource } from '@verdict/participant'
+import { postgres } from '@verdict/postgres'
+import { encodePayload } from '@verdict/protocol'
+import { startInProcess } from '@verdict/testing'
+import pg from 'pg'
+import { startService } from 'verdict'
+import { beforeAll, expect, test } from 'vitest'
+import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
+import { query } from '../../../infra/servers/query.ts'
+
+let server: PostgresServer
+
+beforeAll(async () => {
+  server = await startPostgres()
+  await query(server, 'create table placed (sku text)')
+  return () => server.stop()
+})
+
+/** Relays one call to a mailer on this resource, and returns the text that identifies the call. */
+async function relayOneCall(resource: Resource<object>): Promise<string> {
+  await using end = new AsyncDisposableStack()
+  const verdict = end.use(await startInProcess())
+  const pool = end.adopt(new pg.Pool({ connectionString: server.url }), (each) => each.end())
+  const keys: unknown[] = []
+  const mailer = defineParticipant({
+    name: 'mailer',
+    resource,
+    operations: { send: (_: string, { key }) => void keys.push(key) },
+  })
+  end.use(await mailer.serve(verdict))
+  const orders = end.use(await startService({ name: 'orders', database: pool, world: verdict.world, signals: [] }))
+  await orders.transaction(async (tx) => {
+    await pool.query("insert into placed values ('mug')")
+    tx.after<typeof mailer>('mailer').send('mug')
+  })
+  await verdict.idle()
+  expect(keys).toEqual([expect.any(String)])
+  return `${String(keys[0])} send ${hash('sha256', encodePayload('mug', 'The input'), 'base64url')}`
+}
+
+test('a SQL database remembers a relayed call by the hash that 0.10.0 stores', async () => {
+  const call = await relayOneCall(postgres({ connectionString: server.url, strict: true }))
+  expect(await query(server, 'select participant, key from verdict.call')).toEqual([
+    { participant: '(received)', key: hash('sha256', `mailer ${call}`, 'base64url').slice(0, 22) },
+  ])
+})
+
+test('LMDB remembers a relayed call by the hash that 0.10.0 stores', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-remembered-'))
+  const call = await relayOneCall(lmdb({ path: folder.path, durability: 'weak' }))
+  expect(readFileSync(join(folder.path, 'data.mdb')).includes(hash('sha256', `(received) ${call}`))).toBe(true)
+})
