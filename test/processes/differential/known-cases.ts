@@ -34,6 +34,12 @@ const onlyWarned: Readonly<Record<string, KnownCase>> = {
 const logsBesideTransaction = ({ setup, strands }: Program): boolean =>
   setup.layers.includes('unawaited-log') && contains(strands.flat(), ['transaction', 'manual', 'own'])
 
+/** The hook that sets the tenant runs before all wrappers of a checkout. */
+function setsBeforeReset({ setup: { layers }, hasHooks }: Program): boolean {
+  const at = layers.indexOf('reset-all')
+  return at >= 0 && (hasHooks || layers.slice(0, at).some((one) => one === 'one-set' || one === 'two-sets'))
+}
+
 /** Up to 0.5.0, a branch skipped the wrappers of its pool: docs/operate/upgrading.md#compatibility. */
 const causedByWrappers: Readonly<Record<string, KnownCase>> = {
   'on MySQL, a log entry keeps an old read view alive': {
@@ -45,10 +51,7 @@ const causedByWrappers: Readonly<Record<string, KnownCase>> = {
     message: /Code asks for the isolation/,
   },
   "on PostgreSQL, a checkout's RESET ALL cannot undo its SET while another client is in use": {
-    hasShape: ({ setup: { layers }, strands }) =>
-      layers
-        .slice(0, Math.max(0, layers.indexOf('reset-all')))
-        .some((one) => one === 'one-set' || one === 'two-sets') && contains(strands.flat(), ['pool']),
+    hasShape: (program) => setsBeforeReset(program) && contains(program.strands.flat(), ['pool']),
     message: /^TransactionAborted: .*Code used the pool while another client had changed settings/,
   },
 }
