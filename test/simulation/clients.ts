@@ -29,6 +29,8 @@ export interface ClientResult {
   readonly hazards: boolean
   /** Whether the result reports that every branch has applied the commit. */
   readonly isApplied: boolean
+  /** The participants that the receipt names, if the run has returned one. */
+  readonly participants?: readonly string[]
   /** When the run began, and when it returned. */
   readonly startedAtMs: number
   readonly atMs: number
@@ -468,7 +470,7 @@ export class Client {
       const { receipt } = await run()
       const outcome = receipt.path === 'read-only' ? 'read-only' : 'committed'
       const isApplied = receipt.applied && receipt.hazards === undefined
-      this.#record(receipt.id, outcome, { startedAtMs, isApplied, ...more() })
+      this.#record(receipt.id, outcome, { startedAtMs, isApplied, participants: receipt.participants, ...more() })
       return true
     } catch (error) {
       if (error instanceof CommittedWithHazards) {

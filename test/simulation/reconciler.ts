@@ -96,11 +96,12 @@ export class Reconciler {
   }
 
   async #decide(groupClient: GroupClient, world: SimulatedWorld, found: Unaccounted): Promise<void> {
-    const clientGotCommit = this.#clientGot(found.id, 'committed')
+    const isOtherAttempt = this.#isOtherAttempt(found)
+    const clientGotCommit = !isOtherAttempt && this.#clientGot(found.id, 'committed')
     if (clientGotCommit) this.#checkEvidence(found)
     const isWhole = found.missing?.length === 0
     const isLogged = found.inLog === 'committed' && isWhole && !this.#clientGot(found.id, 'aborted')
-    const what = clientGotCommit || isLogged || this.#mayBeApplied(found) ? 'commit' : 'abort'
+    const what = !isOtherAttempt && (clientGotCommit || isLogged || this.#mayBeApplied(found)) ? 'commit' : 'abort'
     // All branches voted `prepared`, but some had nothing to commit, or committed before their group and another
     // database were lost.
     const isPartly = what === 'commit' && !isWhole
@@ -115,6 +116,13 @@ export class Reconciler {
 
   #clientGot(id: TransactionId, outcome: Outcome): boolean {
     return this.#system.clients.some(({ results }) => results.some((one) => one.id === id && one.outcome === outcome))
+  }
+
+  /** Whether the id was used for different calls, and the receipt of its commit does not name these branches. */
+  #isOtherAttempt({ id, heldBy }: Unaccounted): boolean {
+    return this.#system.clients
+      .flatMap(({ results }) => results.filter((one) => one.id === id && one.outcome === 'committed'))
+      .some(({ participants }) => participants !== undefined && heldBy.some((name) => !participants.includes(name)))
   }
 
   /** An operator who cannot contact the client must find the decision in the old log. */

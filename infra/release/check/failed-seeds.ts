@@ -8,7 +8,7 @@ export const failedSeeds: Readonly<Record<string, readonly number[]>> = {
   'simulate-chains': [264, 417_880_518, 417_887_597],
   'simulate-bursts': [1_000_029, 8_800_022],
   'simulate-snapshots': [511_939_922, 511_947_034],
-  'simulate-short-path': [605_616_075, 773_393_114],
+  'simulate-short-path': [349_798_154, 605_616_075, 773_393_114],
   'simulate-servers': [704_416_591],
   'simulate-raft': [51_000_376, 61_007_083],
   'simulate-paxos': [663_390_026],

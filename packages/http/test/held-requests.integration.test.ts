@@ -272,7 +272,8 @@ describe('a request that the code waits for', () => {
         throw declined
       }),
     )
-    await vi.waitFor(() => expect(sending).toBeDefined())
+    // The caller has not heard from the route, so it cannot cancel the branch, which ends only with its budget.
+    await vi.waitFor(() => expect(sending).toBeDefined(), { timeout: 50_000 })
     await expect(sending).rejects.toThrow('fetch failed')
     expect(countOf(path)).toBe(0)
   })

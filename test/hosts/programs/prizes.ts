@@ -1,5 +1,6 @@
 // A rule that only serializable transactions keep. Two consecutive orders share a draw, and each takes its prize if
-// neither database shows a winner. They record it in different databases, so no lock or constraint prevents two winners.
+// neither database shows a winner. They record it in different databases, so no lock or constraint can prevent
+// two winners.
 import type { Pool } from 'pg'
 
 export function drawOf(order: number): number {

@@ -119,8 +119,8 @@ function nest(random: SeededRandom, pending: PlacedAction[], chain: readonly Ser
 }
 
 /**
- * Moves all statements of a race into one service. No database knows of a lease, so its holder waits until the commit is
- * applied, as it would after a plain `COMMIT`.
+ * Moves all statements of a race into one service. No database knows of a lease, so its holder waits until the commit
+ * is applied, as it would after a plain `COMMIT`.
  */
 export function onOneDatabase({ programs }: Race, service: ServiceName): Race {
   const move = (program: Program): Program => ({
