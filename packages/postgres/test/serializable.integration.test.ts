@@ -132,14 +132,14 @@ test('a serializable branch of one statement takes three round trips, like any o
   await using wire = await Wire.to(testDb.server.port)
   const resource = await testDb.start({ connectionString: wire.url }, newService())
   const turns: number[] = []
-  // Some runs also make or remove an anchor.
+  // Some runs also make or remove an anchor. That traffic adds turns, or hides one if it overlaps with the branch's.
   for (let run = 0; run < 20; run += 1) {
     const before = wire.turns
     await resource.finish(await prepared(await writer(resource, 'a11')), 'committed')
     turns.push(wire.turns - before)
   }
   await resource.stop()
-  expect(Math.min(...turns)).toBe(3)
+  expect(turns.filter((count) => count === 3).length, turns.join()).toBeGreaterThan(2)
 })
 
 test('an exclusive turn waits for prepared branches, and delays others for a bounded time', async () => {
