@@ -30,7 +30,7 @@ export interface ClientResult {
   /** Whether the result reports that every branch has applied the commit. */
   readonly isApplied: boolean
   /** The participants that the receipt names, if the run has returned one. */
-  readonly participants?: readonly string[]
+  readonly participants?: readonly string[] | undefined
   /** When the run began, and when it returned. */
   readonly startedAtMs: number
   readonly atMs: number
@@ -138,6 +138,7 @@ type Run = () => Promise<{
   readonly receipt: {
     readonly id: TransactionId
     readonly path?: string
+    readonly participants?: readonly string[]
     readonly applied: boolean
     readonly hazards?: unknown
   }
