@@ -38,7 +38,7 @@ async function expectReplicas(operator: Environment, expected: object): Promise<
   await expect.poll(status).toMatchObject({ replicas: [expected, expected, expected] })
 }
 
-/** Each draw in which a serializable order took part has one winner, whose customer was told so. */
+/** Expects exactly one winner in each draw of serializable orders, and that the responses match the databases. */
 async function expectOneWinnerOfEachDraw(shop: BusyShop): Promise<void> {
   const values = [...shop.responses.values()].map((body) => (body as { value: { id: number; hasWon?: boolean } }).value)
   const competitors = values.filter(({ hasWon }) => hasWon !== undefined).toSorted((one, other) => one.id - other.id)
