@@ -90,6 +90,13 @@ export const serializableMutants: readonly Mutant[] = [
   ),
   mutant(
     'mysql',
+    'two runs of a server that start in one second have the same generation',
+    "row?.isFirstSecond === '1'",
+    'false',
+    test('mysql/serializable', 'no serializable branch begins in the second in which the server has started'),
+  ),
+  mutant(
+    'mysql',
     'the rollback of a first inner transaction releases read locks',
     '[joinEngine(this.#connection)]',
     '[]',

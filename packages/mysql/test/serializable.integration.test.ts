@@ -1,9 +1,19 @@
 import { participantName } from '@verdict/protocol'
 import { createConnection } from 'mysql2/promise'
 import { describe, expect, test } from 'vitest'
-import { mariaDbPrograms, mysqlPrograms } from '../../../infra/servers/mysql.ts'
+import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
 import { mysql } from '../src/index.ts'
+import { passFence } from '../src/serializable/fence.ts'
+
+/** Passes the fence on a new session, after these statements. Returns the branch's name without its random end. */
+async function generationOf(url: string, ...statements: readonly string[]): Promise<string> {
+  await using stack = new AsyncDisposableStack()
+  const client = stack.adopt(await createConnection(url), (connection) => connection.end())
+  for (const statement of statements) await client.query(statement)
+  const connection = { history: '', query: async (text: string) => (await client.query(text))[0] }
+  return (await passFence(connection as never, participantName('bank'), async () => [])).slice(0, -12)
+}
 
 describe.each([
   ['MariaDB', mariaDbPrograms()],
@@ -31,4 +41,27 @@ describe.each([
     await other.query('select * from verdict_store for update nowait')
     expect(await branch.validate?.()).toBeUndefined()
   })
+
+  test('R40: no serializable branch begins in the second in which the server has started', async ({ skip }) => {
+    if (programs === undefined) return skip('the server is not available')
+    await using stack = new AsyncDisposableStack()
+    const { url } = stack.adopt(await startMysql(programs), (server) => server.stop())
+    const startedMs = performance.now()
+    const first = await generationOf(url, 'set timestamp = uuid_short() >> 24 & 0xffffffff')
+    expect(performance.now() - startedMs).toBeGreaterThan(990)
+    expect(await generationOf(url)).toBe(first)
+  })
+})
+
+test('R40: each run of MariaDB has its own generation, however fast it restarts', async ({ skip }) => {
+  const programs = mariaDbPrograms()
+  if (programs === undefined) return skip('the server is not available')
+  await using stack = new AsyncDisposableStack()
+  const server = stack.adopt(await startMysql(programs), (started) => started.stop())
+  const generations = new Set<string>()
+  for (let run = 0; run < 3; run += 1) {
+    await server.restart()
+    generations.add(await generationOf(server.url))
+  }
+  expect(generations.size).toBe(3)
 })

@@ -2,6 +2,7 @@
 // orders branches by their commits (rule R40). Only a restart or a failover releases the read locks early.
 import { createHash, randomBytes } from 'node:crypto'
 import type { ParticipantName } from '@verdict/protocol'
+import { processClock, sleep } from '@verdict/runtime/internal'
 import { waitForEarlierRun } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { branchPrefix } from '../journal/journal.ts'
@@ -36,8 +37,14 @@ export async function passFence(
   return `${prefix}${generation}${randomBytes(6).toString('hex')}`
 }
 
-/** The upper bits of `uuid_short()` are the second in which the server has started. */
+// Above its counter of 24 bits, `uuid_short()` has the second in which the server has started, and then the server's id.
+const selectStart = `
+  select cast(uuid_short() >> 24 as char) as started,
+    cast((uuid_short() >> 24 & 0xffffffff) = unix_timestamp() as char) as isFirstSecond`
+
 async function readGeneration(connection: Connection): Promise<string> {
-  const [row] = await connection.query<{ started: string }>('select cast(uuid_short() >> 24 as char) as started')
+  const [row] = await connection.query<{ started: string; isFirstSecond: '0' | '1' }>(selectStart)
+  // MariaDB can restart several times in one second. Only a run that outlives its first second has its own generation.
+  if (row?.isFirstSecond === '1') await sleep(processClock, 1_000)
   return createHash('sha256').update(`${connection.history} ${row?.started}`).digest('hex').slice(0, 7)
 }
