@@ -17,7 +17,7 @@ export const failedSeeds: Readonly<Record<string, readonly number[]>> = {
   'differential-default': [32_000_055, 485_635_537, 862_360_642],
   'differential-layers': [216_590_640, 426_831_710],
   'differential-releases-postgres': [365_424_076, 731_099_464, 840_287_799],
-  'differential-releases-mysql': [717_512_968, 717_512_998, 906_910_818],
+  'differential-releases-mysql': [717_512_968, 717_512_998, 809_966_006, 906_910_818],
   'chaos-calls': [312_808_474],
   'chaos-mysql': [337_069_789],
   'chaos-plain-nats': [665_443_800],

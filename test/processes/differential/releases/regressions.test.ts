@@ -28,6 +28,14 @@ test('a release does not count if it is right for only one order of the strands'
   expect(await diagnose(program, always('refused'), [lucky])).toBe('unsteady')
 })
 
+test('a release counts for a query that is not awaited only if it is right every time', async () => {
+  const unawaited = parse('callback, pool at read-committed: late.afterCode(note)')
+  let runs = 0
+  const lucky = checker(() => (++runs > 10 ? 'refused' : 'equal'))
+  expect(await diagnose(unawaited, always('refused'), [lucky])).toBe('unsteady')
+  expect(await diagnose(unawaited, always('refused'), [always('equal')])).toMatchObject({ finding: 'refused' })
+})
+
 test('a release does not count if its writes survive an abort', async () => {
   const lucky = checker(({ aborts }) => (aborts ? 'trace after an abort' : 'equal'))
   expect(await diagnose(program, always('refused'), [lucky])).toBe('unsteady')

@@ -1,6 +1,6 @@
 import type { CheckResult } from '../check.ts'
 import { shrink } from '../generator.ts'
-import { everyStep, isRace, type Program, type Step } from '../programs.ts'
+import { contains, everyStep, isRace, type Program, type Step } from '../programs.ts'
 
 /** One version of Verdict, with a library and a way to start the service. */
 export interface Checker {
@@ -21,6 +21,8 @@ export type Diagnosis = (typeof diagnoses)[number]
 const grades = { wrong: 0, conflict: 1, right: 2 }
 /** How often a result must repeat. */
 const repeats = 3
+/** A query that nothing awaits can end in time several times in a row, when a busy machine delays the callback. */
+const repeatsIfUnawaited = 30
 /** The numbers of pauses by which one strand starts before the others. */
 const headStarts = [0, 1, 3, 10]
 /** After this many simpler programs, the shrinker returns the smallest one that it has found. */
@@ -84,20 +86,22 @@ export async function shrinkRegression(regression: Regression, candidate: Checke
 /** The program itself, and variants in which each of its parallel strands starts first. */
 function timingsOf(program: Program): Program[] {
   const { strands } = program
-  if (strands.length < 2) return repeated(program)
+  const same = repeated(program, contains(strands.flat(), ['late']) ? repeatsIfUnawaited : repeats)
+  if (strands.length < 2) return same
   let id = Math.max(0, ...everyStep(strands.flat()).map((step) => step.id))
   const pauses = (length: number): Step[] =>
     Array.from({ length }, () => ({ kind: 'pause', id: ++id, cell: 0, throws: false, steps: [] }))
-  return strands.flatMap((first, at) =>
+  const reordered = strands.flatMap((first, at) =>
     headStarts.map((count) => ({
       ...program,
       strands: [first, ...strands.toSpliced(at, 1).map((steps) => [...pauses(count), ...steps])],
     })),
   )
+  return [...reordered, ...same]
 }
 
-function repeated(program: Program): Program[] {
-  return Array.from({ length: repeats }, () => program)
+function repeated(program: Program, length = repeats): Program[] {
+  return Array.from({ length }, () => program)
 }
 
 async function holdsForAll(
