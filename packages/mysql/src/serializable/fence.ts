@@ -37,7 +37,7 @@ export async function passFence(
   return `${prefix}${generation}${randomBytes(6).toString('hex')}`
 }
 
-// Above its counter of 24 bits, `uuid_short()` has the second in which the server has started, and then the server's id.
+// From its lowest bits up, `uuid_short()` has a counter, the second of the server's start, and the server's id.
 const selectStart = `
   select cast(uuid_short() >> 24 as char) as started,
     cast((uuid_short() >> 24 & 0xffffffff) = unix_timestamp() as char) as isFirstSecond`
