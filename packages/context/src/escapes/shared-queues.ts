@@ -2,7 +2,7 @@
 //   await queue.add(() => pool.query('insert …'))
 // The query looks normal, but the code that follows it settles a promise which another transaction has created. A mutex
 // does that too when it wakes the next caller, but that caller then runs its job itself.
-import { AsyncLocalStorage, executionAsyncResource } from 'node:async_hooks'
+import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from 'node:async_hooks'
 import { currentUnit } from '../current.ts'
 import type { UnitOfWork } from '../unit-of-work.ts'
 import { callSiteOf, knowsPackages, wasRunBy } from './call-sites.ts'
@@ -31,12 +31,12 @@ const stepsOf = new WeakMap<UnitOfWork, Step[]>()
  */
 const adoptsInOwnContext = storesContextInResources()
 
+/** A value that is entered in a resource outlasts the call only if Node stores it in that resource. */
 function storesContextInResources(): boolean {
-  const probe = new AsyncLocalStorage<object>()
-  const isStored = probe.run(probe, () => {
-    const resource = executionAsyncResource()
-    return Object.getOwnPropertySymbols(resource).some((key) => Reflect.get(resource, key) === probe)
-  })
+  const probe = new AsyncLocalStorage<true>()
+  const resource = new AsyncResource('VERDICT')
+  resource.runInAsyncScope(() => probe.enterWith(true))
+  const isStored = resource.runInAsyncScope(() => probe.getStore() === true)
   probe.disable()
   return isStored
 }
