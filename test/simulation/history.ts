@@ -1,4 +1,3 @@
-import { localInstances } from '@verdict/protocol/internal'
 import { Simulation } from '@verdict/runtime/simulated'
 import { checkAppended } from './appended-setting.ts'
 import { Coverage } from './coverage.ts'
@@ -6,6 +5,7 @@ import { describePayload } from './describe-payload.ts'
 import { startHazardResolver } from './hazard-resolver.ts'
 import { drawConfig, type Overrides } from './history-config.ts'
 import { Invariants } from './invariants.ts'
+import { clearLeftovers } from './leftovers.ts'
 import { Nemesis } from './nemesis.ts'
 import { outageMs, Reconciler } from './reconciler.ts'
 import { drawRoleSettings } from './role-settings.ts'
@@ -61,7 +61,7 @@ export interface HistoryOptions {
  * @throws SimulationError with the seed, the moment, and the last events.
  */
 export async function runHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
-  localInstances.clear() // simulated processes that were killed have left theirs
+  clearLeftovers()
   const trace = { describe: describePayload, ...(options.print === undefined ? {} : { print: options.print }) }
   const simulation = new Simulation({ seed, trace })
   const { random } = simulation

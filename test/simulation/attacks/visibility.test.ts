@@ -1,10 +1,10 @@
 import { connect, type Transaction, type TransactionOptions } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
-import { localInstances } from '@verdict/protocol/internal'
 import type { SimulatedWorld } from '@verdict/runtime/simulated'
 import { SimulatedDatabase, type SimulatedSession, simulatedResource } from '@verdict/testing'
 import { expect, test, vi } from 'vitest'
 import { watchedResource } from '../../../packages/testing/src/simulated-resource/resource.ts'
+import { clearLeftovers } from '../leftovers.ts'
 import { Run } from './client.ts'
 import type { ServiceContract, ServiceOptions } from './service.ts'
 import { type Cast, gate, Stage } from './stage.ts'
@@ -32,7 +32,7 @@ function without(field: string) {
 
 /** Only the inquiries of waiters arrive, so that no other recovery ends a branch. */
 async function setStage(beta: ServiceOptions = {}, alpha: ServiceOptions = {}, cast: Cast = {}): Promise<Stage> {
-  localInstances.clear() // earlier tests have left theirs
+  clearLeftovers()
   const watched = { watchesStatements: true }
   const stage = await Stage.set({
     ...cast,

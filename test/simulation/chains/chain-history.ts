@@ -1,9 +1,9 @@
-import { localInstances } from '@verdict/protocol/internal'
 import { Simulation } from '@verdict/runtime/simulated'
 import { describePayload } from '../describe-payload.ts'
 import { type History, type HistoryOptions, rest, restWithinMs } from '../history.ts'
 import { withCommonValues } from '../history-config.ts'
 import { Invariants } from '../invariants.ts'
+import { clearLeftovers } from '../leftovers.ts'
 import { Nemesis } from '../nemesis.ts'
 import { System } from '../system.ts'
 import { ChainChecker, releasedWithinMs } from './chain-checker.ts'
@@ -31,7 +31,7 @@ export async function runChainHistory(
   seed: number,
   options: HistoryOptions & { readonly hasHttp?: boolean } = {},
 ): Promise<History> {
-  localInstances.clear() // simulated processes that were killed have left theirs
+  clearLeftovers()
   const trace = { describe: describePayload, ...(options.print && { print: options.print }) }
   const simulation = new Simulation({ seed, trace })
   const config = (options.hasHttp ? drawHttpConfig : drawChainConfig)(simulation.random.fork('chains'), options.given)

@@ -1,4 +1,3 @@
-import { localInstances } from '@verdict/protocol/internal'
 import { type Fate, Simulation } from '@verdict/runtime/simulated'
 import { describePayload } from '../describe-payload.ts'
 import type { DetectorFaultRates } from '../fault-rates.ts'
@@ -6,6 +5,7 @@ import { Group } from '../group.ts'
 import { type History, type HistoryOptions, rest, restWithinMs } from '../history.ts'
 import { withCommonValues } from '../history-config.ts'
 import { Invariants } from '../invariants.ts'
+import { clearLeftovers } from '../leftovers.ts'
 import { Nemesis } from '../nemesis.ts'
 import { readMessage } from '../read-message.ts'
 import { replayerName } from '../replayer.ts'
@@ -26,7 +26,7 @@ const lateMs = [5, 600] as const
  * @throws SimulationError or Error, with the seed
  */
 export async function runDeadlockHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
-  localInstances.clear() // simulated processes that were killed have left theirs
+  clearLeftovers()
   const trace = { describe: describePayload, ...(options.print && { print: options.print }) }
   const simulation = new Simulation({ seed, trace })
   const config = drawDeadlockConfig(simulation.random.fork('deadlocks'), options.given)

@@ -1,6 +1,5 @@
 import { type Transaction, TransactionAborted } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
-import { localInstances } from '@verdict/protocol/internal'
 import { type SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import { SimulatedDatabase, type SimulatedSession } from '@verdict/testing'
 import { Group } from '../attacks/group.ts'
@@ -8,6 +7,7 @@ import type { Reached } from '../coverage-report.ts'
 import { crashingResource } from '../crashing-resource.ts'
 import { describePayload } from '../describe-payload.ts'
 import type { History, HistoryOptions } from '../history.ts'
+import { clearLeftovers } from '../leftovers.ts'
 import { connectOwner, setShortPathShare } from '../short-path.ts'
 import { countWaits, hasHooks, resourceFactory } from '../statement-hooks.ts'
 import { checkKey, type FinalState, type KeyedRequest, shapes } from './key-checker.ts'
@@ -30,7 +30,7 @@ interface Instance {
  * @throws Error with the seed
  */
 export async function runKeyHistory(seed: number, { given, print }: HistoryOptions = {}): Promise<History> {
-  localInstances.clear() // earlier histories have left theirs
+  clearLeftovers()
   const simulation = new Simulation({ seed, trace: { describe: describePayload, ...(print && { print }) } })
   try {
     const counts = await new KeyHistory(simulation, given).run()

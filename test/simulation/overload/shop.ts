@@ -5,11 +5,12 @@ import { connect, isTransactionAborted, type Transaction, type TransactionOption
 import { trackRoutes } from '@verdict/client/internal'
 import { defineParticipant } from '@verdict/participant'
 import type { LocalParticipant } from '@verdict/protocol'
-import { currentContext, localInstances } from '@verdict/protocol/internal'
+import { currentContext } from '@verdict/protocol/internal'
 import { Simulation } from '@verdict/runtime/simulated'
 import { SimulatedDatabase } from '@verdict/testing'
 import { median } from '../../lab/bench/common/median.ts'
 import { Group } from '../attacks/group.ts'
+import { clearLeftovers } from '../leftovers.ts'
 import { resourceFactory } from '../statement-hooks.ts'
 
 /** A quarter of the default, so that a history needs a quarter of the transactions. */
@@ -69,7 +70,7 @@ export class Shop {
       await shop.#simulation.runUntil(() => isDone, { withinMs: 600_000 })
       return await result
     } finally {
-      localInstances.clear()
+      clearLeftovers()
     }
   }
 

@@ -1,9 +1,9 @@
-import { localInstances } from '@verdict/protocol/internal'
 import { type SimulatedProcess, Simulation } from '@verdict/runtime/simulated'
 import { noFaults } from '@verdict/testing'
 import { describePayload } from '../describe-payload.ts'
 import { type History, type HistoryOptions, restWithinMs } from '../history.ts'
 import { withCommonValues } from '../history-config.ts'
+import { clearLeftovers } from '../leftovers.ts'
 import { Nemesis } from '../nemesis.ts'
 import { System } from '../system.ts'
 import { SnapshotChecker } from './snapshot-checker.ts'
@@ -20,7 +20,7 @@ const faultPeriodMs = 1_500
  * @throws SimulationError with the seed, the moment, and the last events
  */
 export async function runSnapshotHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
-  localInstances.clear() // simulated processes that were killed have left theirs
+  clearLeftovers()
   const trace = { describe: describePayload, ...(options.print && { print: options.print }) }
   const simulation = new Simulation({ seed, trace })
   const config = drawSnapshotConfig(simulation.random.fork('snapshots'), options.given)

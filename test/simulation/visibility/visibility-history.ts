@@ -1,4 +1,3 @@
-import { localInstances } from '@verdict/protocol/internal'
 import { type SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import { SimulatedDatabase } from '@verdict/testing'
 import { watchedResource } from '../../../packages/testing/src/simulated-resource/resource.ts'
@@ -6,6 +5,7 @@ import { Run } from '../attacks/client.ts'
 import { Group } from '../attacks/group.ts'
 import { describePayload } from '../describe-payload.ts'
 import type { History, HistoryOptions } from '../history.ts'
+import { clearLeftovers } from '../leftovers.ts'
 import { readMessage } from '../read-message.ts'
 import { connectOwner, setShortPathShare } from '../short-path.ts'
 import { VisibilityChecker } from './visibility-checker.ts'
@@ -37,7 +37,7 @@ interface Instance {
  * @throws Error with the seed
  */
 export async function runVisibilityHistory(seed: number, { given, print }: HistoryOptions = {}): Promise<History> {
-  localInstances.clear() // earlier histories have left theirs
+  clearLeftovers()
   const simulation = new Simulation({ seed, trace: { describe: describePayload, ...(print && { print }) } })
   const until = (condition: () => boolean) => simulation.runUntil(condition, { withinMs: 120_000 })
   const plan = drawVisibilityPlan(simulation.random.fork('visibility'), given)

@@ -19,7 +19,8 @@ const replacedListeners = new WeakMap<Server, Set<object>>()
 
 const haveListened = new WeakSet<Server>()
 
-const watchers = new Set<() => void>()
+/** The callbacks of `onListening`. */
+export const listeningWatchers: Set<() => void> = new Set()
 
 // Node announces no new server, so the removal is the only moment at which the server of a replaced listener can be
 // seen.
@@ -45,7 +46,7 @@ subscribe('tracing:net.server.listen:asyncEnd', (message) => {
     serversOf.set(listener, servers.add(server))
     server.once('close', () => servers.delete(server))
   }
-  for (const watcher of watchers) watcher()
+  for (const watcher of listeningWatchers) watcher()
 })
 
 /**
@@ -66,6 +67,6 @@ export function phaseOf(target: object): ServerPhase {
 
 /** Calls `watcher` whenever a server of this process begins to listen, until the returned function is called. */
 export function onListening(watcher: () => void): () => void {
-  watchers.add(watcher)
-  return () => void watchers.delete(watcher)
+  listeningWatchers.add(watcher)
+  return () => void listeningWatchers.delete(watcher)
 }
