@@ -59,7 +59,9 @@ export const admissionMutants: readonly Mutant[] = [
     package: 'coordinator',
     code: "announces ? [prepareAt(commit, branch, 'all')] : []",
     replacement: '[]',
-    caughtBy: [ring('submit')],
+    caughtBy: [
+      test('coordinator/commit', 'no copy is sent while an instance runs it, and the query is repeated once a second'),
+    ],
   },
   {
     fault: 'the rank for admission leaves out the branch of the callback',

@@ -35,7 +35,7 @@ export const mysqlWaitMutants: readonly Mutant[] = [
     'counts a write behind a view as no change',
     'this.#isUnchanged = hasWrite === false',
     'this.#isUnchanged = true',
-    'a branch votes unchanged only if nothing has written',
+    'a branch votes unchanged only if nothing has written: select * from bumping',
   ),
   mutant(
     'lists only the branches of its instance',

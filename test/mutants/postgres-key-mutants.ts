@@ -76,7 +76,7 @@ export const postgresKeyMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'return !connection.unconfirmed',
     replacement: 'return true',
-    caughtBy: standby,
+    caughtBy: keys('R13: confirmKey does not return a key after a cancelled wait for the standby'),
   },
   {
     fault: 'R13: PostgreSQL sweeps a row that is not replicated',

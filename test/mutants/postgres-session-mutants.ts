@@ -108,13 +108,11 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'locks what REPEATABLE READ reads: repeatable read, begin',
   ),
   {
-    ...rule(
-      "a listener's statement gives up before the transaction that follows it",
-      ' || call !== undefined) && this.isStrict',
-      ') && this.isStrict',
-      'with strict, the statement of a listener at a checkout > waits for its turn beyond the lock timeout',
-    ),
+    fault: "a listener's statement gives up before the transaction that follows it",
     package: 'sql',
+    code: ' || call !== undefined) && this.isStrict',
+    replacement: ') && this.isStrict',
+    caughtBy: [test('postgres/listener-turn.timed', 'waits for its turn beyond the lock timeout')],
   },
   rule(
     'a lowered branch reads without locks',

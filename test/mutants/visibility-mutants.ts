@@ -8,7 +8,9 @@ const scripted = (name: string): Catcher => attack('visibility', name)
 const inHistories = inFile('test/simulation/visibility/visibility-histories', 'show what earlier holders committed')
 const afterCalls = inFile('test/simulation/visibility/visibility-histories', 'show what was decided before')
 const withOption = (title: string): Catcher => test('testing/wait-for-commits', title)
-const stuckCommit = scripted('a stuck commit delays a call for 200 ms')
+const stuckCommit = scripted(
+  'a stuck commit delays a call for 200 ms and only once, but a call after a lock for a second',
+)
 
 /** The waits for earlier commits after a call or a lock (rule R38). */
 export const visibilityMutants: readonly Mutant[] = [
@@ -75,7 +77,7 @@ export const visibilityMutants: readonly Mutant[] = [
     'a pause of the process ends a wait',
     'if (lateMs >= minPauseMs) this.#pausedMs += lateMs',
     '',
-    scripted('a pause of the process does not use up'),
+    scripted('a pause of the process does not use up the time of a wait'),
   ),
   mutant(
     'coordinator',
@@ -96,7 +98,7 @@ export const visibilityMutants: readonly Mutant[] = [
     'a write behind a view counts as no change',
     "and mode not in ('AccessShareLock', 'RowShareLock', 'SIReadLock')",
     'and false',
-    test('postgres/preparing', 'does not vote unchanged'),
+    test('postgres/preparing', 'does not vote unchanged: select * from charging'),
   ),
   mutant('client', 'a lease does not count as a lock', "hasLease ? 'lock' : 'nothing'", "'nothing'", inHistories),
   mutant(
@@ -141,7 +143,13 @@ export const visibilityMutants: readonly Mutant[] = [
     'true',
     scripted('counts as a lock, and always refuses it'),
   ),
-  mutant('client', "the caller's own branch is not tracked", 'this.#onOpen?.(name, operation.branch)', '', inHistories),
+  mutant(
+    'client',
+    "the caller's own branch is not tracked",
+    'this.#onOpen?.(name, operation.branch)',
+    '',
+    scripted("a lock in the callback's own branch makes a called service wait"),
+  ),
   mutant('client', 'the branch of tx.local is not tracked', 'this.#calls.trackLocks(name, branch)', '', inHistories),
   mutant(
     'client',

@@ -296,7 +296,8 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       expect(await hasIndex(own)).toBe(false)
       expect(await calls.claim(claiming)).toMatchObject({ key: retained })
       await own.pool.query(`xa commit 'detached'`)
-      await expect.poll(() => hasIndex(own)).toBe(true)
+      // The next attempt comes after 5 s, which is as long as the runner of mutants waits by default.
+      await expect.poll(() => hasIndex(own), { timeout: 60_000 }).toBe(true)
       expect(await select(own, 'check table verdict_call')).toMatchObject([{ Msg_text: 'OK' }])
       const indexed = await select(
         own,

@@ -10,6 +10,7 @@ import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { poolOf } from '../src/branch/branch-pool.ts'
 import type { BranchSession } from '../src/branch/session.ts'
 import { type PostgresSession, schemaSql } from '../src/index.ts'
+import { confirmKey } from '../src/keys/claim.ts'
 import { KeyTable } from '../src/keys/key-table.ts'
 import { debit, makeNote, opened, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
@@ -144,6 +145,13 @@ test('R13: a key is replayed only once the synchronous standby has it', async ()
   await hasRows(1, waiters)
   await setStandby('')
   expect(await confirmed).toBe('stored')
+})
+
+// The pool of sessions checks this too, which hides a fault in `confirmKey` from the test above.
+test('R13: confirmKey does not return a key after a cancelled wait for the standby', async () => {
+  const rows = [{ id: 'any', fingerprint: null, value: '', replicated: true }]
+  const confirm = (unconfirmed: boolean) => confirmKey({ query: async () => ({ rows }), unconfirmed } as never, 'ab')
+  expect([await confirm(false), await confirm(true)]).toMatchObject([{ kind: 'stored' }, { kind: 'busy' }])
 })
 
 test('K2: a key is busy until its branch is rolled back', async () => {

@@ -1,5 +1,6 @@
 import { connect, type Transaction, type TransactionOptions } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
+import { currentContext } from '@verdict/protocol/internal'
 import type { SimulatedWorld } from '@verdict/runtime/simulated'
 import { SimulatedDatabase, type SimulatedSession, simulatedResource } from '@verdict/testing'
 import { expect, test, vi } from 'vitest'
@@ -456,6 +457,19 @@ test.for([
       return await glance(tx)
     }),
   )
+  expect(await resultOf(stage, new Run(reader))).toBe(110)
+})
+
+test("R38: a lock in the callback's own branch makes a called service wait", async () => {
+  const stage = await setStage()
+  const { shop, verdict } = await startShop(stage)
+  await commitAtAlpha(stage)
+  const reader = verdict.transaction(async (tx) => {
+    const session = (await currentContext().transaction?.ownBranch(shop))?.session
+    const { table } = session as SimulatedSession
+    await table.getForUpdate('a')
+    return await glance(tx)
+  })
   expect(await resultOf(stage, new Run(reader))).toBe(110)
 })
 
