@@ -30,7 +30,12 @@ export const escapeMutants: readonly Mutant[] = [
     package: 'context',
     code: '(isRunning || isRest) ? within(call)',
     replacement: 'isRest && !isRunning ? within(call)',
-    caughtBy: [inFile('test/processes/escapes/incoming-messages', 'every piece of an upload is written')],
+    caughtBy: [
+      inFile(
+        'test/processes/escapes/incoming-messages',
+        'every piece of an upload is written in the transaction that reads it',
+      ),
+    ],
   },
   {
     fault: 'the checks for escapes ignore an error in the body of a response',

@@ -332,7 +332,7 @@ export const visibilityMutants: readonly Mutant[] = [
     'always gives up on a leader that cannot be asked',
     "if (kind === 'always') return false",
     '',
-    test('participant/commit-waits', 'whose leader cannot be asked'),
+    test('participant/commit-waits', 'whose leader cannot be asked, unless it is strict'),
   ),
   mutant(
     'participant',
