@@ -89,6 +89,13 @@ export const admissionMutants: readonly Mutant[] = [
     caughtBy: [burst('with quiet routes and the capacities 8, 8 and 8')],
   },
   {
+    fault: 'the client queue gives a lane the patience of its oldest waiter',
+    package: 'client',
+    code: 'Math.min(dueAtMs(oldest), lane.dueAtMs)',
+    replacement: 'dueAtMs(oldest)',
+    caughtBy: [inFile('test/simulation/overload/order-of-arrival', 'a more patient one of its lane is ahead of it')],
+  },
+  {
     fault: 'the client queue treats every lane as late',
     package: 'client',
     code: 'lane.isLate = neededMs > lateShare * budgetMs',

@@ -39,15 +39,43 @@ function runRoutes(seed: number, capacity: number, queue: Queue, budgetOf: (lane
   return model.run()
 }
 
+/** Sends the requests of an earlier run to another queue, at the same times. */
+function replay({ arrivals }: QueueModel, queue: Queue): QueueModel {
+  const model = new QueueModel(queue)
+  for (const [atMs, request] of arrivals) model.plan(atMs, () => model.send(request))
+  return model.run()
+}
+
 test('no transaction is refused if the order of arrival would serve all within two thirds of their budgets', () => {
   const property = fc.property(fc.noBias(fc.nat()), fc.constantFrom(1, 2, 4, 8, 16, 64), (seed, capacity) => {
     const limits = limitsOf(capacity)
     const { longestMs } = runRoutes(seed, capacity, orderOfArrival(limits), () => 1e9)
     // The budgets are as tight as the rule allows, so that every example tests its limit.
     const budgetOf = (lane: string) => (longestMs.get(lane) ?? 0) / share
-    expect(runRoutes(seed, capacity, new SlotQueue(limits), budgetOf).failures).toBe(0)
+    expect(replay(runRoutes(seed, capacity, orderOfArrival(limits), budgetOf), new SlotQueue(limits)).failures).toBe(0)
+    // Workers that pass a patient route send more requests, which the order of arrival might not serve in time either.
+    const withWorkers = runRoutes(seed, capacity, new SlotQueue(limits), budgetOf)
+    if (withWorkers.failures > 0)
+      expect(replay(withWorkers, orderOfArrival(limits)).largestShare).toBeGreaterThan(share + 0.001)
   })
-  fc.assert(property, { numRuns: 150, endOnFailure: true })
+  fc.assert(property, {
+    numRuns: 152,
+    examples: [
+      [299_404_804, 2],
+      [3_098, 4],
+    ],
+    endOnFailure: true,
+  })
+})
+
+test('a waiter is not passed for longer because a more patient one of its lane is ahead of it', () => {
+  const model = new QueueModel(new SlotQueue({ slots: 2, spareSlots: 0 }))
+  const send = (lane: string, budgetMs: number) => model.send({ lane, holdMs: 100, budgetMs, patienceMs: undefined })
+  for (let n = 0; n < 4; n += 1) send('busy', 10_000)
+  send('mixed', 100_000)
+  send('mixed', 10_000)
+  for (let n = 1; n <= 100; n += 1) model.plan(50 * n, () => send('busy', 10_000))
+  expect(model.run().longestMs.get('mixed')).toBeLessThanOrEqual(300)
 })
 
 test.for([

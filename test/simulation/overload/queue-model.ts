@@ -31,6 +31,10 @@ export function orderOfArrival({ slots }: Limits): Queue {
 export class QueueModel {
   /** The longest time that a request of each lane has needed. */
   readonly longestMs = new Map<string, number>()
+  /** Every request, with the time of its arrival. */
+  readonly arrivals: (readonly [atMs: number, request: Request])[] = []
+  /** The largest share of its budget that a request has needed. */
+  largestShare = 0
   failures = 0
   readonly #timeline = new Timeline()
   readonly #queue: Queue
@@ -55,7 +59,9 @@ export class QueueModel {
   }
 
   /** @param onAnswer called when the request ends or its client leaves, whichever is first */
-  send({ lane, holdMs, budgetMs, patienceMs }: Request, onAnswer?: (isServed: boolean) => void): void {
+  send(request: Request, onAnswer?: (isServed: boolean) => void): void {
+    const { lane, holdMs, budgetMs, patienceMs } = request
+    this.arrivals.push([this.nowMs, request])
     const queue = this.#queue
     const entry = { lane, enteredAtMs: this.nowMs, endsAtMs: this.nowMs + budgetMs }
     let isAnswered = false
@@ -65,6 +71,7 @@ export class QueueModel {
     }
     const report = (isServed: boolean): void => {
       this.longestMs.set(lane, Math.max(this.longestMs.get(lane) ?? 0, this.nowMs - entry.enteredAtMs))
+      this.largestShare = Math.max(this.largestShare, (this.nowMs - entry.enteredAtMs) / budgetMs)
       if (!isServed) this.failures += 1
       answer(isServed)
     }

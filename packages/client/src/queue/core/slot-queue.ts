@@ -50,6 +50,11 @@ export interface Entry {
   readonly endsAtMs: number
 }
 
+/** Until this time, a waiter lets later arrivals of other lanes pass. */
+function dueAtMs({ enteredAtMs, endsAtMs }: Entry): number {
+  return enteredAtMs + patienceShare * (endsAtMs - enteredAtMs)
+}
+
 export interface Limits {
   readonly slots: number
   /** Further slots for lanes that hold next to none. */
@@ -76,6 +81,8 @@ class Lane<E extends Entry> {
   isLate = false
   /** The earliest deadline of its waiters in that forecast. */
   endsAtMs = Infinity
+  /** The earliest time at which one of them is due. It cannot pass the more patient waiters of its own lane. */
+  dueAtMs = Infinity
   /** How many of the next turns go to the newest waiter. Only a late lane has any. */
   newestTurns = 0
   /** The shortest time for which a success held its slot, since the lane last had no waiter. */
@@ -242,11 +249,11 @@ export class SlotQueue<E extends Entry> {
   #forecast(nowMs: number): void {
     if (this.#waiting.size === 0 || nowMs < this.#nextForecastMs) return
     this.#nextForecastMs = nowMs + Math.floor(forecastMsPerWaiter * this.#waiting.size)
-    const forecasts = new Map<Lane<E>, { neededMs: number; budgetMs: number; endsAtMs: number }>()
+    const forecasts = new Map<Lane<E>, { neededMs: number; budgetMs: number; endsAtMs: number; dueAtMs: number }>()
     let startMs = nowMs
     for (const entry of this.#waiting) {
       const lane = this.#laneOf(entry)
-      const times = forecasts.get(lane) ?? { neededMs: 0, budgetMs: 0, endsAtMs: Infinity }
+      const times = forecasts.get(lane) ?? { neededMs: 0, budgetMs: 0, endsAtMs: Infinity, dueAtMs: Infinity }
       forecasts.set(lane, times)
       const neededMs = startMs + lane.usualMs - entry.enteredAtMs
       const budgetMs = entry.endsAtMs - entry.enteredAtMs
@@ -254,17 +261,19 @@ export class SlotQueue<E extends Entry> {
       times.neededMs = Math.max(times.neededMs, neededMs)
       times.budgetMs = Math.max(times.budgetMs, budgetMs)
       times.endsAtMs = Math.min(times.endsAtMs, entry.endsAtMs)
+      times.dueAtMs = Math.min(times.dueAtMs, dueAtMs(entry))
       startMs += lane.usualMs / this.#limit
     }
-    for (const [lane, { neededMs, budgetMs, endsAtMs }] of forecasts) {
-      lane.endsAtMs = endsAtMs
+    for (const [lane, { neededMs, budgetMs, ...earliest }] of forecasts) {
+      lane.endsAtMs = earliest.endsAtMs
+      lane.dueAtMs = earliest.dueAtMs
       lane.isLate = neededMs > lateShare * budgetMs
       lane.addNewestTurns(0)
     }
   }
 
   /**
-   * Without a late waiter, this is the lane whose oldest waiter is due first. Under overload, small lanes go first and
+   * Without a late waiter, this is the lane with the waiter that is due first. Under overload, small lanes go first and
    * losing ones last.
    */
   #nextLane(): Lane<E> | undefined {
@@ -280,8 +289,7 @@ export class SlotQueue<E extends Entry> {
       const oldest = lane.waiting.first
       if (oldest === undefined || !this.#hasSlotFor(lane)) continue
       const priority = priorities[isOverloaded ? 'overloaded' : 'normal'][lane.stateAt(this.#limit)]
-      const dueAtMs = oldest.enteredAtMs + patienceShare * (oldest.endsAtMs - oldest.enteredAtMs)
-      const usualOrder = this.#limit > 1 && !this.limits.isOrdered ? dueAtMs : 0
+      const usualOrder = this.#limit > 1 && !this.limits.isOrdered ? Math.min(dueAtMs(oldest), lane.dueAtMs) : 0
       const order = isByDeadline ? Math.min(oldest.endsAtMs, lane.endsAtMs) : usualOrder
       const arrival = this.#waiting.orderOf(oldest)
       if (best === undefined || (priority - best.priority || best.order - order || best.arrival - arrival) > 0)
