@@ -81,7 +81,7 @@ class Lane<E extends Entry> {
   isLate = false
   /** The earliest deadline of its waiters in that forecast. */
   endsAtMs = Infinity
-  /** The earliest time at which one of them is due. It cannot pass the more patient waiters of its own lane. */
+  /** The earliest time at which a waiter is due. Budgets can differ within a lane, so it need not be the oldest. */
   dueAtMs = Infinity
   /** How many of the next turns go to the newest waiter. Only a late lane has any. */
   newestTurns = 0
