@@ -1,6 +1,7 @@
 import { inFile, type Mutant } from './mutant.ts'
 
 const checks = (name: string): Mutant['caughtBy'] => [inFile('test/processes/escapes/checks', name)]
+const incoming = (name: string): Mutant['caughtBy'] => [inFile('test/processes/escapes/incoming-messages', name)]
 
 /** Each check for escapes reports its mistake. */
 export const escapeMutants: readonly Mutant[] = [
@@ -30,12 +31,21 @@ export const escapeMutants: readonly Mutant[] = [
     package: 'context',
     code: '(isRunning || isRest) ? within(call)',
     replacement: 'isRest && !isRunning ? within(call)',
-    caughtBy: [
-      inFile(
-        'test/processes/escapes/incoming-messages',
-        'every piece of an upload is written in the transaction that reads it',
-      ),
-    ],
+    caughtBy: incoming('every piece of an upload is written in the transaction that reads it'),
+  },
+  {
+    fault: 'a download that its client has wrapped is written outside the transaction',
+    package: 'context',
+    code: 'transformed.add(destination)',
+    replacement: 'void 0',
+    caughtBy: incoming('every piece of a download of node-fetch is written in the transaction that reads it'),
+  },
+  {
+    fault: 'a shared connection counts as the upload that was piped into it',
+    package: 'context',
+    code: 'destination instanceof Transform && isIncoming(this)',
+    replacement: 'isIncoming(this)',
+    caughtBy: incoming('a shared connection that has carried an upload keeps the context of its events'),
   },
   {
     fault: 'the checks for escapes ignore an error in the body of a response',

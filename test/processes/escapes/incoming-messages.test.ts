@@ -2,8 +2,13 @@
 import { EventEmitter, once } from 'node:events'
 import { createServer, get, type IncomingMessage, request } from 'node:http'
 import { connect, createServer as createHttp2Server } from 'node:http2'
-import { PassThrough, type Readable, Writable } from 'node:stream'
+import { Duplex, PassThrough, Readable, Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { createGzip, constants as zlib } from 'node:zlib'
+import axios from 'axios'
+import busboy from 'busboy'
+import got from 'got'
+import nodeFetch from 'node-fetch'
 import { request as undiciRequest } from 'undici'
 import { inTransaction, outside, startService } from 'verdict'
 import { startInProcess } from 'verdict/testing'
@@ -31,12 +36,33 @@ async function upload(): Promise<Message> {
   return { body, incoming: (await once(server, 'request'))[0] }
 }
 
-async function download(open: (url: string) => Promise<Readable>): Promise<Message> {
+async function fileOfForm(): Promise<Message> {
+  const { incoming, body } = await upload()
+  const form = incoming.pipe(busboy({ headers: { 'content-type': 'multipart/form-data; boundary=end' } }))
+  body.write('--end\r\ncontent-disposition: form-data; name="rows"; filename="rows.csv"\r\n\r\n0')
+  const file = new PassThrough({ flush: (done) => done(null, '\r\n--end--') })
+  file.pipe(body)
+  return { body: file, incoming: (await once(form, 'file'))[1] }
+}
+
+async function download(open: (url: string) => Promise<Readable>, encoding = 'identity'): Promise<Message> {
   const server = createServer()
   const opening = open(`http://127.0.0.1:${await listen(server)}`)
-  const [, body] = await once(server, 'request')
+  const [, response] = await once(server, 'request')
+  const body = encoding === 'gzip' ? createGzip({ flush: zlib.Z_SYNC_FLUSH }) : new PassThrough()
+  body.pipe(response.setHeader('content-encoding', encoding))
   body.write('0')
   return { body, incoming: await opening }
+}
+
+/** These clients can return a stream of their own instead of Node's message. */
+const clients: Record<string, (url: string) => Promise<Readable>> = {
+  axios: async (url) => (await axios.get(url, { responseType: 'stream', proxy: false })).data,
+  'axios with a size limit': async (url) =>
+    (await axios.get(url, { responseType: 'stream', proxy: false, maxContentLength: 100 })).data,
+  'node-fetch': async (url) => (await nodeFetch(url)).body as Readable,
+  got: async (url) => got.stream(url),
+  fetch: async (url) => Readable.fromWeb((await fetch(url)).body as never),
 }
 
 async function overHttp2(side: 'request' | 'stream' | 'response'): Promise<Message> {
@@ -56,6 +82,11 @@ const messages: Record<string, () => Promise<Message>> = {
   'a download': () => download((url) => new Promise<IncomingMessage>((resolve) => get(url, resolve))),
   'a download of undici': () => download(async (url) => (await undiciRequest(url)).body),
   'a download over HTTP/2': () => overHttp2('response'),
+  'a file of a multipart form': fileOfForm,
+}
+for (const [client, open] of Object.entries(clients)) {
+  messages[`a download of ${client}`] = () => download(open)
+  messages[`gzip data of ${client}`] = () => download(open, 'gzip')
 }
 
 test.for(Object.keys(messages))('every piece of %s is written in the transaction that reads it', async (name) => {
@@ -99,6 +130,16 @@ test('earlier listeners, those added in outside, and later events stay outside t
   body.write('2')
   await once(incoming, 'data')
   expect(seen).toEqual(['earlier false', 'outside false', 'own true', 'earlier false', 'outside false', 'own false'])
+})
+
+test('a shared connection that has carried an upload keeps the context of its events', async () => {
+  const { incoming } = await upload()
+  const connection = incoming.pipe(new Duplex({ read() {}, write: (_piece, _, done) => done() }))
+  const { value: seen } = await verdict.transaction(() => {
+    outside(() => setImmediate(() => connection.push('a reply to other code')))
+    return new Promise((resolve) => connection.once('data', () => resolve(inTransaction())))
+  })
+  expect(seen).toBe(false)
 })
 
 test.for(['its budget has ended', 'its callback has thrown'])(

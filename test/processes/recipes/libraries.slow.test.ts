@@ -105,7 +105,11 @@ const schema = `${file('examples/quickstart/stock.sql')}
   create table documents (sku text, ${tenant});
   create table reservation (sku text);
   create schema "North";
-  create table "North".reservation (sku text)`
+  create table "North".reservation (sku text);
+  create function is_sku(text) returns boolean language sql as 'select true';
+  -- Like code that uses an extension, this needs the schema public in the path.
+  create function check_sku() returns trigger language plpgsql as 'begin perform is_sku(new.sku); return new; end';
+  create trigger check_sku before insert on "North".reservation for each row execute function check_sku()`
 
 testRecipes(
   {

@@ -1,5 +1,5 @@
 // A stream or an emitter that is older than a transaction calls the transaction's listeners in another context:
-//   await verdict.transaction(() => pipeline(fileOfMultipartForm, parser, writer))
+//   await verdict.transaction(() => pipeline(olderStream, parser, writer))
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { captureContext } from '../capture-context.ts'
 import { currentContext, currentUnit, isCodeRunning } from '../current.ts'

@@ -3,20 +3,24 @@
 // Other streams are left alone, because a shared one, such as a client's socket, also carries the work of other code.
 
 import { IncomingMessage } from 'node:http'
-import { Readable } from 'node:stream'
+import { Readable, Transform } from 'node:stream'
 import { sharedValue } from '@verdict/protocol/internal'
 import { captureContext } from '../capture-context.ts'
 import { currentContext, currentUnit, isCodeRunning } from '../current.ts'
 import { type AroundListener, wrapListeners } from '../listeners.ts'
 import type { UnitOfWork } from '../unit-of-work.ts'
 
-/** Node and undici do not export all of these classes. */
+/** Node and undici do not export all of these classes. `FileStream` is a file of a multipart form in busboy. */
 const incomingClasses: ReadonlySet<string | undefined> = new Set([
   'Http2ServerRequest',
   'ServerHttp2Stream',
   'ClientHttp2Stream',
   'BodyReadable',
+  'FileStream',
 ])
+
+/** The transforms that a message was piped into. axios and node-fetch return those instead of the message. */
+const transformed = new WeakSet<object>()
 
 const bodyEvents: ReadonlySet<unknown> = new Set(['data', 'readable', 'end'])
 
@@ -29,10 +33,22 @@ const binding = sharedValue('binding of incoming messages', () => ({ isInstalled
 export function bindIncomingMessages(): void {
   if (binding.isInstalled) return
   binding.isInstalled = true
-  wrapListeners(Readable.prototype, (stream, event) =>
-    stream instanceof IncomingMessage || incomingClasses.has(stream.constructor?.name)
-      ? bind(stream, event)
-      : undefined,
+  wrapListeners(Readable.prototype, (stream, event) => (isIncoming(stream) ? bind(stream, event) : undefined))
+  const pipe = Reflect.get(Readable.prototype, 'pipe')
+  Readable.prototype.pipe = function (this: Readable, destination, ...rest) {
+    // Another duplex stream, such as a socket, emits other data than it was given.
+    if (destination instanceof Transform && isIncoming(this)) transformed.add(destination)
+    return Reflect.apply(pipe, this, [destination, ...rest])
+  }
+}
+
+/** Whether the stream carries the body of one message. A stream of got has the property `downloadProgress`. */
+function isIncoming(stream: object): boolean {
+  return (
+    stream instanceof IncomingMessage ||
+    incomingClasses.has(stream.constructor?.name) ||
+    transformed.has(stream) ||
+    'downloadProgress' in stream
   )
 }
 
