@@ -87,8 +87,9 @@ async function draw(context: CommandContext, id: string, options: ShowOptions): 
 }
 
 const noNotes =
-  'the leader has no notes on this transaction. A leader takes notes only on transactions that it decides itself. ' +
-  'It keeps the last 1,000 that were slow, aborted or resumed, or had a hazard, and a sample of the rest. ' +
+  'the leader has no notes on this transaction. A leader takes notes only on transactions that it decides itself, ' +
+  'so it usually has none if the callback threw an error. ' +
+  'Of those that it decides, it keeps the last 1,000 that were slow, aborted or resumed, or had a hazard, and a sample of the rest. ' +
   'Run `verdict txn show` without --picture to see the record.'
 
 async function list(context: CommandContext, options: ListOptions): Promise<void> {
