@@ -142,6 +142,30 @@ test('a shared connection that has carried an upload keeps the context of its ev
   expect(seen).toBe(false)
 })
 
+test.for(['before', 'during'])(
+  'a shared stream that has carried an upload %s an aborted transaction still works for other code',
+  async (time) => {
+    const { incoming, body } = await upload()
+    const first = incoming.pipe(new PassThrough(), { end: false })
+    const shared = first.pipe(new PassThrough())
+    const endUpload = (): Promise<unknown> => outside(() => body.end('1') && once(incoming, 'end'))
+    if (time === 'before') await endUpload()
+    const seen: boolean[] = []
+    const write = (): Promise<unknown> => {
+      outside(() => setImmediate(() => first.write('entry')))
+      return vi.waitFor(() => expect(seen.splice(0)).toEqual([false]))
+    }
+    const declined = verdict.transaction(async () => {
+      shared.on('data', (piece) => String(piece) === 'entry' && seen.push(inTransaction()))
+      if (time === 'during') await endUpload()
+      await write()
+      throw new Error('declined')
+    })
+    await expect(declined).rejects.toThrow('declined')
+    await write()
+  },
+)
+
 test.for(['its budget has ended', 'its callback has thrown'])(
   'the rest of an upload is refused after %s',
   async (cause) => {

@@ -19,8 +19,11 @@ const incomingClasses: ReadonlySet<string | undefined> = new Set([
   'FileStream',
 ])
 
-/** The transforms that a message was piped into. axios and node-fetch return those instead of the message. */
-const transformed = new WeakSet<object>()
+/**
+ * Whether a transform still carries the first message that was piped into it. axios and node-fetch return such a
+ * transform. One that stays open after its message is shared with other code.
+ */
+const carriesMessage = new WeakMap<object, () => boolean>()
 
 const bodyEvents: ReadonlySet<unknown> = new Set(['data', 'readable', 'end'])
 
@@ -37,7 +40,8 @@ export function bindIncomingMessages(): void {
   const pipe = Reflect.get(Readable.prototype, 'pipe')
   Readable.prototype.pipe = function (this: Readable, destination, ...rest) {
     // Another duplex stream, such as a socket, emits other data than it was given.
-    if (destination instanceof Transform && isIncoming(this)) transformed.add(destination)
+    if (destination instanceof Transform && !carriesMessage.has(destination) && isIncoming(this))
+      carriesMessage.set(destination, () => destination.writableEnded || (this.readable && isIncoming(this)))
     return Reflect.apply(pipe, this, [destination, ...rest])
   }
 }
@@ -47,8 +51,8 @@ function isIncoming(stream: object): boolean {
   return (
     stream instanceof IncomingMessage ||
     incomingClasses.has(stream.constructor?.name) ||
-    transformed.has(stream) ||
-    'downloadProgress' in stream
+    'downloadProgress' in stream ||
+    carriesMessage.get(stream)?.() === true
   )
 }
 
@@ -63,6 +67,7 @@ function bind(stream: object, event: unknown): AroundListener | undefined {
   const within = captureContext()
   const isOfBody = bodyEvents.has(event)
   return (call) => {
+    if (!isIncoming(stream)) return call()
     const isRunning = within(isCodeRunning)
     if (isRunning && isOfBody) readers.set(stream, unit)
     const isRest = isOfBody && readers.get(stream) === unit && (unit?.outcome === undefined || unit.isLost)
