@@ -40,7 +40,7 @@ const candidateScenarios = [
   'five-two-down',
   'old-services-leader-down',
   'rolling-upgrade',
-  'rolling-upgrade-from-v08',
+  'rolling-upgrade-from-v09',
 ]
 
 /** Names that stand for several scenarios. */

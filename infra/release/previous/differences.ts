@@ -1,5 +1,5 @@
 /** The commit of the previous release. When you change it, keep only the entries about private names below. */
-export const previousCommit = 'e01db65b'
+export const previousCommit = '2a482702'
 
 /** Tests of the previous release that must fail now. */
 export interface Difference {
@@ -18,27 +18,7 @@ export interface Difference {
  */
 export const differences: readonly Difference[] = [
   {
-    file: 'packages/testing/test/wait-for-commits.test.ts',
-    titles: ['a call with {} beside a stuck commit'],
-    reason: 'A called service now waits for earlier commits without a lock, and warns if it reads old data.',
-  },
-  {
-    file: 'test/processes/libraries/mysql-libraries.test.ts',
-    titles: ['but not after an insert'],
-    reason: 'A called service now lists the prepared branches without a lock, so that it reads no old data.',
-  },
-  ...['test', 'slow.test'].map((set) => ({
-    file: `test/processes/libraries/postgres-visibility.${set}.ts`,
-    titles: ['sends no list or inquiry'],
-    reason: 'A called service now lists the prepared branches without a lock, so that it reads no old data.',
-  })),
-  {
-    file: 'packages/testing/test/deferred-calls-postgres.integration.test.ts',
-    titles: ['while the mailer is down'],
-    reason: "It expects Verdict's own table of calls to be empty, where the receiver now remembers relayed calls.",
-  },
-  {
-    file: 'packages/participant/test/graceful-shutdown.slow.test.ts',
+    file: 'packages/participant/test/graceful-shutdown.timed.slow.test.ts',
     titles: [
       'a shutdown closes an event stream',
       'requests and event streams are answered',

@@ -24,10 +24,11 @@ export const commits = {
   '0.7.0': 'd0c06dbe',
   '0.8.0': 'eabaabdb',
   '0.9.0': 'e01db65b',
+  '0.10.0': '2a482702',
 } as const
 export type ReleasedVersion = keyof typeof commits
 
-export const previousVersion: ReleasedVersion = '0.9.0'
+export const previousVersion: ReleasedVersion = '0.10.0'
 
 const versions = Object.keys(commits) as ReleasedVersion[]
 

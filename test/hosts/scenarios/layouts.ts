@@ -80,6 +80,7 @@ export const layoutScenarios: Scenarios = {
   ...mixedScenarios('v05-servers', { release: '0.5.0', previousServers: ['a', 'b', 'c'] }),
   ...mixedScenarios('one-v05-server', { release: '0.5.0', previousServers: ['a'] }),
   'rolling-upgrade': { ...upgrade, layout: { previousServers: ['a', 'b', 'c'] } },
+  'rolling-upgrade-from-v09': { ...upgrade, layout: { release: '0.9.0', previousServers: ['a', 'b', 'c'] } },
   'rolling-upgrade-from-v08': { ...upgrade, layout: { release: '0.8.0', previousServers: ['a', 'b', 'c'] } },
   'rolling-upgrade-from-v07': { ...upgrade, layout: { release: '0.7.0', previousServers: ['a', 'b', 'c'] } },
   'rolling-upgrade-from-v06': { ...upgrade, layout: { release: '0.6.0', previousServers: ['a', 'b', 'c'] } },
