@@ -103,6 +103,11 @@ export class Recording {
     return this.#path
   }
 
+  /** Whether this release is the given one or a later one. */
+  isAtLeast(version: string): boolean {
+    return /^\d/.test(this.version) && this.version.localeCompare(version, 'en', { numeric: true }) >= 0
+  }
+
   has(name: string): boolean {
     return existsSync(join(this.#path, name))
   }

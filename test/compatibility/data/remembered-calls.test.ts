@@ -6,13 +6,17 @@ import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { lmdb } from '@verdict/lmdb'
+import { mysql } from '@verdict/mysql'
 import { defineParticipant, type Resource } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
 import { encodePayload } from '@verdict/protocol'
 import { startInProcess } from '@verdict/testing'
+import { createConnection } from 'mysql2/promise'
 import pg from 'pg'
 import { startService } from 'verdict'
 import { beforeAll, expect, test } from 'vitest'
+import { mariaDbPrograms } from '../../../infra/servers/mysql.ts'
+import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
 
@@ -46,11 +50,28 @@ async function relayOneCall(resource: Resource<object>): Promise<string> {
   return `${String(keys[0])} send ${hash('sha256', encodePayload('mug', 'The input'), 'base64url')}`
 }
 
-test('a SQL database remembers a relayed call by the hash that 0.10.0 stores', async () => {
+/** What the row of a call has in every SQL database. The tests add the columns by which an expired row is found. */
+function rowOf(call: string): object {
+  const key = hash('sha256', `mailer ${call}`, 'base64url').slice(0, 22)
+  return { participant: '(received)', key, state: 'discarded' }
+}
+
+test('PostgreSQL remembers a relayed call by the hash that 0.10.0 stores', async () => {
   const call = await relayOneCall(postgres({ connectionString: server.url, strict: true }))
-  expect(await query(server, 'select participant, key from verdict.call')).toEqual([
-    { participant: '(received)', key: hash('sha256', `mailer ${call}`, 'base64url').slice(0, 22) },
+  expect(await query(server, 'select participant, key, state, begun, called from verdict.call')).toEqual([
+    { ...rowOf(call), begun: true, called: '' },
   ])
+})
+
+test('MariaDB remembers a relayed call by the hash that 0.10.0 stores', async ({ skip }) => {
+  await using end = new AsyncDisposableStack()
+  const programs = mariaDbPrograms() ?? skip('MariaDB is not available.')
+  const { url } = end.adopt(await startMysqlDatabase(programs, 'mailer'), (each) => each.stop())
+  const call = await relayOneCall(mysql({ uri: url, strict: true }))
+  const connection = end.adopt(await createConnection(url), (each) => each.end())
+  const columns = 'participant, call_key as `key`, state, begun, called, group_id'
+  const [rows] = await connection.query(`select ${columns} from verdict_call`)
+  expect(rows).toEqual([{ ...rowOf(call), begun: 0, called: '-', group_id: '-' }])
 })
 
 test('LMDB remembers a relayed call by the hash that 0.10.0 stores', async () => {

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Cluster } from '../../../infra/servers/cluster.ts'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { verdict } from '../../../infra/servers/verdict.ts'
+import { confirmed } from './backed-up-shop.ts'
 import { Recording } from './recording.ts'
 import { type Bank, type RecordedServers, serveBank, serverNames, storeNames, transfer } from './served-bank.ts'
 
@@ -53,6 +54,12 @@ describe.skipIf(whyNoNatsServer() !== undefined).each(recordings)('the servers o
       code: 'other-store',
       message: expect.stringContaining('verdict store back'),
     })
+  })
+
+  test.runIf(recording.isAtLeast('0.10.0'))('remember the last move, and so recognise its repeat', async () => {
+    const unconfirmed = confirmed.filter((word) => word !== '--yes')
+    const repeat = verdict({ VERDICT_NATS_URL: token('operator') }, 'store', 'moved', 'north', ...unconfirmed)
+    await expect(repeat).rejects.toThrow('north has already moved')
   })
 
   test('keep outcomes and settings, and commit with the tokens of a service, a participant and a client', async () => {
