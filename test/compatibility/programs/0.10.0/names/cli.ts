@@ -1,0 +1,1 @@
+export type { Reconciliation, RestoredSystem } from 'verdict/cli'

@@ -1,0 +1,1 @@
+export type { IsolationLevel, Turn } from 'verdict/protocol'
