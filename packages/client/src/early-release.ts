@@ -9,7 +9,7 @@ import type { TransactionState } from './transaction-state.ts'
  * How long the caller's code and running calls may keep using their branches after the first failure, for example for a
  * statement in a `catch` block.
  */
-const maxErrorHandlingMs = 1_000
+export const maxErrorHandlingMs = 1_000
 
 /** The pause before branches that were in use are examined again. */
 const recheckMs = 25

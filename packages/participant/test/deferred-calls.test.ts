@@ -2,7 +2,7 @@ import { groupOf } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import { describe, expect, test } from 'vitest'
 import { readPoll } from '../src/outbox/core/poll.ts'
-import { defaultAttempts, stateAfter } from '../src/outbox/core/retry.ts'
+import { defaultAttempts, runsAloneAfter, stateAfter } from '../src/outbox/core/retry.ts'
 import {
   advanceWorker,
   type DueJobs,
@@ -95,6 +95,24 @@ describe('a job whose attempt has failed', () => {
     )
     const totalMs = states.reduce((sum, one) => sum + (one.state === 'waiting' ? one.pauseMs : 0), 0)
     expect(totalMs).toBe(1_000 * (2 ** (attempts - 1) - 1))
+  })
+
+  test('gets quick retries before the ordinary pauses only after a conflict in a serializable service (R40)', () => {
+    const pauses = (code: string, isSerializable: boolean, attempts = 7) =>
+      Array.from({ length: attempts }, (_, n) => {
+        const failed = { kind: 'failed', reason: { code, message: '', retryable: true } } as const
+        const next = stateAfter(failed, undefined, n + 1, attempts, isSerializable)
+        return next.state === 'waiting' ? next.pauseMs : next.state
+      })
+    expect(pauses('not-serializable', true)).toEqual([20, 20, 20, 20, 1_000, 2_000, 'failed'])
+    expect(pauses('deadlock', true, 2)).toEqual([20, 'failed'])
+    expect(pauses('not-serializable', true, 1)).toEqual(['failed'])
+    expect(pauses('not-serializable', false, 2)).toEqual([1_000, 'failed'])
+    expect(pauses('lock-timeout', true, 2)).toEqual([1_000, 'failed'])
+  })
+
+  test('does not run alone if it is slow (R40)', () => {
+    expect([runsAloneAfter(2, 999), runsAloneAfter(2, 1_000)]).toEqual([true, false])
   })
 
   test('fails at once if its service refused it', () => {

@@ -52,7 +52,7 @@ export class LocalBranches {
       }
       return this.#calls.own.open(participantName(participant.name), participant)
     } catch (error) {
-      return withHandledRejection(Promise.reject(this.#state.fail(error)))
+      return withHandledRejection(this.#state.reject(this.#state.fail(error)))
     }
   }
 

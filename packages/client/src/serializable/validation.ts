@@ -1,5 +1,5 @@
 import type { LocalBranch } from '@verdict/context'
-import type { ParticipantName, Reason } from '@verdict/protocol'
+import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
 import type { CallQueue } from '../call-queue.ts'
 import type { OpenedBranch } from '../core/enlisted-branches.ts'
 import { isTransactionAborted } from '../core/errors.ts'
@@ -32,7 +32,9 @@ export class Validation {
 
   async #validateAll(): Promise<Reason | undefined> {
     const state = this.#state
-    if (state.branches.rollbackReason?.retryable) return state.serializationFailure
+    const { rollbackReason } = state.branches
+    if (rollbackReason?.code === reasonCodes.notSerializable) return rollbackReason
+    if (rollbackReason?.retryable) return state.serializationFailure
     // A branch that is validated before another one has ended its reads proves nothing.
     await this.#calls.drained()
     if (state.serializationFailure !== undefined) return state.serializationFailure

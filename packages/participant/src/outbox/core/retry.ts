@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { type Reason, reasonCodes } from '@verdict/protocol'
 import { backoffMs } from '@verdict/runtime/internal'
 import type { AttemptResult, CallState } from '../../core/job-types.ts'
 
@@ -21,6 +22,27 @@ const maxJitterShare = 0.75
 /** With this limit, the default attempts still take about 13 hours. */
 const maxJitterMs = 120_000
 
+/** A serializable job is retried this often without the ordinary pause, because the winner of a conflict ends soon. */
+const quickRetries = 4
+
+const quickPauseMs = 20
+
+/** From this attempt on, a serializable job that loses a conflict runs alone the next time. */
+const attemptsBeforeExclusive = 2
+
+/** A slower job never runs alone, because each other branch of the service would wait for it. */
+const maxExclusiveMs = 1_000
+
+/** Whether an attempt has lost against another transaction, without having waited for a timeout. */
+export function isLostConflict({ code, retryable }: Reason): boolean {
+  return retryable && (code === reasonCodes.notSerializable || code === reasonCodes.deadlock)
+}
+
+/** Whether the attempt after a lost conflict gets the exclusive turn (rule R40). */
+export function runsAloneAfter(attempt: number, durationMs: number): boolean {
+  return attempt >= attemptsBeforeExclusive && durationMs < maxExclusiveMs
+}
+
 /**
  * Decides what becomes of a job after an unsuccessful attempt (rule R30).
  * @param key chooses the jitter of the pause. Without it there is none.
@@ -31,13 +53,16 @@ export function stateAfter(
   key: string | undefined,
   attempt: number,
   attempts: number = defaultAttempts,
+  isSerializable = false,
 ): CallState {
   const { kind, reason } = result
   if (kind === 'failed' && result.isMisuse) return { state: 'failed', reason }
   if (kind === 'refused' || attempt >= attempts) return { state: 'failed', reason }
+  const quick = isSerializable && isLostConflict(reason) ? quickRetries : 0
+  if (attempt <= quick) return { state: 'waiting', pauseMs: quickPauseMs, reason }
   return {
     state: 'waiting',
-    pauseMs: key === undefined ? fullPauseMs(attempt) : pauseAfter(key, attempt, attempts),
+    pauseMs: key === undefined ? fullPauseMs(attempt - quick) : pauseAfter(key, attempt - quick, attempts - quick),
     reason,
   }
 }
