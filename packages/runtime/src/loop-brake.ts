@@ -1,7 +1,10 @@
 import * as timers from './timers.ts'
 
 /** Code that handles an error makes far fewer requests, so it is never delayed. */
-const refusalsPerPause = 100
+const freeRefusals = 100
+
+/** So few take about a millisecond, for which other requests have to wait. */
+const refusalsPerPause = 10
 
 /** The pauses grow so slowly that they hardly delay a loop over many rows. An endless loop soon uses little CPU. */
 const pauseMsPerRefusal = 0.0001
@@ -16,7 +19,7 @@ export class LoopBrake {
   /** Counts a refusal, and returns the pause that must precede it, if any. */
   pause(): Promise<void> | undefined {
     this.#refusals += 1
-    if (this.#refusals % refusalsPerPause !== 0) return undefined
+    if (this.#refusals < freeRefusals || this.#refusals % refusalsPerPause !== 0) return undefined
     return new Promise((resolve) => timers.setTimeout(resolve, this.#refusals * pauseMsPerRefusal))
   }
 }
