@@ -7,6 +7,8 @@ import { testFiles, testSets } from './test-sets.ts'
 export const nodePatches: Readonly<Record<string, readonly string[]>> = {
   'packages/client/src/health/current-route.ts': ['packages/http/test/current-route.'],
   'packages/client/src/queue/accept-backlog.ts': ['packages/client/test/accept-backlog.'],
+  'packages/client/src/retries/responses.ts': ['test/processes/serializable/memory.'],
+  'packages/context/src/retries/': ['test/processes/serializable/memory.'],
   'packages/context/src/': [
     'packages/context/test/',
     'packages/participant/test/session-work.',

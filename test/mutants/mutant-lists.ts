@@ -40,6 +40,7 @@ import { recoveryMutants } from './recovery-mutants.ts'
 import { rehearsalMutants } from './rehearsal-mutants.ts'
 import { releaseMutants } from './release-mutants.ts'
 import { reportMutants } from './report-mutants.ts'
+import { retryMutants } from './retry-mutants.ts'
 import { runtimeMutants } from './runtime-mutants.ts'
 import { serializableMutants } from './serializable-mutants.ts'
 import { serviceMutants } from './service-mutants.ts'
@@ -89,6 +90,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   snapshots: snapshotMutants,
   visibility: visibilityMutants,
   recovery: recoveryMutants,
+  retries: retryMutants,
   serializable: serializableMutants,
   tables: [
     ...lostTableMutants,

@@ -78,7 +78,7 @@ export class LocalBranches {
       const branch = currentContext().operation?.branch
       if (branch !== undefined) {
         this.#usedByLocal.set(name, branch)
-        this.#calls.trackLocks(name, branch)
+        this.#calls.trackBranch(participant, branch)
       }
       extend(context)
       ended = Promise.withResolvers()

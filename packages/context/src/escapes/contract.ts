@@ -8,6 +8,8 @@ export interface EscapeChecks {
   watchResponse(participant: string): ((request: Buffer, response: Uint8Array) => void) | undefined
   /** Returns the lines of the application that have led to the running code. */
   lines(): string | undefined
+  /** Like `lines`, but leaves most of the work to the returned function. */
+  rememberLines(): (() => string | undefined) | undefined
   remove(): void
 }
 

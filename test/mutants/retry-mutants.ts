@@ -1,0 +1,104 @@
+import { type Catcher, inFile, type Mutant } from './mutant.ts'
+
+function mutant(home: string, fault: string, code: string, replacement: string, catcher: Catcher): Mutant {
+  return { fault: `retries: ${fault}`, package: home, code, replacement, caughtBy: [catcher] }
+}
+
+const memory = (title: string): Catcher => inFile('test/processes/serializable/memory', title)
+const skippedRead = memory('is not excused by the same read after the write')
+
+/** The checks that a retry does not commit what a lost attempt has left in memory. */
+export const retryMutants: readonly Mutant[] = [
+  mutant(
+    'client',
+    'a changed result is accepted',
+    'digest !== lost.digest && !skipped.mayBeReordered',
+    'false',
+    skippedRead,
+  ),
+  mutant(
+    'client',
+    'a read is not repeated before a write',
+    "step.kind !== 'read' && this.#mayHaveSkippedRead(participant)",
+    'false',
+    skippedRead,
+  ),
+  mutant(
+    'client',
+    'a late read stands in for a skipped one',
+    'if (inTime === undefined) this.#late.add(lost)',
+    '',
+    skippedRead,
+  ),
+  mutant(
+    'client',
+    "the callback's error is not checked",
+    'await this.steps?.conclude(true)',
+    '',
+    memory('replaces an error of the callback'),
+  ),
+  mutant(
+    'client',
+    'a read that fails now is no conflict',
+    '!this.#branches.get(participant)?.explain(error)?.retryable',
+    'false',
+    memory('fails when it is repeated'),
+  ),
+  mutant(
+    'client',
+    'a GET that writes is repeated',
+    'if (!hasOnlyRead()) repeatable = undefined',
+    '',
+    memory('a GET whose route has written'),
+  ),
+  mutant(
+    'client',
+    'a form may lose its writes',
+    'needsAllWrites: series.mayReadForm',
+    'needsAllWrites: false',
+    memory('skips a write for a form'),
+  ),
+  mutant(
+    'client',
+    'a form that is still arriving is retried',
+    'currentForm()?.readableEnded !== false',
+    'true',
+    memory('still arriving'),
+  ),
+  mutant(
+    'context',
+    'the files of a form are not noticed',
+    "attempt.noteUpload('file')",
+    'void 0',
+    memory('takes from an iterator'),
+  ),
+  mutant(
+    'context',
+    'an older iterator hides the request',
+    'if (request.readableDidRead) currentAttempt()',
+    'if (false) currentAttempt()',
+    memory('through an older iterator'),
+  ),
+  mutant('context', 'a web stream is read twice', 'Readable.isDisturbed(this as never)', 'false', memory('by pipeTo')),
+  mutant(
+    'postgres',
+    'a function is called again',
+    'functionsIn(bare).some((name) => !pureWords.has(name))',
+    'false',
+    memory('calls a function'),
+  ),
+  mutant(
+    'postgres',
+    'SKIP LOCKED is repeated',
+    "unstableClause.test(bare) ? 'unstable' : 'query'",
+    "'query'",
+    memory('skips locked rows'),
+  ),
+  mutant(
+    'postgres',
+    'a read is repeated without its settings',
+    "use === 'query' && !hasSettings",
+    "use === 'query'",
+    memory('follows a setting'),
+  ),
+]
