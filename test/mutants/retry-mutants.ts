@@ -5,7 +5,7 @@ function mutant(home: string, fault: string, code: string, replacement: string, 
 }
 
 const memory = (title: string): Catcher => inFile('test/processes/serializable/memory', title)
-const skippedRead = memory('is not excused by the same read after the write')
+const skippedRead = memory('is not excused by the same read after the write that used the cached value')
 
 /** The checks that a retry does not commit what a lost attempt has left in memory. */
 export const retryMutants: readonly Mutant[] = [
@@ -35,14 +35,14 @@ export const retryMutants: readonly Mutant[] = [
     "the callback's error is not checked",
     'await this.steps?.conclude(true)',
     '',
-    memory('replaces an error of the callback'),
+    memory('replaces an error of the callback that rests on an old value'),
   ),
   mutant(
     'client',
     'a read that fails now is no conflict',
     '!this.#branches.get(participant)?.explain(error)?.retryable',
     'false',
-    memory('fails when it is repeated'),
+    memory('fails when it is repeated ends the transaction with the conflict'),
   ),
   mutant(
     'client',
@@ -56,30 +56,36 @@ export const retryMutants: readonly Mutant[] = [
     'a form may lose its writes',
     'needsAllWrites: series.mayReadForm',
     'needsAllWrites: false',
-    memory('skips a write for a form'),
+    memory('skips a write for a form is refused'),
   ),
   mutant(
     'client',
     'a form that is still arriving is retried',
     'currentForm()?.readableEnded !== false',
     'true',
-    memory('still arriving'),
+    memory('still arriving is not retried'),
   ),
   mutant(
     'context',
     'the files of a form are not noticed',
     "attempt.noteUpload('file')",
     'void 0',
-    memory('takes from an iterator'),
+    memory('takes from an iterator is not retried'),
   ),
   mutant(
     'context',
     'an older iterator hides the request',
     'if (request.readableDidRead) currentAttempt()',
     'if (false) currentAttempt()',
-    memory('through an older iterator'),
+    memory('through an older iterator is not retried'),
   ),
-  mutant('context', 'a web stream is read twice', 'Readable.isDisturbed(this as never)', 'false', memory('by pipeTo')),
+  mutant(
+    'context',
+    'a web stream is read twice',
+    'Readable.isDisturbed(this as never)',
+    'false',
+    memory('by pipeTo refuses the retry'),
+  ),
   mutant(
     'postgres',
     'a function is called again',

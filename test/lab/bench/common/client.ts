@@ -8,18 +8,20 @@ const connectLimitMs = 60_000
 /**
  * Starts a service, named `bench` by default. Unlike `startService`, it waits until the client has reached the
  * coordinators.
+ * @param start the function of another checkout
  */
 export async function startClient(
   options: Partial<Pick<ServiceOptions, 'name' | 'servers' | 'database' | 'calls' | 'leaseTtlMs'>> = {},
+  start: typeof startService = startService,
 ): Promise<RunningService> {
-  const client = await startService({ name: 'bench', signals: [], ...options })
+  const client = await start({ name: 'bench', signals: [], ...options })
   const deadlineMs = performance.now() + connectLimitMs
   for (;;) {
     try {
       client.newId()
       return client
     } catch (error) {
-      if (!(error instanceof ClientError) || performance.now() > deadlineMs) throw error
+      if (Object(error).name !== ClientError.name || performance.now() > deadlineMs) throw error
       await sleep(100)
     }
   }

@@ -4,7 +4,8 @@ import type { Row, Statement } from './service.ts'
 
 export const serviceNames = ['warehouses', 'districts', 'orders'] as const
 export type ServiceName = (typeof serviceNames)[number]
-export type Run = (service: ServiceName, ...statements: Statement[]) => Promise<readonly Row[]>
+/** `own` is the database of the client. */
+export type Run = (service: ServiceName | 'own', ...statements: Statement[]) => Promise<readonly Row[]>
 
 /** @param lock what a read needs in order to be safe: `for update`, or nothing */
 export type Work = (run: Run, lock: string) => Promise<unknown>
@@ -12,7 +13,7 @@ export type Work = (run: Run, lock: string) => Promise<unknown>
 export const terminals = 8
 const [districts, customers, items] = [10, 300, 10_000]
 const each = (count: number, name: string): string => `generate_series(1, ${count}) ${name}`
-const plainItems = `create table plain (id int primary key, n int) with (fillfactor = 50);
+export const plainItems: string = `create table plain (id int primary key, n int) with (fillfactor = 50);
   insert into plain select id, 0 from ${each(items, 'id')}`
 
 export const schemas: Readonly<Record<ServiceName, string>> = {
@@ -104,6 +105,13 @@ const inSmall = (terminal: number): Statement => ['update small set n = n + 1 wh
 /** Each returns the next transaction of a terminal. */
 export const workloads: Readonly<Record<string, (terminal: number) => Work>> = {
   'no-conflicts': () => order('districts', ['update plain set n = n + 1 where id = $1', upTo(items)]),
+  'own-database':
+    (_, id = upTo(items)) =>
+    async (run, lock) => {
+      const [{ n = 0 } = {}] = await run('own', [`select n from plain where id = $1 ${lock}`, id])
+      await run('districts', ['update plain set n = n + 1 where id = $1', id])
+      await run('own', ['update plain set n = $2 where id = $1', id, n + 1])
+    },
   'tpc-c': (terminal) => (randomInt(2) === 0 ? newOrder(terminal) : payment(terminal)),
   'small-table': (terminal) => order('orders', inSmall(terminal)),
   'small-table-by-index': (terminal) => order('orders', byIndex, inSmall(terminal)),
