@@ -53,7 +53,10 @@ export class IdempotencyKeys {
     return this.#environment.get('idempotency', markOf(key)) !== undefined
   }
 
-  /** Remembers a forwarded call among the keys, without an id (rule R31). False if another branch does that too. */
+  /**
+   * Records that a forwarded call was received, so that a duplicate does not run again (rule R31). The record is an
+   * idempotency key with an empty transaction id. Returns false if another branch holds or has committed that key.
+   */
   addCall(transaction: Transaction, key: CallKey, keepMs: number): boolean {
     return this.add(transaction, '' as TransactionId, {
       hash: markOf(key),
@@ -106,7 +109,10 @@ function keyChanges(entry: string, row: Write): readonly Change[] {
   ]
 }
 
-/** No client's key is hashed from a text with this beginning. It is stored, so it must never change. */
+/**
+ * Returns the hash under which a forwarded call is recorded. The prefix keeps it apart from the idempotency keys of
+ * clients. These hashes are stored, so the prefix must never change.
+ */
 function markOf(key: CallKey): string {
   return hash('sha256', `(received) ${key}`)
 }

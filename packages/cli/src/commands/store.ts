@@ -83,7 +83,7 @@ async function moved(context: CommandContext, name: string, options: MovedOption
           `This group will accept the old store again. To have it refused, first run: verdict group upgrade\n`,
         )
       if (!yes) return showStore(group, participant, store)
-      // The command names the store that was shown. If it arrives again later, it forgets no newer one.
+      // The request names the store to leave, so that a delayed duplicate cannot make the group forget the next store.
       const order = { from: store.mark, by, because }
       return showStore(group, participant, (await requestStore(client, group, participant, { order })).store)
     },

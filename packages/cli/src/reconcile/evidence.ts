@@ -37,9 +37,10 @@ export interface Evidence {
 }
 
 /**
- * Only something that a store has is proof. A missing row or key is none: the participant may only have read, its
- * database may have been restored, or the retention may have passed.
- * @param services all that the group knows, for a transaction whose participants are unknown
+ * Returns the outcome that the participants' journals prove for a transaction, or why they prove none. Only an existing
+ * journal row or idempotency key is proof. A missing one proves nothing, because the participant may only have read,
+ * its database may have been restored, or the retention may have passed.
+ * @param services all services that the group knows. Any of them may have taken part if the participants are unknown.
  */
 export function weighEvidence(
   { id, unaccounted, isQuarantined }: OpenTransaction,

@@ -22,7 +22,10 @@ interface StrayCall {
 /** `outside` clears it. */
 export const strayCalls: AsyncLocalStorage<StrayCall | undefined> = new AsyncLocalStorage()
 
-/** Returns what marks the stray calls of a listener that the running code is adding. */
+/**
+ * Returns a wrapper for a listener that the running transaction is adding, or undefined outside a transaction. If the
+ * listener is later called outside that transaction, the wrapper records this in `strayCalls` for `checkStrayStep`.
+ */
 export function markStrayCalls(): AroundListener | undefined {
   if (currentContext().phase !== 'running') return undefined
   const unit = currentUnit()

@@ -64,8 +64,9 @@ export class StrandedJobs {
   }
 
   /**
-   * Lists the stored calls once, to find those whose operation this instance lacks. This is needed if a store does not
-   * report its queues, and has due calls of which none can run. They may have been stored before the instance started.
+   * Reports the stored calls whose operation this instance lacks, by reading the whole list once. It is the fallback
+   * for a store whose polls do not report queues, because such a poll shows only that calls are due and none can run.
+   * The list also has the calls that were stored before the instance started.
    */
   async #checkList({ groups }: Runnable, store: DeferredCallStore): Promise<void> {
     if (this.#hasListed) return

@@ -13,7 +13,10 @@ const lockFile = 'server.lock'
 /** The folder is not on the volume, because the key must not get into a snapshot of it. */
 export class NatsFolder {
   readonly path: string = mkdtempSync(join(tmpdir(), prefix))
-  /** Servers up to 0.9.0 remove every folder in which a file `nats.conf` has their address, even if it is in use. */
+  /**
+   * The configuration of `nats-server`. It must not be named `nats.conf`, because a server of 0.9.0 or earlier deletes
+   * every folder in which that file has its address, even if the folder is in use.
+   */
   readonly configurationFile: string = join(this.path, 'server.conf')
   #ownership: Ownership | undefined
 

@@ -8,8 +8,9 @@ import { type Beacon, hasBeacons } from './beacon.ts'
 export const silentTicks = 3
 
 /**
- * For how many ticks in a row a connection to a follower must be better before it replaces a silent connection. One
- * tick is not enough, because after a stall of the leader, its next beacon reaches the connections at different times.
+ * The delay before the process leaves a silent connection for one to a follower's server. The new connection must rank
+ * higher for this many ticks in a row. One tick is not enough, because after the leader has stalled, its next beacon
+ * reaches the connections at different times.
  */
 const confirmationTicks = 2
 
