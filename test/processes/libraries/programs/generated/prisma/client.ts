@@ -48,9 +48,10 @@ export interface PrismaClient {
     create(query: { data: Account }): Promise<Account>
     findUnique(query: { where: { id: string } }): Promise<Account | null>
     findFirst(query: { where: { cents: { gt: number } } }): Promise<Account | null>
+    findMany(query: { where: { id: { in: string[] } } }): Promise<Account[]>
     update(query: {
       where: { id: string; cents?: { gte: number } }
-      data: { cents: { decrement: number } }
+      data: { cents: number | { decrement: number } }
     }): Promise<Account>
     updateManyAndReturn(query: {
       where: { id: string; cents?: { gte: number } }
