@@ -9,13 +9,7 @@ const skippedRead = memory('is not excused by the same read after the write that
 
 /** The checks that a retry does not commit what a lost attempt has left in memory. */
 export const retryMutants: readonly Mutant[] = [
-  mutant(
-    'client',
-    'a changed result is accepted',
-    'digest !== lost.digest && !skipped.mayBeReordered',
-    'false',
-    skippedRead,
-  ),
+  mutant('client', 'a changed result is accepted', "cached === 'stale'", 'false', skippedRead),
   mutant(
     'client',
     'a read is not repeated before a write',
@@ -47,15 +41,15 @@ export const retryMutants: readonly Mutant[] = [
   mutant(
     'client',
     'a GET that writes is repeated',
-    'if (!hasOnlyRead()) repeatable = undefined',
-    '',
+    'isRepeatable && read',
+    'read',
     memory('a GET whose route has written'),
   ),
   mutant(
     'client',
     'a form may lose its writes',
-    'needsAllWrites: series.mayReadForm',
-    'needsAllWrites: false',
+    'this.steps?.hasAllWrites === false',
+    'false',
     memory('skips a write for a form is refused'),
   ),
   mutant(
@@ -75,7 +69,7 @@ export const retryMutants: readonly Mutant[] = [
   mutant(
     'context',
     'an older iterator hides the request',
-    'if (request.readableDidRead) currentAttempt()',
+    'if (!this.readableEnded) currentAttempt()',
     'if (false) currentAttempt()',
     memory('through an older iterator is not retried'),
   ),
@@ -106,5 +100,19 @@ export const retryMutants: readonly Mutant[] = [
     "use === 'query' && !hasSettings",
     "use === 'query'",
     memory('follows a setting'),
+  ),
+  mutant(
+    'client',
+    'a smaller batch stands in for a whole one',
+    "return isSeen || !contains(now, part) ? 'current' : 'stale'",
+    "return 'current'",
+    memory('whose cached part has changed'),
+  ),
+  mutant(
+    'client',
+    'a new id excuses later reads',
+    "lost.step.kind === 'read' || again.rows?.[0] !== lost.rows?.[0]",
+    'true',
+    memory('warns after a result that differs in every attempt'),
   ),
 ]

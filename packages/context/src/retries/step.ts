@@ -9,8 +9,11 @@ export interface Step<T> {
   readonly text: string
   /** The parameters of a read. */
   readonly values?: unknown
-  /** Returns the part of a result on which the path of the callback may depend. Throws if the step has failed. */
-  contentOf(result: T): unknown
+  /**
+   * Returns the rows of a result, and throws if the step has failed. Unless the step is a read, they follow its row
+   * count or its status.
+   */
+  contentOf(result: T): readonly unknown[]
   /** Sends a read again in a later attempt. Returns undefined if that is impossible, or may have an effect. */
   repeat?(sender: StepSender): Promise<unknown> | undefined
 }

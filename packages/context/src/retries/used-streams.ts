@@ -18,6 +18,12 @@ const webStreams = sharedValue('watch of web streams', () => ({ isWatched: false
 /** For each series of attempts, the first attempt that has read each stream. */
 const readers = new WeakMap<object, WeakMap<object, Attempt>>()
 
+/** The stream that was last piped into each duplex stream. */
+const sources = new WeakMap<object, WeakRef<Readable>>()
+
+/** Ends the search for a source if pipes form a circle. */
+const maxPipes = 32
+
 /** Called when the running code adds a listener for `data` or `readable`, as every consumer of a stream does. */
 export function checkNodeStream(stream: Readable): void {
   const attempt = currentAttempt()
@@ -28,12 +34,19 @@ export function checkNodeStream(stream: Readable): void {
   if (stream.readableDidRead || !stream.readable) refuse(attempt, stream)
 }
 
-/**
- * Called when a request calls a listener that other code has added. The event has the context of an attempt if that
- * attempt reads the body indirectly, for example through an iterator that was started before the transaction.
- */
-export function noteRequestEvent(request: Readable): void {
-  if (request.readableDidRead) currentAttempt()?.noteUpload('body')
+/** Notices if an attempt reads this request without adding a listener, for example through an older iterator. */
+export function watchReads(request: Readable): void {
+  if (Object.hasOwn(request, 'read')) return
+  const read = Reflect.get(request, 'read')
+  function watched(this: Readable, size?: number): unknown {
+    if (!this.readableEnded) currentAttempt()?.noteUpload('body')
+    return read.call(this, size)
+  }
+  Object.defineProperty(request, 'read', { value: watched, writable: true, configurable: true })
+}
+
+export function notePipe(source: Readable, destination: object): void {
+  if (destination instanceof Duplex) sources.set(destination, new WeakRef(source))
 }
 
 /** Whether a stream is the body of a request to a server. A response has no method. */
@@ -58,11 +71,15 @@ export function watchWebStreams(): void {
   }
 }
 
-/** Whether each attempt may ask a question and get its own answer here, as from a socket or a child process. */
-function carriesReplies(stream: Readable): boolean {
+/**
+ * Whether each attempt may ask a question and get its own answer here, as from a socket, a child process, or a parser
+ * behind one of them.
+ */
+function carriesReplies(stream: Readable, pipes = 0): boolean {
   if (stream instanceof Socket) return stream.readable
-  // A stream into which another one is piped has a listener for `unpipe`.
-  return stream instanceof Duplex && stream.writable && stream.listenerCount('unpipe') === 0
+  if (!(stream instanceof Duplex && stream.writable && stream.readable)) return false
+  const source = sources.get(stream)?.deref()
+  return source === undefined || pipes === maxPipes || carriesReplies(source, pipes + 1)
 }
 
 /** Records a reader, and returns whether a lost attempt of the same transaction came first. */
@@ -74,6 +91,6 @@ function hasEarlierReader(attempt: Attempt, stream: object): boolean {
 }
 
 function refuse(attempt: Attempt, stream: object): void {
-  const what = isRequest(stream) ? "the request's body" : `a stream (${stream.constructor?.name})`
+  const what = isRequest(stream) ? "the request's body" : `a stream (${stream.constructor?.name || 'Readable'})`
   attempt.refuse(withLine(`It has read ${what}, which the lost attempt had consumed. ${remedy}`))
 }

@@ -1,6 +1,6 @@
 import type { Step } from '@verdict/context'
 import type { Answer, ClientCall } from '../branch/client-call.ts'
-import { firstWord, isPlainRead, isSetting, labelOf, transactionCommand } from '../branch/statement.ts'
+import { firstWord, isPlainRead, isSetting, labelOf, transactionCommand, withoutComments } from '../branch/statement.ts'
 
 const rowLocks = /\bfor\s+(?:update|share)\b|\block\s+in\s+share\s+mode\b/gi
 
@@ -21,14 +21,18 @@ export function statementStep(call: ClientCall, bare: string, hasSettings: boole
   const { sql: text, values } = call.options
   const label = labelOf(text)
   const readsRows = /\b(?:from|table)\b/i.test(bare)
-  if (!isPlainRead(bare.replaceAll(rowLocks, ' ')))
-    return { kind: first === 'select' && !readsRows ? 'other' : 'write', label, text, contentOf }
+  if (!isPlainRead(withoutComments(bare).replaceAll(rowLocks, ' ')))
+    return { kind: first === 'select' && !readsRows ? 'other' : 'write', label, text, contentOf: countOf }
   if (!readsRows) return undefined
-  const read = { kind: 'read', label, text, values: call.values ?? values, contentOf } as const
+  const read = { kind: 'read', label, text, values: call.values ?? values, contentOf: rowsOf } as const
   return hasSettings || unstable.test(bare) ? read : { ...read, repeat: (sender) => sender.statement?.(call) }
 }
 
 /** An inserted row has a new id in each attempt, on which no path depends. */
-function contentOf([result]: Answer): unknown {
-  return Array.isArray(result) ? result : Object(result).affectedRows
+function countOf([result]: Answer): readonly unknown[] {
+  return Array.isArray(result) ? [result.length, ...result] : [Object(result).affectedRows]
+}
+
+function rowsOf([result]: Answer): readonly unknown[] {
+  return result as readonly unknown[]
 }

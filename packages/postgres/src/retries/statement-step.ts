@@ -7,7 +7,7 @@ import type { ExtendedQuery } from '../connection/extended-query.ts'
 /** A `query` only reads. An `unstable` one does too, but its result may differ although the data is the same. */
 type Use = 'query' | 'unstable' | 'insert' | 'write' | 'other'
 
-const literalsAndLocks = /'[^']*'|\bfor\s+(?:no\s+key\s+)?update\b/gi
+const ignoredParts = /'[^']*'|\/\*.*?\*\/|--[^\n]*|\bfor\s+(?:no\s+key\s+)?update\b/gis
 const writingClause = /\b(?:insert|update|delete|merge|into)\b/i
 const unstableClause = /\b(?:now\s*\(|current_(?:time|date)|localtime|skip\s+locked|nowait|tablesample)/i
 
@@ -26,7 +26,7 @@ const useOf = cachedByText((text): Use | undefined => {
   if (readsNothing(text) || readsTypes(text) || transactionCommand(text) !== undefined) return undefined
   const first = firstWord(text)
   if (ignoredWords.has(first)) return 'other'
-  const bare = text.replaceAll(literalsAndLocks, ' ')
+  const bare = text.replaceAll(ignoredParts, ' ')
   if (first === 'insert' && !/\bdo\s+update\b/i.test(bare)) return 'insert'
   if (!queryWords.has(first) || writingClause.test(bare)) return 'write'
   const readsRows = /\b(?:from|table)\b/i.test(bare)
@@ -48,10 +48,26 @@ export function statementStep(
   const use = useOf(text)
   if (use === undefined) return undefined
   const label = labelOf(text)
-  // An inserted row has a new id in each attempt, on which no path depends.
-  const contentOf = ({ rows, rowCount }: QueryResult<object>): unknown =>
-    use === 'insert' ? rowCount : [rowCount, rows]
-  if (use !== 'query' && use !== 'unstable') return { kind: use === 'other' ? use : 'write', label, text, contentOf }
-  const read = { kind: 'read', label, text, values, contentOf } as const
+  if (use !== 'query' && use !== 'unstable')
+    return {
+      kind: use === 'other' ? use : 'write',
+      label,
+      text,
+      contentOf: use === 'insert' ? countOf : countAndRowsOf,
+    }
+  const read = { kind: 'read', label, text, values, contentOf: rowsOf } as const
   return use === 'query' && !hasSettings ? { ...read, repeat: (sender) => sender.statement?.(statement) } : read
+}
+
+/** An inserted row has a new id in each attempt, on which a path seldom depends. */
+function countOf({ rowCount }: QueryResult<object>): readonly unknown[] {
+  return [rowCount]
+}
+
+function countAndRowsOf({ rows, rowCount }: QueryResult<object>): readonly unknown[] {
+  return [rowCount, ...rows]
+}
+
+function rowsOf({ rows }: QueryResult<object>): readonly unknown[] {
+  return rows
 }

@@ -25,5 +25,6 @@ function partsOf(value: object): Iterable<unknown> {
   if (Array.isArray(value) || value instanceof Map || value instanceof Set) return value
   // A decimal or a time may keep its content in private fields.
   if ('toJSON' in value && typeof value.toJSON === 'function') return [value.toJSON()]
-  return [Object.keys(value).join(), ...Object.values(value)]
+  const names = Object.keys(value)
+  return names.length === 0 ? [Object(value).toString?.()] : [names.join(), ...Object.values(value)]
 }
