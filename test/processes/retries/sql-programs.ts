@@ -307,6 +307,20 @@ const staleCaches: readonly Program<Driver>[] = [
       })
     },
   },
+  {
+    title: 'a third attempt that remembers a changed GET is refused, although the first has written in that service',
+    winnerInStock: 'update seat set is_sold = true where id = 1',
+    blocksWinner: true,
+    conflicts: 2,
+    outcome: refusedForCache,
+    run({ transaction, callStock, reserve }) {
+      const readSeats = once(() => callStock<Seats>('GET', '/seats'))
+      return transaction(async () => {
+        await callStock('POST', `/seats/${firstOf(await readSeats()).id}`)
+        await reserve()
+      })
+    },
+  },
 ]
 
 /** Each program leaves out a write to another table, so that it has a warning of its own. */
