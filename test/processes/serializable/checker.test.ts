@@ -20,6 +20,7 @@ test.for<readonly [string, Observed[], string[]]>([
   ['an abort after read skew', [committed(x, y), { outcome: 'aborted', steps: [read('x'), read('y', 2)] }], []],
   ['the read-only anomaly', [committed(read('y'), x), committed(y), committed(read('x'), read('y', 2))], ['cycle']],
   ['half of a commit', [{ outcome: 'unknown', steps: [x, { ...y, appended: 3 }] }], ['1 of 2 appends']],
+  ['an append that survives its rollback', [{ ...committed(x), undone: [2] }], ['has kept an undone append']],
   ['a dirty read', [committed(read('x', 3))], ['saw another x']],
 ])('the checker diagnoses %s', ([, history, expected]) => {
   expect(findAnomalies(history, lists)).toEqual(expected.map((text) => expect.stringContaining(text)))

@@ -11,6 +11,8 @@ export interface Observed {
   /** `refused`: the callback has thrown, and the error was reported as it is. Its reads must be consistent too. */
   readonly outcome: 'committed' | 'refused' | 'aborted' | 'unknown'
   readonly steps: readonly Step[]
+  /** What its lost attempts have appended, and its inner transactions that were rolled back. */
+  readonly undone?: readonly number[]
 }
 
 /** Returns the anomalies of a history, given the lists at its end. */
@@ -20,12 +22,13 @@ export function findAnomalies(history: readonly Observed[], lists: ReadonlyMap<s
   const writers = new Map<number, number>()
   const valid = new Map<number, Observed>()
   for (const [index, transaction] of history.entries()) {
-    const { outcome, steps } = transaction
+    const { outcome, steps, undone = [] } = transaction
     const appended = steps.flatMap((step) => step.appended ?? [])
     const kept = appended.filter((item) => present.has(item))
     const hasCommitted = outcome === 'committed' || (outcome === 'unknown' && kept.length > 0)
     if (kept.length !== (hasCommitted ? appended.length : 0))
       anomalies.push(`transaction ${index} is ${outcome}, with ${kept.length} of ${appended.length} appends`)
+    if (undone.some((item) => present.has(item))) anomalies.push(`transaction ${index} has kept an undone append`)
     for (const item of kept) writers.set(item, index)
     if (hasCommitted || outcome === 'refused') valid.set(index, transaction)
   }

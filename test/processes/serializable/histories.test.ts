@@ -14,5 +14,10 @@ test.skipIf(!canRunServers())(
     const { anomalies, history } = await system.run({ seed: 1, options, commits: 200, hasFaults: false })
     expect(anomalies).toEqual([])
     expect(history.some(({ outcome }) => outcome === 'refused')).toBe(true)
+    const withCache = history.filter(({ hasUsedCache }) => hasUsedCache)
+    expect(withCache.map(({ outcome }) => outcome)).toContain('committed')
+    const refusedRetries = history.filter(({ isRetryRefused }) => isRetryRefused)
+    expect(refusedRetries).not.toEqual([])
+    expect(refusedRetries.filter(({ hasUsedCache }) => !hasUsedCache)).toEqual([])
   },
 )

@@ -1,11 +1,9 @@
 // Services with a database server each, the faults that they suffer, and random histories on them.
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isTransactionAborted, type Transaction, type TransactionOptions } from '@verdict/client'
-import type { OperationContract } from '@verdict/protocol'
+import type { Transaction, TransactionOptions } from '@verdict/client'
 import { createConnection } from 'mysql2/promise'
 import pg from 'pg'
-import { type RunningService, startService } from 'verdict'
 import { Cluster } from '../../../infra/servers/cluster.ts'
 import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
@@ -13,15 +11,13 @@ import { nodeCommand, Process } from '../../../infra/servers/process.ts'
 import { query as queryPostgres } from '../../../infra/servers/query.ts'
 import { comesTrue, until } from '../../../infra/servers/until.ts'
 import { openDatabase } from '../races/database.ts'
-import { findAnomalies, type Observed, type Step } from './checker.ts'
-import { listCount, parseList, type Request, runStep, schema } from './lists.ts'
+import { findAnomalies, type Step } from './checker.ts'
+import { type Caller, type Peer, startCallers } from './list-services.ts'
+import { listCount, parseList, runStep, schema } from './lists.ts'
+import { pick, type Random, randomOf } from './random.ts'
+import { planTransaction, type Result, runTransaction, stepOf } from './transactions.ts'
 
 export type Name = 'postgres-a' | 'postgres-b' | 'mysql' | 'mariadb' | 'lmdb'
-
-interface Peer {
-  readonly name: string
-  readonly operations: { step: OperationContract<Request, string> }
-}
 
 interface Store {
   readonly address: string
@@ -44,17 +40,16 @@ export interface Run {
 const clients = 5
 /** The history moves on to further lists, so that they stay short. */
 const [activeLists, stepsPerList] = [3, 150]
-const refusal = new Error('The callback throws on purpose.')
 
 export class System {
   readonly #services: readonly Service[]
-  readonly #client: RunningService
+  readonly #callers: readonly [Caller, ...Caller[]]
   #lastItem = 0
   #steps = 0
 
-  private constructor(services: readonly Service[], client: RunningService) {
+  private constructor(services: readonly Service[], callers: readonly [Caller, ...Caller[]]) {
     this.#services = services
-    this.#client = client
+    this.#callers = callers
   }
 
   /** Starts all processes, which run until `end` is disposed. */
@@ -75,22 +70,21 @@ export class System {
       return { name, instances, ...store }
     }
     const services = await Promise.all(names.map(startOne))
-    const client = end.use(
-      await startService({ name: 'client', servers: await cluster.addressFor('client'), signals: [] }),
-    )
-    const system = new System(services, client)
+    const accessOf = async (name: string) => ({ servers: await cluster.addressFor(name), signals: [] })
+    const callers = await startCallers(end, services, accessOf)
+    const system = new System(services, callers)
     await system.#readLists(0, 0)
     return system
   }
 
   /** Runs a random history, and returns its anomalies. */
-  async run({ seed, options, commits, hasFaults }: Run): Promise<{ anomalies: string[]; history: Observed[] }> {
+  async run({ seed, options, commits, hasFaults }: Run): Promise<{ anomalies: string[]; history: Result[] }> {
     const random = randomOf(seed)
     this.#steps += stepsPerList * (activeLists + 1) // no list of an earlier run is used again
     const firstList = this.#firstList
-    const history: Observed[] = []
+    const history: Result[] = []
     let isOver = false
-    const repeat = async (once: () => Promise<Observed>): Promise<void> => {
+    const repeat = async (once: () => Promise<Result>): Promise<void> => {
       while (!isOver) history.push(await once())
     }
     const local = this.#services.filter(({ name }) => name !== 'lmdb')
@@ -123,39 +117,22 @@ export class System {
     return Math.min(Math.floor(this.#steps / stepsPerList), listCount - activeLists - 1)
   }
 
-  #newRequest(random: (below: number) => number, appends: boolean): Request {
+  #pickList(random: Random): number {
     this.#steps += 1
-    const inner = pick([undefined, appends ? 'commit' : 'rollback'] as const, random)
-    const id = this.#firstList + random(activeLists)
-    return { id, ...(appends && { item: ++this.#lastItem }), ...(inner && { inner }) }
+    return this.#firstList + random(activeLists)
   }
 
-  async #transact(random: (below: number) => number, options: TransactionOptions): Promise<Observed> {
-    const kind = pick(['writes', 'writes', 'writes', 'reads', 'throws'], random)
-    let steps: Step[] = []
-    const callback = async (tx: Transaction): Promise<void> => {
-      const own: Step[] = []
-      steps = own
-      for (let left = 2 + random(3); left > 0; left -= 1) {
-        const { name } = pick(this.#services, random)
-        const request = this.#newRequest(random, kind === 'writes' && random(2) === 0)
-        own.push(stepOf(name, request, await tx.on<Peer>(name).step(request)))
-      }
-      if (kind === 'throws') throw refusal
-    }
-    try {
-      await this.#client.transaction(callback, { budgetMs: 3_000, ...options })
-      return { outcome: 'committed', steps }
-    } catch (error) {
-      if (!isTransactionAborted(error)) return { outcome: 'unknown', steps }
-      return { outcome: error.cause === refusal ? 'refused' : 'aborted', steps }
-    }
+  #transact(random: Random, options: TransactionOptions): Promise<Result> {
+    const names = this.#services.map(({ name }) => name)
+    const caller = pick(this.#callers, random)
+    const plan = planTransaction(random, names, () => this.#pickList(random))
+    return runTransaction(caller, plan, () => ++this.#lastItem, { budgetMs: 3_000, ...options })
   }
 
   /** A SERIALIZABLE transaction of an application that does not use Verdict. */
-  async #writeLocally({ name, address }: Service, random: (below: number) => number): Promise<Observed> {
+  async #writeLocally({ name, address }: Service, random: Random): Promise<Result> {
     await sleep(100) // limits its share of the load
-    const request = this.#newRequest(random, true)
+    const request = { id: this.#pickList(random), item: ++this.#lastItem }
     const steps: Step[] = []
     try {
       await using session = await openSession(address)
@@ -178,7 +155,7 @@ export class System {
     }
     let failure: unknown
     const tryRead = (): Promise<boolean> =>
-      this.#client.transaction(read, { waitForCommits: 'always', budgetMs: 30_000 }).then(
+      this.#callers[0].verdict.transaction(read, { waitForCommits: 'always', budgetMs: 30_000 }).then(
         () => true,
         (error: unknown) => {
           failure = error
@@ -188,22 +165,6 @@ export class System {
     if (!(await comesTrue(tryRead, 90_000, 200))) throw failure
     return lists
   }
-}
-
-function stepOf(name: Name, { id, item }: Request, list: string): Step {
-  return { key: `${name}/${id}`, seen: parseList(list), ...(item !== undefined && { appended: item }) }
-}
-
-function randomOf(seed: number): (below: number) => number {
-  let state = seed
-  return (below) => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
-    return Math.floor((state / 2 ** 32) * below)
-  }
-}
-
-function pick<T>(all: readonly T[], random: (below: number) => number): T {
-  return all[random(all.length)] as T
 }
 
 async function restart(instance: Process): Promise<void> {
