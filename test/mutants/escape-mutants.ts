@@ -29,9 +29,30 @@ export const escapeMutants: readonly Mutant[] = [
   {
     fault: 'the listeners of an upload run outside the transaction',
     package: 'context',
-    code: '(isRunning || isRest) ? within(call)',
-    replacement: 'isRest && !isRunning ? within(call)',
+    code: 'if (isRunning || isRest) return',
+    replacement: 'if (isRest && !isRunning) return',
     caughtBy: incoming('every piece of an upload is written in the transaction that reads it'),
+  },
+  {
+    fault: "an earlier listener of an upload runs in its reader's transaction",
+    package: 'context',
+    code: "kind === 'none' ? keepOutside(message, event) : undefined",
+    replacement: 'undefined',
+    caughtBy: incoming('stays outside a transaction that makes the message emit'),
+  },
+  {
+    fault: "the listener of an ended transaction runs in the next reader's transaction",
+    package: 'context',
+    code: 'currentUnit() === unit ? call() : outside(call)',
+    replacement: 'currentUnit() === unit ? call() : call()',
+    caughtBy: incoming('stays outside a transaction that makes the message emit'),
+  },
+  {
+    fault: 'a listener records a lost client inside the transaction',
+    package: 'context',
+    code: '(isOfBody || !isBrokenOff(message))',
+    replacement: 'true',
+    caughtBy: incoming('learns of a lost HTTP/1 client runs outside its transaction'),
   },
   {
     fault: 'a download that its client has wrapped is written outside the transaction',
@@ -57,7 +78,7 @@ export const escapeMutants: readonly Mutant[] = [
   {
     fault: 'a shared stream counts as an upload after that has ended',
     package: 'context',
-    code: 'if (!isIncoming(stream)) return call()',
+    code: 'if (!isIncoming(message)) return call()',
     replacement: '',
     caughtBy: incoming('an upload during an aborted transaction still works for other code'),
   },

@@ -132,6 +132,31 @@ test('earlier listeners, those added in outside, and later events stay outside t
   expect(seen).toEqual(['earlier false', 'outside false', 'own true', 'earlier false', 'outside false', 'own false'])
 })
 
+test('a listener of other code stays outside a transaction that makes the message emit', async () => {
+  const { incoming, body } = await upload()
+  const seen: boolean[] = []
+  incoming.on('data', () => seen.push(inTransaction()))
+  await verdict.transaction(() => void incoming.on('data', () => seen.push(inTransaction())))
+  incoming.pause()
+  body.write('1')
+  await vi.waitUntil(() => incoming.readableLength > 0)
+  await verdict.transaction(() => once(incoming.resume(), 'data'))
+  expect(seen).toEqual([false, false])
+})
+
+test.for([
+  ['HTTP/1', upload],
+  ['HTTP/2', () => overHttp2('request')],
+] as const)('a listener that learns of a lost %s client runs outside its transaction', async ([, open]) => {
+  const { incoming, body } = await open()
+  const { value: seen } = await verdict.transaction(() => {
+    outside(() => setImmediate(() => body.on('error', () => {}).destroy(new Error('gone'))))
+    incoming.on('error', () => {})
+    return new Promise((resolve) => incoming.on('close', () => resolve(inTransaction())))
+  })
+  expect(seen).toBe(false)
+})
+
 test('a shared connection that has carried an upload keeps the context of its events', async () => {
   const { incoming } = await upload()
   const connection = incoming.pipe(new Duplex({ read() {}, write: (_piece, _, done) => done() }))
