@@ -10,6 +10,7 @@ export const nodePatches: Readonly<Record<string, readonly string[]>> = {
   'packages/client/src/retries/responses.ts': ['test/processes/serializable/memory.'],
   'packages/context/src/retries/': ['test/processes/serializable/memory.'],
   'packages/context/src/': [
+    'test/processes/bystanders/inventory.',
     'packages/context/test/',
     'packages/participant/test/session-work.',
     'packages/service/test/protections.',

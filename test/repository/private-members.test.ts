@@ -5,7 +5,8 @@ const textOf = (pattern: string): string =>
   sources(pattern)
     .map(({ text }) => text)
     .join('\n')
-const page = textOf('docs/internals/private-members.md')
+// The first section is compared with a real process, in test/processes/bystanders.
+const page = textOf('docs/internals/private-members.md').replace(/^## What Verdict changes.*?(?=^## )/ms, '')
 const code = sources('packages/*/src/**/*.ts')
   .map(({ text }) => withoutComments(text))
   .join('\n')
