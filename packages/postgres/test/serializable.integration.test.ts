@@ -168,6 +168,9 @@ test('a stopped instance leaves only the anchor of a prepared branch, which fenc
   await restarted.finish(await prepared(await writer(restarted, 'a15')), 'committed')
   await restarted.stop()
   const other = await testDb.start({}, service)
+  expect(await anchorsOf(service)).toHaveLength(1)
+  await testDb.sql(`select pg_terminate_backend(pid, 5000) from pg_stat_activity
+    where application_name = 'verdict-anchor_${service}'`) // so that only the sweep can remove it
   await other.finish(note, 'committed')
   expect(await anchorsOf(service)).toHaveLength(1)
   await until(async () => (await other.inDoubt(1_000, 10)).length + (await anchorsOf(service)).length === 0)

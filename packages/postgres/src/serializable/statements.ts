@@ -11,7 +11,7 @@ export function anchorPrefixOf(name: ParticipantName): string {
   return `${anchorPrefix}${name}_`
 }
 
-/** Returns a random advisory lock. The next number is a valid one too. */
+/** Returns a random advisory lock. The next two numbers are valid ones too. */
 export function newAnchorKey(): string {
   return String(randomBytes(8).readBigUInt64BE() >> 2n)
 }
@@ -35,6 +35,37 @@ export function joinAnchor(key: string): string {
   return `select 1 / (case when current_setting('transaction_isolation') <> 'serializable' then false
     when pg_try_advisory_xact_lock_shared(${key}) then not pg_try_advisory_xact_lock_shared(${key} + 1)
     else false end)::integer`
+}
+
+/** How long a frozen process can hold back the rollback of its anchor. A branch has that long to join. */
+export const maxHoldMs = 3_000
+
+/** Holds back `rollBackWhenFree` until the session ends or releases its locks. */
+export function holdAnchor(key: string): string {
+  return `select pg_advisory_lock(${key} + 2)`
+}
+
+// It polls, because a queued request for the lock would make `joinAnchor` fail. Each commit releases the snapshot. The
+// text has no key, so that it needs only one entry in pg_stat_statements.
+const lockWhenFree = `do $$ declare
+    key int8 := current_setting('verdict.anchor');
+    held_until timestamptz := clock_timestamp() + interval '${maxHoldMs} ms';
+  begin loop
+    perform pg_sleep(0.025);
+    commit;
+    continue when clock_timestamp() < held_until and not pg_try_advisory_xact_lock_shared(key + 2);
+    exit when pg_try_advisory_lock(key);
+  end loop; end $$`
+
+/**
+ * Rolls an anchor back once no branch depends on it. The commands must be sent as one batch, so that the rollback is
+ * skipped unless the lock was granted. DO and ROLLBACK PREPARED are accepted there only directly after a COMMIT.
+ */
+export function rollBackWhenFree(key: string, gid: string): readonly string[] {
+  return [
+    ...['begin', `select set_config('verdict.anchor', '${key}', false)`, 'commit', lockWhenFree],
+    ...['begin', 'commit', `rollback prepared '${gid}'`, 'select pg_advisory_unlock_all()'],
+  ]
 }
 
 /** Runs commands and undoes their effects. The server keeps the conflicts that they have caused. */
