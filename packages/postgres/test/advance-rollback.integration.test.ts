@@ -113,7 +113,9 @@ test('a waiting rollback lets branches join, and keeps no snapshot', async () =>
   const note = await prepared(resource)
   const key = (await anchorsOf(service))[0]?.split('_')[2]
   await until(async () => (await testDb.sql(`select ${sessionsOf(service)} and query like '%unlock_all%'`)).length > 0)
-  expect(await comesTrue(async () => (await testDb.sql('select from pg_locks where not granted')).length > 0, 200)).toBe(false)
+  expect(
+    await comesTrue(async () => (await testDb.sql('select from pg_locks where not granted')).length > 0, 200),
+  ).toBe(false)
   await testDb.sql('create table indexed (id int)')
   await testDb.sql('create index concurrently on indexed (id)', `${testDb.server.url}?statement_timeout=3000`)
   expect(await testDb.sql(`select where pg_try_advisory_xact_lock_shared(${key})`)).toHaveLength(1)
