@@ -26,6 +26,7 @@ import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
 import { postgresKeyMutants } from './postgres-key-mutants.ts'
+import { postgresServerMutants } from './postgres-server-mutants.ts'
 import { postgresSessionMutants } from './postgres-session-mutants.ts'
 import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { postgresTlsMutants } from './postgres-tls-mutants.ts'
@@ -76,7 +77,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...clientKeyMutants,
     ...postgresTlsMutants,
   ],
-  sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants],
+  sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants, ...postgresServerMutants],
   functions: [
     ...ownBranchMutants,
     ...guardMutants,

@@ -1,6 +1,7 @@
 import type { CallKey, ParticipantName } from '@verdict/protocol'
 import { receivedMark, receivedOwner } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
+import { tryToTuneAutovacuum } from './autovacuum.ts'
 
 /** Returns the keys that are new. `begun` puts their rows into the index `call_begun`, which orders them by expiry. */
 export async function insertReceived(
@@ -21,6 +22,7 @@ export async function insertReceived(
 }
 
 export async function deleteReceived(connection: Connection, _: ParticipantName, limit: number): Promise<number> {
+  await tryToTuneAutovacuum(connection) // the table may have been locked when the instance started
   const text = `delete from verdict.call where ctid = any (array(
     select ctid from verdict.call where participant = '${receivedOwner}' and called = '' and begun and due <= now()
     order by due limit $1 for update skip locked))`

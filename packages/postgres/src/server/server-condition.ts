@@ -14,12 +14,14 @@ import { transactionOf } from '../branch/gid.ts'
 import type { Connection } from '../connection/connection.ts'
 import { readFound } from '../journal/found-tables.ts'
 import { version as newest } from '../journal/schema.ts'
+import { adviseOnAutovacuum } from '../outbox/autovacuum.ts'
 import { examineQueueIndex } from '../outbox/queue-index.ts'
 import { examineAnchors } from '../serializable/anchor-list.ts'
 import { selectLimits } from './connection-limits.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
 import { examinePublications } from './publications.ts'
 import { type Query, readSettings } from './server-settings.ts'
+import { adviseOnPredicateLocks } from './shared-memory.ts'
 
 /** What a server shows of its present state, beside its settings. */
 export interface ServerState {
@@ -106,8 +108,10 @@ export async function examineServer(
   const ofStandby = findingsOfStandbyWait((await query(selectUnconfirmed)).length, standbyCheck)
   const ofAnchors = state.prepared > 0 ? await examineAnchors(query) : []
   const urgent = [...findingsOfLoss(dropped), ...ofStandby, ...ofAnchors, ...ofPublications]
+  const advice = [...(mayPrepare ? await adviseOnPredicateLocks(query) : []), ...(await adviseOnAutovacuum(query))]
   return {
     ...condition,
+    ...(advice.length > 0 && { advice: advice.join(' ') }),
     ...(ofAnchors.length > 0 && { hasOldAnchor: true }),
     findings: [...urgent, ...condition.findings, ...ofIndex],
   }
