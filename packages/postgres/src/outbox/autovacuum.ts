@@ -1,5 +1,5 @@
 // A poll steps over the index entries of finished calls until they are vacuumed. By default that happens when a fifth
-// of the table is dead, which takes days once the table remembers a week of relayed calls (see received.ts).
+// of the table is dead, which takes days once the table remembers a week of forwarded calls (see received.ts).
 import type { Connection } from '../connection/connection.ts'
 import { isServerError } from '../connection/server-error.ts'
 import type { Query } from '../server/server-settings.ts'
