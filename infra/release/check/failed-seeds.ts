@@ -18,6 +18,7 @@ export const failedSeeds: Readonly<Record<string, readonly number[]>> = {
   'differential-layers': [216_590_640, 426_831_710],
   'differential-releases-postgres': [365_424_076, 731_099_464, 840_287_799],
   'differential-releases-mysql': [717_512_968, 717_512_998, 809_966_006, 906_910_818],
+  streams: [1_001],
   'chaos-calls': [312_808_474],
   'chaos-mysql': [337_069_789],
   'chaos-plain-nats': [665_443_800],

@@ -192,6 +192,7 @@ const searches: readonly Search[] = [
     differential(`releases-${server}`, server === 'postgres' ? 20 : 0, ['--against', 'all', '--server', server]),
   ),
   seededTest('differential-http', 2_000, 'packages/http/test/differential.integration.test.ts', 'HTTP_CASES'),
+  seededTest('streams', 2_000, 'test/processes/streams/streams.test.ts', 'STREAM_SEEDS'),
   batches(
     { part: 'races', entries: ['test/processes/races/races.ts'], needs: ['servers'], fixedSeeds: 45 },
     45,
