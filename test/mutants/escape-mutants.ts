@@ -48,6 +48,13 @@ export const escapeMutants: readonly Mutant[] = [
     caughtBy: incoming('stays outside a transaction that makes the message emit'),
   },
   {
+    fault: "the next file of a form is announced in the first file's transaction",
+    package: 'context',
+    code: "if (message.constructor?.name === 'FileStream') refillOutside(message)",
+    replacement: '',
+    caughtBy: [inFile('test/processes/streams/streams', 'seed 239')],
+  },
+  {
     fault: 'a listener records a lost client inside the transaction',
     package: 'context',
     code: '(isOfBody || !isBrokenOff(message))',
