@@ -50,9 +50,23 @@ export const escapeMutants: readonly Mutant[] = [
   {
     fault: "the next file of a form is announced in the first file's transaction",
     package: 'context',
-    code: "if (message.constructor?.name === 'FileStream') refillOutside(message)",
+    code: "if (message.constructor?.name === 'FileStream') refillAsParser(message)",
     replacement: '',
     caughtBy: [inFile('test/processes/streams/streams', 'seed 239')],
+  },
+  {
+    fault: 'the next file of a form leaves the transaction that parses the form',
+    package: 'context',
+    code: 'asParser(() => refill',
+    replacement: 'outside(() => refill',
+    caughtBy: incoming('parses a form gets all of its files'),
+  },
+  {
+    fault: 'a listener of a failed download leaves its transaction',
+    package: 'context',
+    code: 'return isUpload && (',
+    replacement: 'return (',
+    caughtBy: incoming('learns of a failed download stays in its transaction'),
   },
   {
     fault: 'a listener records a lost client inside the transaction',

@@ -8,7 +8,8 @@ import { optionalConnections, SessionPools } from '../../sql/src/connection/sess
 import { Connection } from '../src/connection/connection.ts'
 import { isTransient, reasonOf } from '../src/connection/error-reason.ts'
 import type { PostgresSession } from '../src/index.ts'
-import { maxHoldMs } from '../src/serializable/statements.ts'
+import { within } from '../src/serializable/advance-rollback.ts'
+import { makeAnchor, maxHoldMs, newAnchorKey, rollBackWhenFree } from '../src/serializable/statements.ts'
 import { debit, makeNote, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
 
@@ -91,6 +92,30 @@ test('the server ends the anchor of a frozen instance, which can commit afterwar
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, maxHoldMs + 700)
   expect(await looking).toMatchObject([{}, { rows: [] }])
   await resource.finish(await prepared(resource), 'committed')
+})
+
+test('a rollback without a holder waits for an anchor that is still being prepared', async () => {
+  await testDb.start()
+  const [key, service] = [newAnchorKey(), newService()]
+  const gid = `verdict-anchor_${service}_${key}_0`
+  const client = new pg.Client(testDb.server.url)
+  await client.connect()
+  onTestFinished(() => client.end())
+  const rollingBack = (async () => {
+    for (const command of rollBackWhenFree(key, gid)) await client.query(command)
+  })()
+  await testDb.sql(['select pg_sleep(0.2)', 'commit', ...makeAnchor(key, gid)].join(';'))
+  await rollingBack
+  expect(await anchorsOf(service)).toEqual([])
+})
+
+test('a stall of the process does not use up the time for finding sessions', async () => {
+  const found = within(
+    1_000,
+    testDb.sql('select 1').then(() => testDb.sql('select 2 as n')),
+  )
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100)
+  expect(await found).toEqual([{ n: 2 }])
 })
 
 test('a branch that is delayed by 2 seconds before it joins its anchor still commits', async () => {

@@ -157,6 +157,38 @@ test.for([
   expect(seen).toBe(false)
 })
 
+test('a listener that learns of a failed download stays in its transaction', async () => {
+  const { incoming } = await download(async (url) => (await once(get(url), 'response'))[0])
+  const { value: seen } = await verdict.transaction(() => {
+    outside(() => setImmediate(() => incoming.destroy()))
+    return new Promise((resolve) => incoming.on('close', () => resolve(inTransaction())))
+  })
+  expect(seen).toBe(true)
+})
+
+test('a transaction that parses a form gets all of its files', async () => {
+  const { incoming, body } = await upload()
+  const seen: boolean[] = []
+  const importing = verdict.transaction(async () => {
+    const files: Promise<void>[] = []
+    const form = busboy({ headers: { 'content-type': 'multipart/form-data; boundary=end' } })
+    form.on('file', (_name, file) => {
+      seen.push(inTransaction())
+      files.push(pipeline(file, new Writable({ write: (_piece, _, done) => void setImmediate(done) })))
+    })
+    await pipeline(incoming, form)
+    await Promise.all(files)
+  })
+  // Files above the high-water mark make the parser wait for their readers, with the next file in its buffer.
+  const head = '--end\r\ncontent-disposition: form-data; name="rows"; filename="rows.csv"\r\n\r\n'
+  const sizes = Array.from({ length: 12 }, (_, at) => 70_000 + 23_000 * at)
+  const text = `${sizes.map((size) => `${head}${'x'.repeat(size)}\r\n`).join('')}--end--`
+  for (let at = 0; at < text.length; at += 1_400) body.write(text.slice(at, at + 1_400))
+  body.end()
+  await importing
+  expect(seen).toEqual(sizes.map(() => true))
+})
+
 test('a shared connection that has carried an upload keeps the context of its events', async () => {
   const { incoming } = await upload()
   const connection = incoming.pipe(new Duplex({ read() {}, write: (_piece, _, done) => done() }))

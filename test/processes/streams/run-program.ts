@@ -20,7 +20,10 @@ export async function runProgram(program: Program, host: Host): Promise<ImportRe
   const pending = new PendingWrites()
   const sharedLog = pending.writable((row) => pending.track(host.insert(String(row))))
   const log: Write = async (row) => void sharedLog.write(row)
-  const imports = program.imports.map((plan, at) => new RunningImport(`import ${at}`, plan, { host, pending, log }))
+  const isUpload = program.transport.endsWith('upload')
+  const imports = program.imports.map(
+    (plan, at) => new RunningImport(`import ${at}`, plan, { host, pending, log, isUpload }),
+  )
   using connection = await openConnection(program.transport)
   const [results] = await Promise.all([
     receive(connection.incoming, imports),

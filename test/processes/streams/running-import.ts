@@ -16,6 +16,7 @@ export interface Shared {
   readonly host: Host
   readonly pending: PendingWrites
   readonly log: Write
+  readonly isUpload: boolean
 }
 
 export interface ImportResult {
@@ -136,7 +137,8 @@ export class RunningImport {
     if (added !== 'inside') return false
     if (event === 'data' || event === 'pipe') return this.#ownsBody
     if (event === 'end') return this.#readsMessage ? this.#ownsBody : this.#callback === 'running'
-    const hasLostClient = this.plan.ending === 'loses its client'
+    // A download that breaks off is an ordinary error, which the transaction may handle.
+    const hasLostClient = this.plan.ending === 'loses its client' && this.#shared.isUpload
     return this.#callback === 'running' && !hasLostClient
   }
 

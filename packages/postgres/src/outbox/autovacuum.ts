@@ -13,9 +13,9 @@ const tune = `alter table verdict.call set (autovacuum_vacuum_scale_factor = ${s
 /** Below this size, the default leaves too few dead rows to matter. */
 const largeTableRows = 10_000
 
-/** An administrator's own scale factor stays. */
+/** An administrator's own values stay. */
 const selectUntuned = `select from pg_class where oid = to_regclass('verdict.call')
-    and not exists (select from unnest(reloptions) as option where starts_with(option, 'autovacuum_vacuum_scale_factor='))`
+    and not exists (select from unnest(reloptions) as option where option ~ '^(autovacuum_vacuum_scale_factor|vacuum_index_cleanup)=')`
 
 /**
  * SQL: makes autovacuum visit the table often, if the role owns it. The lock conflicts with no reader or writer, so

@@ -45,16 +45,25 @@ export function holdAnchor(key: string): string {
   return `select pg_advisory_lock(${key} + 2)`
 }
 
+/** How long the server waits for a prepared branch. The waiting session would hold up a smart shutdown. */
+const maxRollbackWaitMs = 15_000
+
 // It polls, because a queued request for the lock would make `joinAnchor` fail. Each commit releases the snapshot. The
-// text has no key, so that it needs only one entry in pg_stat_statements.
+// text has no key, so that it needs only one entry in pg_stat_statements. A process that is killed releases the hold,
+// although its anchor may still be flushing.
 const lockWhenFree = `do $$ declare
     key int8 := current_setting('verdict.anchor');
     held_until timestamptz := clock_timestamp() + interval '${maxHoldMs} ms';
+    wait_until timestamptz := clock_timestamp() + interval '${maxRollbackWaitMs} ms';
   begin loop
     perform pg_sleep(0.025);
     commit;
     continue when clock_timestamp() < held_until and not pg_try_advisory_xact_lock_shared(key + 2);
+    continue when held_until > clock_timestamp() and not exists (select from pg_prepared_xacts where gid ~ key::text);
     exit when pg_try_advisory_lock(key);
+    if clock_timestamp() > wait_until then
+      raise 'A prepared branch still needs this anchor of Verdict. Its service will remove the anchor later.';
+    end if;
   end loop; end $$`
 
 /**

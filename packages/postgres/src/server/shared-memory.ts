@@ -5,6 +5,7 @@ import { reason, type SessionPools } from '@verdict/sql'
 import { transactionOf } from '../branch/gid.ts'
 import type { Connection } from '../connection/connection.ts'
 import { outOfResource } from '../connection/error-reason.ts'
+import { anchorPrefix } from '../serializable/statements.ts'
 import type { Query } from './server-settings.ts'
 
 /** Enough for tens of thousands of small transactions. The default of 64 lasts for a few thousand. */
@@ -25,6 +26,8 @@ const selectOldest = `select gid, database, floor(extract(epoch from clock_times
   from pg_prepared_xacts order by prepared limit 1`
 
 const introduction = 'Prepared transactions hold shared memory until they end. The oldest is'
+
+const anchorAdvice = 'A branch may still need that anchor, so follow docs/operate/runbooks/in-doubt.md#an-old-anchor.'
 
 /** Names the server's oldest prepared transaction in errors about a lack of shared memory. */
 export class OldestPrepared {
@@ -54,8 +57,8 @@ export class OldestPrepared {
 async function describeOldest(connection: Connection): Promise<readonly string[]> {
   const { rows } = await connection.query<{ gid: string; database: string; seconds: number }>({ text: selectOldest })
   // The full name of a branch includes its token, which other clients must not learn.
-  return rows.map(
-    ({ gid, database, seconds }) =>
-      `${introduction} ${transactionOf(gid) ?? gid} in the database ${database}, prepared ${seconds} s ago.`,
-  )
+  return rows.map(({ gid, database, seconds }) => {
+    const advice = gid.startsWith(anchorPrefix) ? ` ${anchorAdvice}` : ''
+    return `${introduction} ${transactionOf(gid) ?? gid} in the database ${database}, prepared ${seconds} s ago.${advice}`
+  })
 }
