@@ -55,6 +55,18 @@ describe('R11: the epoch of an id', () => {
     expect(epoch).toBe(70)
   })
 
+  test('R42: does not delay each transaction while the group is silent', async () => {
+    const peers = staged()
+    peers.onHello = (nth) => nth === 0
+    const tookMs = await peers.run(async (verdict, world) => {
+      await pass(world, 5 * minuteMs)
+      const beganAtMs = world.clock.nowMs()
+      for (let runs = 0; runs < 10; runs += 1) await epochOfRun(verdict)
+      return world.clock.nowMs() - beganAtMs
+    })
+    expect(tookMs).toBeLessThan(500)
+  })
+
   test('is requested before a transaction if the known one is old by the clock of the client', async () => {
     const peers = staged()
     peers.onHello = (nth) => nth === 0
