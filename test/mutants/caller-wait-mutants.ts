@@ -8,6 +8,15 @@ const misses = (how: string): Mutant['caughtBy'] => [attack('lease-commits', `mi
 /** A caller sees its own commit: after the default wait, in a replay, and under a lease (rule R21). */
 export const callerWaitMutants: readonly Mutant[] = [
   {
+    fault: 'caller waits: a signal drops the afterCommit callbacks at once',
+    package: 'client',
+    code: 'hasCallbacks: interactive.callbacks.needsOutcome,',
+    replacement: '',
+    caughtBy: [
+      { kind: 'test', file: 'packages/client/test/commit.test.ts', name: 'runs them if the outcome follows soon' },
+    ],
+  },
+  {
     fault: 'caller waits: a replay ignores wait',
     package: 'client',
     code: "if (wait === 'decided') return false",

@@ -45,6 +45,22 @@ export function anySignal(...given: readonly (AbortSignal | undefined)[]): Combi
   return { signal: controller.signal, dispose }
 }
 
+/** Returns a signal that aborts `delayMs` after the given one, with the same reason. */
+export function delayedSignal(clock: Clock, source: AbortSignal, delayMs: number): CombinedSignal {
+  const controller = new AbortController()
+  let timer: ReturnType<Clock['after']> | undefined
+  const begin = (): void => {
+    timer = clock.after(delayMs, () => controller.abort(source.reason))
+  }
+  if (source.aborted) begin()
+  else onAbort(source, begin)
+  const dispose = (): void => {
+    abortCallbacks.get(source)?.delete(begin)
+    timer?.cancel()
+  }
+  return { signal: controller.signal, dispose }
+}
+
 /** Resolves with the promise's value, or with undefined if the signal is aborted first. */
 export async function raceAbort<T>(signal: AbortSignal, promise: Promise<T>): Promise<T | undefined> {
   const { promise: ended, resolve } = Promise.withResolvers<undefined>()

@@ -1,6 +1,6 @@
-import { InDoubt, TransactionAborted } from '@verdict/client'
+import { afterCommit, InDoubt, type Transaction, TransactionAborted } from '@verdict/client'
 import type { Reason, TransactionId } from '@verdict/protocol'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type Inventory, type Payments, ScriptedPeers } from './scripted-peers.ts'
 
 const input = { account: 'ada', cents: 5 }
@@ -92,6 +92,61 @@ describe('a commit', () => {
     const error = await peers.runToError((verdict) => pay(verdict, { signal: controller.signal }))
     expect(error).toBeInstanceOf(InDoubt)
     expect(peers.aborts).toEqual([])
+  })
+
+  describe.each(['logged', 'lone'])('that is %s, has afterCommit callbacks and is cancelled', (path) => {
+    /** Cancels when the commit request arrives. */
+    async function cancel(isAnswered: boolean, register = afterCommit) {
+      const peers = newPeers()
+      peers.participant('payments')
+      const controller = new AbortController()
+      const confirm = vi.fn()
+      const result = await peers.run(async (verdict, { clock }) => {
+        let cancelledAtMs = Number.NaN
+        controller.signal.addEventListener('abort', () => {
+          cancelledAtMs = clock.nowMs()
+        })
+        const answer = () => {
+          controller.abort(new Error('left'))
+          return isAnswered ? ({ kind: 'committed', applied: true, hazards: [] } as const) : 'silence'
+        }
+        peers.onCommit = answer
+        peers.onAlone = answer
+        const work = async (tx: Transaction) => {
+          await tx.on<Payments>('payments').debit(input)
+          if (path === 'logged') await tx.on<Inventory>('inventory').reserve({ sku: 'tea' })
+          register(confirm)
+        }
+        const end = await verdict.transaction(work, { signal: controller.signal }).catch((error) => error)
+        return { end, waitedMs: clock.nowMs() - cancelledAtMs }
+      })
+      return { ...result, confirm }
+    }
+
+    test('runs them if the outcome follows soon', async () => {
+      const { end, confirm } = await cancel(true)
+      expect(end).toMatchObject({ outcome: 'committed', receipt: { path } })
+      expect(confirm).toHaveBeenCalledOnce()
+    })
+
+    test('is in doubt after half a second, and warns once that they are dropped', async () => {
+      const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+      onTestFinished(() => warn.mockRestore())
+      const { end, waitedMs, confirm } = await cancel(false)
+      expect(end).toBeInstanceOf(InDoubt)
+      expect(end.cause).toMatchObject({ message: 'left' })
+      expect(waitedMs).toBeGreaterThanOrEqual(500)
+      expect(waitedMs).toBeLessThan(520)
+      expect(confirm).not.toHaveBeenCalled()
+      const dropped = [expect.stringContaining(`${end.id} threw InDoubt`), { code: 'VERDICT_AFTER_COMMIT' }]
+      expect(warn.mock.calls).toEqual(path === 'logged' ? [dropped] : [])
+    })
+
+    test('does not wait without them', async () => {
+      const { end, waitedMs } = await cancel(true, () => undefined)
+      expect(end).toBeInstanceOf(InDoubt)
+      expect(waitedMs).toBe(0)
+    })
   })
 
   test.each([
