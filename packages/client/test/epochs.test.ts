@@ -1,5 +1,5 @@
 import type { Transaction, Verdict } from '@verdict/client'
-import { type Epoch, groupId, groupName, makeIncarnation, parseId } from '@verdict/protocol'
+import { type Epoch, groupId, groupName, makeIncarnation, parseId, type TransactionId } from '@verdict/protocol'
 import type { SimulatedWorld } from '@verdict/runtime/simulated'
 import { describe, expect, test } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
@@ -65,6 +65,18 @@ describe('R11: the epoch of an id', () => {
       return world.clock.nowMs() - beganAtMs
     })
     expect(tookMs).toBeLessThan(500)
+  })
+
+  test('is still awaited after a silence by a submit that needs the leader', async () => {
+    const peers = staged()
+    peers.onHello = (nth) => nth === 0
+    await peers.run(async (verdict, world) => {
+      await pass(world, 5 * minuteMs)
+      world.clock.after(300, () => Object.assign(peers, { onHello: () => true, epoch: 70 }))
+      const calls = ['payments', 'ledger'].map((name) => verdict.call<Payments>(name as 'payments').audit())
+      await verdict.submit(calls, { budgetMs: 3_000 }).catch(() => undefined)
+    })
+    expect(parseId(peers.commits[0]?.id as TransactionId).epoch).toBe(70)
   })
 
   test('is requested before a transaction if the known one is old by the clock of the client', async () => {

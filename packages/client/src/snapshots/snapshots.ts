@@ -58,7 +58,7 @@ export class Snapshots {
     const { clock, random } = this.#context.world
     const progress: Progress = { stage: 'joining' }
     for (let attempts = 1; ; attempts += 1) {
-      await this.#group.refreshEpoch()
+      await this.#group.refreshEpoch(true)
       try {
         return { ...(await this.#attempt(run, progress)), attempts }
       } catch (error) {
