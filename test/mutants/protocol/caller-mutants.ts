@@ -1,7 +1,7 @@
 import { attack } from '../mutant.ts'
 import type { ProtocolMutant } from './rule.ts'
 
-/** The parts of rule R7 by which an instance tells a killed client from one that is slow or reconnecting. */
+/** The parts of rules R5 and R7 that end the branches of a client that was killed or has given up, and of no other. */
 export const callerMutants: readonly ProtocolMutant[] = [
   {
     rule: 'R7',
@@ -34,5 +34,21 @@ export const callerMutants: readonly ProtocolMutant[] = [
     code: 'heardAtMs < this.#reconnectedAtMs',
     replacement: 'false',
     caughtBy: [attack('callers', 'it reconnects long after the instance')],
+  },
+  {
+    rule: 'R5',
+    fault: 'a client does not ask for the token of an abandoned first call',
+    package: 'client',
+    code: 'isAbandoned && branch.opening === undefined',
+    replacement: 'false',
+    caughtBy: [attack('abandoned-calls', 'releases its locks at once if its signal aborts')],
+  },
+  {
+    rule: 'R5',
+    fault: 'an abandoned first call starts after it has waited for a slot',
+    package: 'participant',
+    code: "branch.stage === 'opening' && event.call.leftMs === 0",
+    replacement: 'false',
+    caughtBy: [attack('abandoned-calls', 'never starts if it was waiting for a slot')],
   },
 ]

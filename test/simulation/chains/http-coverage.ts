@@ -15,6 +15,7 @@ export const httpStates = [
   'H11 committed after a lost request was sent again',
   'H11 committed after another instance was chosen',
   'H11 chosen instance lost',
+  'R5 request given up before its response',
 ] as const
 
 type HttpState = (typeof httpStates)[number]
@@ -49,7 +50,11 @@ export class HttpCoverage {
   #departed(departing: DepartingMessage): void {
     const call = readOpeningRequest(departing)
     if (call === undefined || call.operation === offerOperation) return
-    const { id, args, via } = call
+    const { id, args, via, leftMs } = call
+    if (leftMs === 0 && departing.subject.includes('.all.')) {
+      this.#reach('R5 request given up before its response')
+      return
+    }
     if (isWithoutArguments(args)) {
       this.#onCommit.push({ id, state: 'H11 committed after a reminder' })
       return

@@ -54,7 +54,7 @@ export async function chooseInstance(context: ClientContext, choice: Choice): Pr
   const isPollDue = beginQuestion(offers, nowMs)
   const fresh = offeringInstance(offers, nowMs - offerMs, random.fraction())
   if (fresh !== undefined) {
-    if (isPollDue) inbox.askForOffers(subject, message())
+    if (isPollDue) inbox.ask(subject, message())
     return { kind: 'answered', value: fresh }
   }
   // If no instance replies, they may all be full. The request then queues at an instance whose offer has expired.
@@ -90,7 +90,7 @@ export function announceRank(
   otherBranches: number,
 ): void {
   const { inbox, subjects, owner } = context
-  inbox.askForOffers(subjects.takenCall(participant, owner), { ...offerRequest(context, id), otherBranches })
+  inbox.ask(subjects.takenCall(participant, owner), { ...offerRequest(context, id), otherBranches })
 }
 
 /**
