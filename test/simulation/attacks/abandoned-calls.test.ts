@@ -20,7 +20,9 @@ const firstCalls: Record<string, (ms: number) => Work> = {
 }
 
 function setStage(alpha: ServiceOptions = {}): Promise<Stage> {
-  return Stage.set({ services: { alpha: { instances: 2, hasRoute: true, ...alpha }, beta: { callers: ['teller', 'alpha'] } } })
+  return Stage.set({
+    services: { alpha: { instances: 2, hasRoute: true, ...alpha }, beta: { callers: ['teller', 'alpha'] } },
+  })
 }
 
 /** Begins a transaction, and returns the controller of its signal with it. */
