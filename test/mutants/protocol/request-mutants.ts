@@ -14,8 +14,8 @@ export const requestMutants: readonly ProtocolMutant[] = [
   {
     fault: 'a request is copied to other instances, as the first call of an operation is',
     package: 'client',
-    code: 'if (n === 1 && operation.name === httpOperation)',
-    replacement: 'if (n === 0)',
+    code: 'n === 1 && operation.name === httpOperation ?',
+    replacement: 'n === 0 ?',
     caughtBy: histories,
   },
   {
