@@ -22,6 +22,7 @@ import { mysqlGroupMutants } from './mysql-group-mutants.ts'
 import { mysqlKeyMutants } from './mysql-key-mutants.ts'
 import { mysqlOutboxMutants } from './mysql-outbox-mutants.ts'
 import { mysqlWaitMutants } from './mysql-wait-mutants.ts'
+import { outageMutants } from './outage-mutants.ts'
 import { outboxTableMutants } from './outbox-table-mutants.ts'
 import { ownBranchMutants } from './own-branch-mutants.ts'
 import { permissionMutants } from './permission-mutants.ts'
@@ -76,6 +77,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...callerWaitMutants,
     ...clientKeyMutants,
     ...postgresTlsMutants,
+    ...outageMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants, ...postgresServerMutants],
   functions: [

@@ -21,8 +21,10 @@ import { currentSession, defineParticipant } from '@verdict/participant'
 import type { RunningService } from '@verdict/service'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { Cluster, canRunServers } from '../../../infra/servers/cluster.ts'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { freePort } from '../../../infra/servers/port.ts'
+import { until } from '../../../infra/servers/until.ts'
 import { getVerdictToken, InjectVerdict, VerdictModule, type VerdictServiceOptions } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
@@ -306,6 +308,20 @@ describe('during an outage', () => {
     const { url } = await listen({ imports: [stockModule({ servers: `nats://127.0.0.1:${await freePort()}` })] })
     await expectOnlyTransactionsToFail(url)
     expect(lines()).toEqual([expect.stringContaining('stock starts without Verdict')])
+  })
+
+  test.skipIf(!canRunServers())('with duringOutage, local work continues after the server has stopped', async () => {
+    await using cluster = await Cluster.create(['a'])
+    await cluster.start()
+    const servers = await cluster.addressFor('stock')
+    const operations = { reserve: (count: number) => new Items().reserve(count) }
+    const { app } = await listen({ imports: [stockModule({ servers, operations, duringOutage: 'local' })] })
+    const verdict = app.get<Verdict>(getVerdictToken())
+    await until(() => verdict.isReady)
+    await cluster.member('a').kill()
+    await until(() => !verdict.isReady)
+    const reserve = () => verdict.transaction((tx) => tx.on<Services['stock']>('stock').reserve(2))
+    expect([(await reserve()).value, (await reserve()).value]).toEqual([2, 4])
   })
 
   test('an application starts without a leader, and its log blames no migration', async () => {

@@ -29,6 +29,10 @@ interface BackOptions extends MovedOptions {
 /** Within this time, a move of a running service counts as a repeat even if it gives another reason. */
 const repeatMs = 3_600_000
 
+/** Neither the group nor the command can reach such an instance (rule R42). */
+const cutOffWarning =
+  "An instance with duringOutage: 'local' keeps writing to the database that is left while it is cut off from the servers. Stop every instance, or make that database read-only.\n"
+
 /** Adds `verdict store moved` and `verdict store back`. */
 export function addStoreCommand(program: Command, context: CommandContext): void {
   const store = program.command('store').description('manage which database (store) each participant uses')
@@ -82,6 +86,7 @@ async function moved(context: CommandContext, name: string, options: MovedOption
         context.terminal.err(
           `This group will accept the old store again. To have it refused, first run: verdict group upgrade\n`,
         )
+      context.terminal.err(cutOffWarning)
       if (!yes) return showStore(group, participant, store)
       // The request names the store to leave, so that a delayed duplicate cannot make the group forget the next store.
       const order = { from: store.mark, by, because }
@@ -121,6 +126,7 @@ async function back(context: CommandContext, name: string, options: BackOptions)
       throw new CommandError('notFound', `${problem} Nothing was changed.${known && ` It has left:${known}`}`)
     }
     const replaces = target.mark !== store.mark
+    if (replaces) context.terminal.err(cutOffWarning)
     // Without an id, a repeated command would switch the two stores again.
     if (!yes || (replaces && to === undefined)) {
       show(showStore(group, participant, store))

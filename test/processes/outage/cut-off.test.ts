@@ -1,0 +1,142 @@
+// `orders` reaches the server through an address that the tests cut, while the group and `stock` keep working.
+import { groupOf, parseId } from '@verdict/protocol'
+import { type Lease, type RunningService, type ServiceOptions, startService, type Transaction } from 'verdict'
+import { memoryResource } from 'verdict/testing'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { canRunServers } from '../../../infra/servers/cluster.ts'
+import { freePort } from '../../../infra/servers/port.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { verdict as command } from '../../../infra/servers/verdict.ts'
+import { Address } from '../changing/address.ts'
+import { type Services, Shop } from './shop.ts'
+
+type Orders = RunningService<Services>
+
+/** Starts `orders`, runs `before`, and cuts `orders` off. */
+async function startCutOff(
+  shop: Shop,
+  before?: (verdict: Orders) => Promise<void>,
+  options: Partial<ServiceOptions> = {},
+): Promise<Orders> {
+  const address = await Address.of(shop.cluster.member('a'))
+  const environment = { ...shop.cluster.environment, VERDICT_PEERS: `a=127.0.0.1:${address.port}` }
+  const verdict = await shop.startOrders({ ...options, servers: await command(environment, 'token', 'orders') })
+  await verdict.transaction((tx) => shop.order(tx, shop.nextId()), { wait: 'applied' })
+  await before?.(verdict)
+  address[Symbol.dispose]()
+  await until(() => !verdict.isReady)
+  return verdict
+}
+
+test.skipIf(!canRunServers())(
+  'R42: an instance that is cut off stops once the floor has reached its epoch',
+  async () => {
+    await using end = new AsyncDisposableStack()
+    const shop = await Shop.start(end, 'PostgreSQL')
+    const verdict = await startCutOff(shop)
+    const book = vi.fn(() => shop.book(shop.nextId()))
+    const { id } = (await verdict.transaction(book)).receipt
+    const before = await shop.ids('orders', 'entry')
+    // Another instance, which the group still reaches, would write this row after the retention period (R12).
+    const floor = parseId(id).epoch.toString(32).padStart(7, '0')
+    await shop.orders.outside.query(`insert into verdict.floor values ('orders', '${groupOf(id)}', '${floor}')
+    on conflict (participant, group_id) do update set epoch = excluded.epoch`)
+
+    await expect(verdict.transaction(book)).rejects.toMatchObject({ name: 'InDoubt', expired: true })
+    await expect(verdict.transaction(book)).rejects.toMatchObject({ name: 'ClientError', code: 'unavailable' })
+    expect(book).toHaveBeenCalledTimes(2)
+    expect(await shop.ids('orders', 'entry')).toEqual(before)
+  },
+)
+
+test.skipIf(!canRunServers())('R42: without the option no callback begins, and the error names it', async () => {
+  await using end = new AsyncDisposableStack()
+  const shop = await Shop.start(end, 'PostgreSQL')
+  const verdict = await startCutOff(shop, undefined, { duringOutage: undefined, connectAtStart: true })
+  const work = vi.fn()
+  const refusal = { code: 'unavailable', message: expect.stringContaining("duringOutage: 'local'") }
+  await expect(verdict.transaction(work)).rejects.toMatchObject(refusal)
+  expect(work).not.toHaveBeenCalled()
+})
+
+describe.skipIf(!canRunServers())('R42: an instance that is cut off', () => {
+  const end = new AsyncDisposableStack()
+  let shop: Shop
+  let verdict: Orders
+  let lease: Lease<Services>
+  let keptId: string
+
+  const book = (id: number): Promise<unknown> => verdict.transaction(() => shop.book(id), { budgetMs: 3_000 })
+
+  beforeAll(async () => {
+    shop = await Shop.start(end, 'PostgreSQL')
+    verdict = await startCutOff(shop, async (connected) => {
+      lease = await connected.lock('report')
+      keptId = connected.newId()
+    })
+  })
+  afterAll(() => end.disposeAsync())
+
+  test('admits no transaction in a process that starts meanwhile', async () => {
+    await using late = await startService({
+      name: 'late',
+      servers: `nats://127.0.0.1:${await freePort()}`,
+      database: memoryResource(),
+      duringOutage: 'local',
+      signals: [],
+      onEvent() {},
+    })
+    const work = vi.fn()
+    const refusal = { code: 'unavailable', message: expect.stringContaining('nothing was done') }
+    await expect(late.transaction(work)).rejects.toMatchObject(refusal)
+    expect(work).not.toHaveBeenCalled()
+  })
+
+  test('commits in its own database', async () => {
+    const id = shop.nextId()
+    await book(id)
+    expect(await shop.ids('orders', 'entry')).toContain(id)
+  })
+
+  test.each<[string, (tx: Transaction<Services>) => Promise<unknown>]>([
+    ['stock', (tx) => tx.on('stock').record(0)],
+    ['a setting', (tx) => tx.get(verdict.setting('routing'))],
+  ])('aborts without a retry when it uses %s', async (what, use) => {
+    const id = shop.nextId()
+    const work = vi.fn((tx: Transaction<Services>) => shop.book(id).then(() => use(tx)))
+    await expect(verdict.transaction(work, { retry: 'retryable' })).rejects.toMatchObject({
+      name: 'TransactionAborted',
+      status: 503,
+      answer: { code: 'unavailable' },
+      message: expect.stringContaining(`${what} cannot be used`),
+    })
+    expect(work).toHaveBeenCalledOnce()
+    expect(await shop.ids('orders', 'entry')).not.toContain(id)
+  })
+
+  test.each<[string, (work: () => void) => Promise<unknown>]>([
+    ['a kept id', (work) => verdict.transaction(work, { id: keptId })],
+    ['a lease', (work) => verdict.transaction(work, { under: lease })],
+    ['submit', () => verdict.submit([verdict.call('orders').record(0)])],
+    ['a snapshot', (work) => verdict.snapshot(['orders'], work)],
+  ])('refuses beforehand %s', async (_, begin) => {
+    const work = vi.fn()
+    await expect(begin(work)).rejects.toMatchObject({ name: 'ClientError', code: 'unavailable' })
+    expect(work).not.toHaveBeenCalled()
+  })
+
+  test('writes after store moved, as the command warns, until the old database is read-only', async () => {
+    const servers = await shop.cluster.addressFor('alice', '--role', 'operator')
+    const moved = ['store', 'moved', 'orders', '--by', 'alice', '--because', 'a new cluster']
+    await expect(command({ VERDICT_NATS_URL: servers }, ...moved)).rejects.toThrow(/duringOutage.*read-only/)
+    await command({ VERDICT_NATS_URL: servers }, ...moved, '--yes')
+    await book(shop.nextId())
+
+    const before = await shop.ids('orders', 'entry')
+    await shop.orders.outside.query(`alter database postgres set default_transaction_read_only = on`)
+    await shop.orders.outside.query(`select pg_terminate_backend(pid, 10000) from pg_stat_activity
+      where backend_type = 'client backend' and pid <> pg_backend_pid()`)
+    await until(() => book(shop.nextId()).then(Boolean, (error) => /read-only/.test(String(error))))
+    expect(await shop.ids('orders', 'entry')).toEqual(before)
+  })
+})

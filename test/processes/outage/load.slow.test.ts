@@ -1,0 +1,13 @@
+import { describe, test } from 'vitest'
+import { canRunServers } from '../../../infra/servers/cluster.ts'
+import { runOutageUnderLoad } from './outage-under-load.ts'
+import { isInstalled } from './shop.ts'
+
+const commits = 40
+
+for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
+  describe.skipIf(!canRunServers() || !isInstalled(kind))(`R42: local work on ${kind} passes the audit`, () => {
+    test('after the only server has stopped', () => runOutageUnderLoad(kind, ['a'], commits))
+    test('after two of three servers have stopped', () => runOutageUnderLoad(kind, ['a', 'b', 'c'], commits))
+  })
+}

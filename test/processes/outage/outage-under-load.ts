@@ -1,0 +1,177 @@
+// An outage of the servers in the middle of a load, beside a branch in doubt, and the audit that follows it.
+import { afterCommit, isTransactionAborted, type RunningService, type Transaction } from 'verdict'
+import { expect } from 'vitest'
+import type { Member } from '../../../infra/servers/member.ts'
+import { until } from '../../../infra/servers/until.ts'
+import { type Kind, type Services, Shop } from './shop.ts'
+
+const localWork = ['plain', 'serializable', 'key', 'afterCommit', 'deferred'] as const
+type Work = (typeof localWork)[number] | 'remote'
+
+/** Each kind of local work has an account, for which this many clients compete. The order in doubt locks account 0. */
+const clients = 2
+const spareAccount = localWork.length + 1
+
+/** A client that runs each kind of work in a loop, and remembers what it was told. */
+class Load {
+  readonly committed: { readonly work: Work; readonly id: number }[] = []
+  /** The ids for which `afterCommit` has run. */
+  readonly confirmed: number[] = []
+  /** The errors of local work, of which there must be none. */
+  readonly failures: string[] = []
+  /** The remote orders that may have committed or not. */
+  readonly doubted: number[] = []
+  /** The transaction of the last remote order whose callback has returned. */
+  lastOrder: string | undefined
+  readonly #shop: Shop
+  readonly #verdict: RunningService<Services>
+  readonly #loops: Promise<void>[] = []
+  #isOver = false
+
+  constructor(shop: Shop, verdict: RunningService<Services>) {
+    this.#shop = shop
+    this.#verdict = verdict
+    for (const work of localWork) for (let n = 0; n < clients; n += 1) this.#loops.push(this.#repeat(work))
+  }
+
+  idsOf(...works: Work[]): number[] {
+    return sorted(this.committed.filter(({ work }) => works.includes(work)).map(({ id }) => id))
+  }
+
+  /** Waits until each kind of local work has committed this many more times. */
+  async advance(commits: number): Promise<void> {
+    const goals = localWork.map((work) => ({ work, goal: this.idsOf(work).length + commits }))
+    await until(() => this.failures.length > 0 || goals.every(({ work, goal }) => this.idsOf(work).length >= goal))
+    expect(this.failures).toEqual([])
+  }
+
+  /** Places an order that needs `stock`, on the account 0. Returns its error, if it has one. */
+  async order(budgetMs: number): Promise<unknown> {
+    const id = this.#shop.nextId()
+    const work = async (tx: Transaction<Services>): Promise<void> => {
+      await this.#shop.order(tx, id, 0)
+      this.lastOrder = tx.id
+    }
+    this.lastOrder = undefined
+    try {
+      await this.#verdict.transaction(work, { budgetMs })
+      this.committed.push({ work: 'remote', id })
+      return undefined
+    } catch (error) {
+      if (!isTransactionAborted(error)) this.doubted.push(id)
+      return error
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true
+    await Promise.all(this.#loops)
+  }
+
+  async #repeat(work: (typeof localWork)[number]): Promise<void> {
+    while (!this.#isOver && this.failures.length === 0) {
+      const id = this.#shop.nextId()
+      await this.#run(work, id).then(
+        () => this.committed.push({ work, id }),
+        (error: unknown) => this.failures.push(`${work}: ${error}`),
+      )
+    }
+  }
+
+  async #run(work: (typeof localWork)[number], id: number): Promise<void> {
+    const [shop, verdict] = [this.#shop, this.#verdict]
+    const account = 1 + localWork.indexOf(work)
+    if (work === 'serializable') {
+      await verdict.transaction(() => shop.bookFromRead(id, account), {
+        isolationLevel: 'serializable',
+        budgetMs: 30_000,
+      })
+    } else if (work === 'key') {
+      const send = () =>
+        verdict.transaction(() => shop.book(id, account).then(() => id), { idempotencyKey: `order-${id}` })
+      expect(await send()).toMatchObject({ replayed: false, value: id })
+      expect(await send()).toMatchObject({ replayed: true, value: id })
+    } else {
+      await verdict.transaction(async (tx) => {
+        await shop.book(id, account)
+        if (work === 'afterCommit') afterCommit(() => this.confirmed.push(id))
+        if (work === 'deferred') await tx.after('stock').record(id)
+      })
+    }
+  }
+}
+
+function sorted(ids: readonly number[]): number[] {
+  return ids.toSorted((a, b) => a - b)
+}
+
+/** Stops the only server, or the leader and one more of three. */
+async function stopMajority({ cluster }: Shop): Promise<Member[]> {
+  const leader = await until(() => cluster.leader())
+  const stopped = [leader.member, ...cluster.members.filter((one) => one !== leader.member).slice(1)]
+  await Promise.all(stopped.map((member) => member.kill()))
+  return stopped
+}
+
+/** Others may be prepared too, because a deferred call is handed to `stock` in a transaction. */
+async function isLastOrderPrepared(shop: Shop, { lastOrder }: Load): Promise<boolean> {
+  return lastOrder !== undefined && (await shop.prepared('orders')).some((name) => name.includes(lastOrder))
+}
+
+/** Stops the servers after `orders` has prepared its branch of an order, and before `stock` votes. */
+async function stopDuringCommit(shop: Shop, load: Load): Promise<Member[]> {
+  const stopped = Promise.withResolvers<Member[]>()
+  using _trap = shop.stock.proxy.before(/prepare transaction|xa prepare/i, async () => {
+    stopped.resolve(until(() => isLastOrderPrepared(shop, load), 10_000).then(() => stopMajority(shop)))
+    await stopped.promise
+    return 'send'
+  })
+  expect(await load.order(3_000)).toMatchObject({ code: 'in-doubt' })
+  return await stopped.promise
+}
+
+async function expectQuickAborts(shop: Shop, verdict: RunningService<Services>): Promise<void> {
+  const attempt = (): Promise<unknown> =>
+    verdict.transaction((tx) => shop.order(tx, shop.nextId(), spareAccount)).catch((e) => e)
+  for (const error of await Promise.all(Array.from({ length: 10 }, attempt))) {
+    expect(error).toMatchObject({ name: 'TransactionAborted', status: 503, answer: { code: 'unavailable' } })
+    expect(String(error)).toContain('stock cannot be used')
+  }
+}
+
+async function audit(shop: Shop, load: Load): Promise<void> {
+  await until(async () => [...(await shop.prepared('orders')), ...(await shop.prepared('stock'))].length === 0)
+  const entries = await shop.ids('orders', 'entry')
+  const tookEffect = load.doubted.filter((id) => entries.includes(id))
+  expect(entries).toEqual(sorted([...load.idsOf(...localWork, 'remote'), ...tookEffect]))
+  await shop.expectBalance()
+  expect(sorted(load.confirmed)).toEqual(load.idsOf('afterCommit'))
+  const atStock = sorted([...load.idsOf('deferred', 'remote'), ...tookEffect])
+  await expect.poll(() => shop.ids('stock', 'record')).toEqual(atStock)
+}
+
+/** @param commits how often each kind of local work commits before, during and after the outage */
+export async function runOutageUnderLoad(kind: Kind, servers: readonly string[], commits: number): Promise<void> {
+  await using end = new AsyncDisposableStack()
+  const shop = await Shop.start(end, kind, servers)
+  const verdict = await shop.startOrders()
+  const load = new Load(shop, verdict)
+  end.defer(() => load.stop())
+  expect(await load.order(30_000)).toBeUndefined()
+  await load.advance(commits)
+
+  const stopped = await stopDuringCommit(shop, load)
+  await load.advance(commits)
+  // With a server left, NATS is reachable, and a remote order waits for the leader as it does without the option.
+  if (servers.length === 1) await expectQuickAborts(shop, verdict)
+  await load.advance(commits)
+  expect(await isLastOrderPrepared(shop, load)).toBe(true)
+
+  for (const member of stopped) member.start()
+  await until(async () => !(await isLastOrderPrepared(shop, load)))
+  await until(async () => (await load.order(10_000)) === undefined)
+  await load.advance(commits)
+  await load.stop()
+  expect(load.failures).toEqual([])
+  await audit(shop, load)
+}
