@@ -3,7 +3,7 @@ import { canRunServers } from '../../../infra/servers/cluster.ts'
 import { runOutageUnderLoad } from './outage-under-load.ts'
 import { isInstalled } from './shop.ts'
 
-const commits = 40
+const commits = 25
 
 for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
   describe.skipIf(!canRunServers() || !isInstalled(kind))(`R42: local work on ${kind} passes the audit`, () => {

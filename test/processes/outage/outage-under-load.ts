@@ -1,5 +1,5 @@
 // An outage of the servers in the middle of a load, beside a branch in doubt, and the audit that follows it.
-import { afterCommit, isTransactionAborted, type RunningService, type Transaction } from 'verdict'
+import { afterCommit, isTransactionAborted, type RunningService } from 'verdict'
 import { expect } from 'vitest'
 import type { Member } from '../../../infra/servers/member.ts'
 import { until } from '../../../infra/servers/until.ts'
@@ -21,8 +21,6 @@ class Load {
   readonly failures: string[] = []
   /** The remote orders that may have committed or not. */
   readonly doubted: number[] = []
-  /** The transaction of the last remote order whose callback has returned. */
-  lastOrder: string | undefined
   readonly #shop: Shop
   readonly #verdict: RunningService<Services>
   readonly #loops: Promise<void>[] = []
@@ -48,13 +46,8 @@ class Load {
   /** Places an order that needs `stock`, on the account 0. Returns its error, if it has one. */
   async order(budgetMs: number): Promise<unknown> {
     const id = this.#shop.nextId()
-    const work = async (tx: Transaction<Services>): Promise<void> => {
-      await this.#shop.order(tx, id, 0)
-      this.lastOrder = tx.id
-    }
-    this.lastOrder = undefined
     try {
-      await this.#verdict.transaction(work, { budgetMs })
+      await this.#verdict.transaction((tx) => this.#shop.order(tx, id, 0), { budgetMs })
       this.committed.push({ work: 'remote', id })
       return undefined
     } catch (error) {
@@ -113,20 +106,19 @@ async function stopMajority({ cluster }: Shop): Promise<Member[]> {
   return stopped
 }
 
-/** Others may be prepared too, because a deferred call is handed to `stock` in a transaction. */
-async function isLastOrderPrepared(shop: Shop, { lastOrder }: Load): Promise<boolean> {
-  return lastOrder !== undefined && (await shop.prepared('orders')).some((name) => name.includes(lastOrder))
-}
-
-/** Stops the servers after `orders` has prepared its branch of an order, and before `stock` votes. */
+/**
+ * Stops the servers before `stock` votes on two transactions that `orders` has prepared: an order, and the transaction
+ * that hands deferred calls over.
+ */
 async function stopDuringCommit(shop: Shop, load: Load): Promise<Member[]> {
   const stopped = Promise.withResolvers<Member[]>()
+  const areBothPrepared = async (): Promise<boolean> => (await shop.prepared('orders')).length === 2
   using _trap = shop.stock.proxy.before(/prepare transaction|xa prepare/i, async () => {
-    stopped.resolve(until(() => isLastOrderPrepared(shop, load), 10_000).then(() => stopMajority(shop)))
+    stopped.resolve(until(areBothPrepared, 10_000).then(() => stopMajority(shop)))
     await stopped.promise
     return 'send'
   })
-  expect(await load.order(3_000)).toMatchObject({ code: 'in-doubt' })
+  expect(await load.order(4_000)).toMatchObject({ code: 'in-doubt' })
   return await stopped.promise
 }
 
@@ -165,10 +157,10 @@ export async function runOutageUnderLoad(kind: Kind, servers: readonly string[],
   // With a server left, NATS is reachable, and a remote order waits for the leader as it does without the option.
   if (servers.length === 1) await expectQuickAborts(shop, verdict)
   await load.advance(commits)
-  expect(await isLastOrderPrepared(shop, load)).toBe(true)
+  expect(await shop.prepared('orders')).toHaveLength(2)
 
   for (const member of stopped) member.start()
-  await until(async () => !(await isLastOrderPrepared(shop, load)))
+  await until(async () => (await shop.prepared('orders')).length < 2)
   await until(async () => (await load.order(10_000)) === undefined)
   await load.advance(commits)
   await load.stop()

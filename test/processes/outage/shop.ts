@@ -92,10 +92,10 @@ export class Shop {
     return rows.map(({ id }) => Number(id))
   }
 
-  /** The names of the prepared transactions. */
+  /** The names of the prepared branches, without the anchors of serializable transactions. */
   async prepared(service: keyof Services): Promise<string[]> {
     const text = this.#kind === 'PostgreSQL' ? 'select gid as data from pg_prepared_xacts' : 'xa recover'
-    return (await this[service].outside.query(text)).map(({ data }) => String(data))
+    return (await this[service].outside.query(text)).map(({ data }) => String(data)).filter((name) => !name.includes('anchor'))
   }
 
   /** Expects that the total of each account is the number of its entries. */
