@@ -123,9 +123,10 @@ async function stopDuringCommit(shop: Shop, load: Load): Promise<Member[]> {
 }
 
 async function expectQuickAborts(shop: Shop, verdict: RunningService<Services>): Promise<void> {
-  const attempt = (): Promise<unknown> =>
-    verdict.transaction((tx) => shop.order(tx, shop.nextId(), spareAccount)).catch((e) => e)
-  for (const error of await Promise.all(Array.from({ length: 10 }, attempt))) {
+  // All orders use one row, so each shows that the one before it has released its lock.
+  for (let orders = 0; orders < 10; orders += 1) {
+    const ordering = verdict.transaction((tx) => shop.order(tx, shop.nextId(), spareAccount))
+    const error: unknown = await ordering.catch((thrown: unknown) => thrown)
     expect(error).toMatchObject({ name: 'TransactionAborted', status: 503, answer: { code: 'unavailable' } })
     expect(String(error)).toContain('stock cannot be used')
   }

@@ -95,7 +95,9 @@ export class Shop {
   /** The names of the prepared branches, without the anchors of serializable transactions. */
   async prepared(service: keyof Services): Promise<string[]> {
     const text = this.#kind === 'PostgreSQL' ? 'select gid as data from pg_prepared_xacts' : 'xa recover'
-    return (await this[service].outside.query(text)).map(({ data }) => String(data)).filter((name) => !name.includes('anchor'))
+    return (await this[service].outside.query(text))
+      .map(({ data }) => String(data))
+      .filter((name) => !name.includes('anchor'))
   }
 
   /** Expects that the total of each account is the number of its entries. */
