@@ -1,6 +1,6 @@
 // `orders` reaches the server through an address that the tests cut, while the group and `stock` keep working.
 import { groupOf, parseId } from '@verdict/protocol'
-import { type Lease, type RunningService, type ServiceOptions, startService, type Transaction } from 'verdict'
+import { type Lease, type RunningService, startService, type Transaction } from 'verdict'
 import { memoryResource } from 'verdict/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { canRunServers } from '../../../infra/servers/cluster.ts'
@@ -8,7 +8,7 @@ import { freePort } from '../../../infra/servers/port.ts'
 import { until } from '../../../infra/servers/until.ts'
 import { verdict as command } from '../../../infra/servers/verdict.ts'
 import { Address } from '../changing/address.ts'
-import { type Services, Shop } from './shop.ts'
+import { type Choices, type Services, Shop } from './shop.ts'
 
 type Orders = RunningService<Services>
 
@@ -16,7 +16,7 @@ type Orders = RunningService<Services>
 async function startCutOff(
   shop: Shop,
   before?: (verdict: Orders) => Promise<void>,
-  options: Partial<ServiceOptions> = {},
+  options: Choices = {},
 ): Promise<Orders> {
   const address = await Address.of(shop.cluster.member('a'))
   const environment = { ...shop.cluster.environment, VERDICT_PEERS: `a=127.0.0.1:${address.port}` }

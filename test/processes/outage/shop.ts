@@ -14,6 +14,9 @@ export type Kind = 'PostgreSQL' | 'MySQL' | 'MariaDB'
 type Recorder = Contract<{ record(id: number): void }>
 export type Services = { orders: Recorder; stock: Recorder }
 
+/** The options in which tests differ. */
+export type Choices = Pick<ServiceOptions, 'servers' | 'duringOutage' | 'connectAtStart'>
+
 const accounts = 7
 
 const schema = [
@@ -57,7 +60,7 @@ export class Shop {
   }
 
   /** Starts `orders`, and waits until it commits together with `stock`. */
-  async startOrders(options: Partial<ServiceOptions> = {}): Promise<RunningService<Services>> {
+  async startOrders(options: Choices = {}): Promise<RunningService<Services>> {
     const verdict = await this.#serve('orders', { duringOutage: 'local', ...options })
     await until(() => verdict.isReady, patienceMs)
     return verdict
@@ -106,7 +109,7 @@ export class Shop {
     expect(await this.orders.outside.query(`select id from account where total <> ${counted}`)).toEqual([])
   }
 
-  async #serve(name: keyof Services, options: Partial<ServiceOptions>): Promise<RunningService<Services>> {
+  async #serve(name: keyof Services, options: Choices): Promise<RunningService<Services>> {
     const { own } = this[name]
     const record = async (id: number): Promise<void> => void (await own.query(`insert into record values (${id})`))
     const servers = options.servers ?? (await this.cluster.addressFor(name))
