@@ -12,7 +12,7 @@ type Work = (typeof localWork)[number] | 'remote'
 const clients = 2
 const spareAccount = localWork.length + 1
 
-/** A client that runs each kind of work in a loop, and remembers what it was told. */
+/** Clients that run each kind of work in a loop, and record the outcomes. */
 class Load {
   readonly committed: { readonly work: Work; readonly id: number }[] = []
   /** The ids for which `afterCommit` has run. */
@@ -66,7 +66,7 @@ class Load {
       const id = this.#shop.nextId()
       await this.#run(work, id).then(
         () => this.committed.push({ work, id }),
-        (error: unknown) => this.failures.push(`${work}: ${error}`),
+        (error: unknown) => this.failures.push(`${work}: ${String(error)}`),
       )
     }
   }
@@ -88,7 +88,7 @@ class Load {
       await verdict.transaction(async (tx) => {
         await shop.book(id, account)
         if (work === 'afterCommit') afterCommit(() => this.confirmed.push(id))
-        if (work === 'deferred') await tx.after('stock').record(id)
+        if (work === 'deferred') tx.after('stock').record(id)
       })
     }
   }
