@@ -114,7 +114,8 @@ export class Shop {
     const record = async (id: number): Promise<void> => void (await own.query(`insert into record values (${id})`))
     const servers = options.servers ?? (await this.cluster.addressFor(name))
     const usual = { name, servers, database: own.pool, operations: { record }, signals: [], onEvent() {} }
-    return this.#end.use(await startService<Services>({ ...usual, callers: ['orders'], ...options }))
+    const all = { ...usual, callers: ['orders'], ...options }
+    return this.#end.use(await startService<Services>(all as ServiceOptions))
   }
 }
 
