@@ -98,6 +98,13 @@ describe.skipIf(!canRunServers())('R42: an instance that is cut off', () => {
     expect(await shop.ids('orders', 'entry')).toContain(id)
   })
 
+  test('stores a deferred call, even if the transaction does nothing else', async () => {
+    const countCalls = async () => (await shop.orders.outside.query('select 1 from verdict.call')).length
+    const before = await countCalls()
+    await verdict.transaction((tx) => tx.after('stock').record(shop.nextId()))
+    expect(await countCalls()).toBe(before + 1)
+  })
+
   test.each<[string, (tx: Transaction<Services>) => Promise<unknown>]>([
     ['stock', (tx) => tx.on('stock').record(0)],
     ['a setting', (tx) => tx.get(verdict.setting('routing'))],
