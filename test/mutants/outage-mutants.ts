@@ -5,6 +5,7 @@ function mutant(home: string, fault: string, code: string, replacement: string, 
 }
 
 const cutOff = (title: string): Catcher => inFile('test/processes/outage/cut-off', title)
+const limits = (title: string): Catcher => inFile('test/processes/outage/cut-off-limits', title)
 const remoteCall = cutOff('aborts without a retry when it uses stock')
 
 /** Local work during an outage of the servers. */
@@ -21,7 +22,7 @@ export const outageMutants: readonly Mutant[] = [
     'a callback begins without the option',
     "if (duringOutage === 'local') context.localWork",
     'context.localWork',
-    cutOff('without the option no callback begins, and the error names it'),
+    limits('without the option no callback begins, and the error names it'),
   ),
   mutant(
     'client',
@@ -77,7 +78,7 @@ export const outageMutants: readonly Mutant[] = [
     'transactions begin with an epoch that has expired',
     '!group.hasExpired &&',
     '',
-    cutOff('stops once the floor has reached its epoch'),
+    limits('stops once the floor has reached its epoch'),
   ),
   mutant(
     'client',

@@ -1,63 +1,12 @@
-// `orders` reaches the server through an address that the tests cut, while the group and `stock` keep working.
-import { groupOf, parseId } from '@verdict/protocol'
-import { type Lease, type RunningService, startService, type Transaction } from 'verdict'
+import { type Lease, startService, type Transaction } from 'verdict'
 import { memoryResource } from 'verdict/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { canRunServers } from '../../../infra/servers/cluster.ts'
 import { freePort } from '../../../infra/servers/port.ts'
 import { until } from '../../../infra/servers/until.ts'
 import { verdict as command } from '../../../infra/servers/verdict.ts'
-import { Address } from '../changing/address.ts'
-import { type Choices, type Services, Shop } from './shop.ts'
-
-type Orders = RunningService<Services>
-
-/** Starts `orders`, runs `before`, and cuts `orders` off. */
-async function startCutOff(
-  shop: Shop,
-  before?: (verdict: Orders) => Promise<void>,
-  options: Choices = {},
-): Promise<Orders> {
-  const address = await Address.of(shop.cluster.member('a'))
-  const environment = { ...shop.cluster.environment, VERDICT_PEERS: `a=127.0.0.1:${address.port}` }
-  const verdict = await shop.startOrders({ ...options, servers: await command(environment, 'token', 'orders') })
-  await verdict.transaction((tx) => shop.order(tx, shop.nextId()), { wait: 'applied' })
-  await before?.(verdict)
-  address[Symbol.dispose]()
-  await until(() => !verdict.isReady)
-  return verdict
-}
-
-test.skipIf(!canRunServers())(
-  'R42: an instance that is cut off stops once the floor has reached its epoch',
-  async () => {
-    await using end = new AsyncDisposableStack()
-    const shop = await Shop.start(end, 'PostgreSQL')
-    const verdict = await startCutOff(shop)
-    const book = vi.fn(() => shop.book(shop.nextId()))
-    const { id } = (await verdict.transaction(book)).receipt
-    const before = await shop.ids('orders', 'entry')
-    // Another instance, which the group still reaches, would write this row after the retention period (R12).
-    const floor = parseId(id).epoch.toString(32).padStart(7, '0')
-    await shop.orders.outside.query(`insert into verdict.floor values ('orders', '${groupOf(id)}', '${floor}')
-    on conflict (participant, group_id) do update set epoch = excluded.epoch`)
-
-    await expect(verdict.transaction(book)).rejects.toMatchObject({ name: 'InDoubt', expired: true })
-    await expect(verdict.transaction(book)).rejects.toMatchObject({ name: 'ClientError', code: 'unavailable' })
-    expect(book).toHaveBeenCalledTimes(2)
-    expect(await shop.ids('orders', 'entry')).toEqual(before)
-  },
-)
-
-test.skipIf(!canRunServers())('R42: without the option no callback begins, and the error names it', async () => {
-  await using end = new AsyncDisposableStack()
-  const shop = await Shop.start(end, 'PostgreSQL')
-  const verdict = await startCutOff(shop, undefined, { duringOutage: undefined, connectAtStart: true })
-  const work = vi.fn()
-  const refusal = { code: 'unavailable', message: expect.stringContaining("duringOutage: 'local'") }
-  await expect(verdict.transaction(work)).rejects.toMatchObject(refusal)
-  expect(work).not.toHaveBeenCalled()
-})
+import { type Services, Shop } from './shop.ts'
+import { type Orders, startCutOff } from './start-cut-off.ts'
 
 describe.skipIf(!canRunServers())('R42: an instance that is cut off', () => {
   const end = new AsyncDisposableStack()
