@@ -50,21 +50,21 @@ test('a stuck branch delays waiters for one second in total, except strict ones'
 test.each([[[]], [many]])('a branch whose inquiries were lost is not written off for good', (others) => {
   const at = newWaits()
   at(0, began('a', 'after-calls'), listed('stuck', ...others))
-  expect(at(200, { kind: 'timer' })).toContain('a gave-up')
-  expect(at(300, began('b', 'after-calls'), listed('stuck', ...others))).toEqual(['list', 'b gave-up', 'inquire'])
-  at(301, { kind: 'not-committed', inquiry: 1, ids })
-  expect(at(400, began('c', 'after-calls'), listed('stuck', ...others))).not.toContain('c gave-up')
+  expect(at(1_000, { kind: 'timer' })).toContain('a gave-up')
+  expect(at(1_100, began('b', 'after-calls'), listed('stuck', ...others))).toEqual(['list', 'b gave-up', 'inquire'])
+  at(1_101, { kind: 'not-committed', inquiry: 1, ids })
+  expect(at(1_200, began('c', 'after-calls'), listed('stuck', ...others))).not.toContain('c gave-up')
 })
 
-test('a stuck branch delays waiters without a lock for 200 ms in total, which leaves the others their second', () => {
+test('a stuck branch delays waiters without a lock for a second in total, which leaves the others their second', () => {
   const at = newWaits()
   at(0, began('a', 'after-calls'), listed('stuck'))
-  expect(at(199, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
-  expect(at(200, { kind: 'timer' })).toEqual(['a gave-up'])
-  expect(at(300, began('b', 'after-calls'), listed('stuck'))).toEqual(['list', 'b gave-up', 'inquire'])
-  at(300, began('c'), listed('stuck'))
-  expect(at(1_299, { kind: 'timer' }, listed('stuck'))).not.toContain('c gave-up')
-  expect(at(1_300, { kind: 'timer' })).toEqual(['c gave-up'])
+  expect(at(999, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
+  expect(at(1_000, { kind: 'timer' })).toEqual(['a gave-up'])
+  expect(at(1_100, began('b', 'after-calls'), listed('stuck'))).toEqual(['list', 'b gave-up', 'inquire'])
+  at(1_100, began('c'), listed('stuck'))
+  expect(at(2_099, { kind: 'timer' }, listed('stuck'))).not.toContain('c gave-up')
+  expect(at(2_100, { kind: 'timer' })).toEqual(['c gave-up'])
 })
 
 test('a waiter asks the leader at once, unless it has no lock and the group is busy', () => {
@@ -99,8 +99,8 @@ test('only a strict waiter outlasts a list that fails or hangs', () => {
   const at = newWaits()
   expect(at(0, began('a'), began('b', 'always'), { kind: 'list-failed' })).toEqual(['list', 'a gave-up'])
   expect(at(50, { kind: 'timer' })).toEqual(['list'])
-  expect(at(250, began('d', 'after-calls'))).toEqual(['d gave-up'])
-  expect(at(1_050, began('c'), listed())).toEqual(['c gave-up', 'b caught-up'])
+  expect(at(250, began('d', 'after-calls'))).toEqual([])
+  expect(at(1_050, began('c'), listed())).toEqual(['d gave-up', 'c gave-up', 'b caught-up'])
 })
 
 test('a waiter catches up only after earlier commits are applied, however late replies arrive (R38)', () => {
