@@ -182,7 +182,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     'a function changes the modes of the session unnoticed',
-    '(source ? this.#read(client) : undefined)',
+    '(source ? this.#read() : undefined)',
     'undefined',
     'the isolation level > strict refuses a request for the same in a function',
   ),

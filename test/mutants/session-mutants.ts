@@ -13,6 +13,31 @@ function routes(name: string): readonly Catcher[] {
 /** The rules that make the one connection of a branch behave like a pool. */
 export const sessionMutants: readonly Mutant[] = [
   {
+    fault: 'the role of an operation is still set at the vote',
+    package: 'postgres',
+    code: 'this.#hasOtherRole ||= role !== this.#connection.roleSetting',
+    replacement: '',
+    caughtBy: [
+      test('postgres/local-role', 'covers later statements and deferred triggers, but not the rows of Verdict'),
+    ],
+  },
+  {
+    fault: 'deferred triggers run after the role has ended',
+    package: 'postgres',
+    code: "['set constraints all immediate', `set role",
+    replacement: '[`set role',
+    caughtBy: [
+      test('postgres/local-role', 'covers later statements and deferred triggers, but not the rows of Verdict'),
+    ],
+  },
+  {
+    fault: 'a role hides the write of a function',
+    package: 'postgres',
+    code: '{ ...state, intact: true }',
+    replacement: 'state',
+    caughtBy: [test('postgres/local-role', 'does not hide the write of a function')],
+  },
+  {
     fault: 'parallel transactions share their row locks',
     package: 'sql',
     code: 'hasTransaction(client) || this.#overlaps.hasLastingState(client)',
