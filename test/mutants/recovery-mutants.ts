@@ -69,8 +69,22 @@ export const recoveryMutants: readonly Mutant[] = [
   mutant(
     'client',
     'a renamed service hashes its keys under the new name',
-    'this.#context.formerName ?? ',
-    '',
+    'hashOf([formerName, key])',
+    'hashOf([owner, key])',
+    inFile('test/processes/rollouts/renaming', 'runs once on PostgreSQL'),
+  ),
+  mutant(
+    'client',
+    'a renamed service ignores the keys under its new name',
+    "other?.kind === 'stored'",
+    'false',
+    inFile('test/processes/rollouts/renaming', 'runs once on PostgreSQL'),
+  ),
+  mutant(
+    'client',
+    'a renamed service runs beside a request that holds the key under its new name',
+    "other?.kind === 'busy'",
+    'false',
     inFile('test/processes/rollouts/renaming', 'runs once on PostgreSQL'),
   ),
   mutant(

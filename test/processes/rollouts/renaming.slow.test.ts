@@ -1,4 +1,4 @@
-import { startService } from 'verdict'
+import { outside, startService } from 'verdict'
 import { expect, test } from 'vitest'
 import { startNats } from '../../../infra/servers/nats.ts'
 import { verdictUnder } from '../../../packages/cli/test/replica/replica.ts'
@@ -62,5 +62,21 @@ test.for(kinds)(
     expect([await place(orders, 'anna'), await place(checkout, 'anna')]).toEqual(['old', 'old'])
     expect([await place(checkout, 'ben'), await place(orders, 'ben')]).toEqual(['new', 'new'])
     expect(await place(await start({ name: 'stock' }), 'anna')).toBe('new')
+
+    // This instance was renamed without the option (K9).
+    const forgetful = await start({ name: 'checkout' })
+    await forgetful.transaction(() => 'between', { idempotencyKey: 'cleo' })
+    expect(await place(checkout, 'cleo')).toBe('between')
+    const reused = checkout.transaction(() => 'new', { idempotencyKey: 'cleo', fingerprint: 'other' })
+    await expect(reused).rejects.toMatchObject({ code: 'idempotency-key-reused' })
+    const repeat = () => checkout.transaction(() => 'new', { idempotencyKey: 'dan', budgetMs: 1_000 })
+    await forgetful.transaction(
+      () =>
+        expect(outside(repeat))
+          .rejects.toMatchObject({ code: 'idempotency-key-in-use' })
+          .then(() => 'between'),
+      { idempotencyKey: 'dan' },
+    )
+    expect(await place(checkout, 'dan')).toBe('between')
   },
 )
