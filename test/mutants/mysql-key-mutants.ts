@@ -26,6 +26,12 @@ export const mysqlKeyMutants: readonly Mutant[] = [
     '',
     'a claim outlasts a change of the isolation level, and blocks only its key (K2)',
   ),
+  mutant(
+    'creates a dropped table silently',
+    'await wasDropped(connection, hash)',
+    'false',
+    'a table of keys that is created again causes a warning, but a new one does not',
+  ),
   mutant('misses a prepared key on MySQL', ' for share nowait', '', prepared, 'MySQL'),
   mutant('misses a prepared key on MariaDB', 'columns} lock in share mode', 'columns}', prepared),
   mutant('deletes keys before they expire', '`expires_at <= ', '`true or ', cleanup),

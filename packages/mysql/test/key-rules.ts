@@ -1,9 +1,10 @@
 import type { BranchNote, NewKey, OpenBranch, Resource } from '@verdict/participant'
 import { encodePayload, participantName } from '@verdict/protocol'
 import type { Pool, PoolOptions, RowDataPacket } from 'mysql2/promise'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { MysqlServer } from '../../../infra/servers/mysql.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
+import { warningCounts } from '../../protocol/src/warning.ts'
 import { type MysqlSession, mysql, schemaSql } from '../src/index.ts'
 import type { ServerKind } from '../src/server/server-kind.ts'
 import type { TestDatabase } from './call-rules.ts'
@@ -69,6 +70,25 @@ export function describeKeys(
       }
       for (const [key, note] of (await Promise.all(stores.map(prepare))).entries())
         expect(await stores[key]?.finish(note, 'committed')).toBe('done')
+    })
+
+    test('a table of keys that is created again causes a warning, but a new one does not', async () => {
+      await using own = await start()
+      const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+      onTestFinished(() => warn.mockRestore())
+      const countLosses = (): number => warningCounts.get('VERDICT_TABLES_LOST') ?? 0
+      const before = countLosses()
+      const store = await startInstance(own.pool)
+      await commit(store, 1)
+      expect(countLosses()).toBe(before)
+      const readMarks = async () =>
+        (await own.pool.query("select 1 from verdict_floor where participant = '(keys)'"))[0]
+      await expect.poll(readMarks).toHaveLength(1)
+      for (const instance of [store, await startInstance(own.pool)]) {
+        await own.pool.query(`drop table ${table}`)
+        expect(await stateOf(instance, 2)).toBe('claimed')
+      }
+      expect(countLosses()).toBe(before + 2)
     })
 
     test('a user without rights is referred to the schema command, whose grants suffice', async () => {

@@ -3,7 +3,7 @@
 import { type KeyClaim, type NewKey, ResourceRefusal } from '@verdict/participant'
 import { keyTaken } from '@verdict/participant/internal'
 import { type ParticipantName, type Payload, type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
-import { attempt, reason } from '@verdict/sql'
+import { attempt, droppedTables, reason, warnOfLoss } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 import { isTransient, reasonOf } from '../connection/error-reason.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
@@ -12,6 +12,7 @@ import { createKeyTable, keyExpiryIndex, keyTable } from '../journal/schema.ts'
 import { now } from '../outbox/time.ts'
 import { findReadOnly } from '../server/read-only.ts'
 import { operations } from '../tracing.ts'
+import { isTableMarked } from './table-mark.ts'
 
 /** Undefined if no transaction has written the key. */
 export type FoundKey = Exclude<KeyClaim, { readonly kind: 'claimed' }> | undefined
@@ -47,12 +48,19 @@ export async function findKey(connection: Connection, hash: string): Promise<Fou
   } catch (error) {
     if (!unusableTable.has(errorNumber(error))) throw error
   }
+  if (await wasDropped(connection, hash)) warnOfLoss(droppedTables([keyTable]))
   // A failure does not matter if another instance has created the table meanwhile.
   const failure = await createTable(connection)
   const found = await attempt(readKey(connection, hash))
   if (!(found instanceof Error)) return found
   const cause = failure ?? found
   throw new ResourceRefusal(isTransient(cause) ? reasonOf(cause) : needsSchema(connection, cause), { cause })
+}
+
+/** Reads the table again after the mark, because another instance may just have created both for the first time. */
+async function wasDropped(connection: Connection, hash: string): Promise<boolean> {
+  if ((await attempt(isTableMarked(connection))) !== true) return false
+  return errorNumber(await attempt(readKey(connection, hash))) === errorNumbers.unknownTable
 }
 
 /** The read asks for a lock, because only that reveals the row of a prepared branch (rule K2). */
