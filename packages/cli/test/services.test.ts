@@ -432,3 +432,15 @@ test('verdict status and the console name an overloaded service and its route', 
   expect((await groupWith(reported).run('status', '--json')).out).toMatch(finding)
   expect(overviewPage('main', { ...situations.well, ...reported }).main.text).toMatch(finding)
 })
+
+test('status shows the serialization conflicts of all instances of a service that is healthy', async () => {
+  const error = (code: string, count: number, ageMs: number) => ({ code, message: 'Aborted.', count, ageMs })
+  const services = service([
+    instance({ errors: [error('not-serializable', 2, 9_000), error('lock-timeout', 7, 0)] }),
+    instance({ errors: [error('not-serializable', 3, 4_000)] }),
+  ])
+  const group = new FakeGroup({ leader: 'n1', services: () => services })
+  expect((await group.run('status')).out).toMatch(/payments service has had 5 serialization conflicts, the latest 4/)
+  const status: GroupStatus = JSON.parse((await group.run('status', '--json')).out)
+  expect(status.services).toMatchObject([{ health: 'healthy', conflicts: { count: 5, ageMs: 4_000 } }])
+})
