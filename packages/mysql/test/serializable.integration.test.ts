@@ -42,6 +42,27 @@ describe.each([
     expect(await branch.validate?.()).toBeUndefined()
   })
 
+  test('only a write of the branch itself counts as a change of data, even in a function', async ({ skip }) => {
+    if (programs === undefined) return skip('the server is not available')
+    await using stack = new AsyncDisposableStack()
+    const { url } = stack.adopt(await startMysqlDatabase(programs, 'bank'), (server) => server.stop())
+    const other = stack.adopt(await createConnection(url), (connection) => connection.end())
+    await other.query('create table account (id int primary key)')
+    await other.query(
+      'create function opened() returns int deterministic begin insert into account values (1); return 1; end',
+    )
+    const resource = stack.adopt(mysql({ uri: url, db: (pool) => pool.promise() }), (started) => started.stop())
+    await resource.start({ participant: participantName('bank') })
+    const changes = []
+    for (const statement of ['select * from account', 'select opened()', 'select * from account']) {
+      const branch = await resource.open({ lockTimeoutMs: 1_000, serializable: 'shared' })
+      await branch.session.db.query(statement)
+      changes.push(await branch.hasChangedData?.())
+      await branch.rollback()
+    }
+    expect(changes).toEqual([false, true, false])
+  })
+
   test('R40: no serializable branch begins in the second in which the server has started', async ({ skip }) => {
     if (programs === undefined) return skip('the server is not available')
     await using stack = new AsyncDisposableStack()

@@ -1,5 +1,6 @@
 import type { OpenBranch, Resource } from '@verdict/participant'
 import { type Epoch, groupOf, participantName, type Turn } from '@verdict/protocol'
+import pg from 'pg'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { comesTrue, until } from '../../../infra/servers/until.ts'
 import { ClientFactory } from '../src/connection/client-factory.ts'
@@ -246,3 +247,45 @@ test.each(Object.entries(faults))(
     expect(await tryWrite()).toMatchObject({ kind: 'prepared' })
   },
 )
+
+test('R40: a local SERIALIZABLE writer cannot invalidate a report that has ended', async () => {
+  const resource = await testDb.start({}, newService())
+  const local = new pg.Client(testDb.server.url)
+  await local.connect()
+  onTestFinished(() => local.end())
+  await local.query("begin isolation level serializable; select cents from account where id = 'a1'")
+  await resource.finish(await prepared(await writer(resource, 'a1')), 'committed')
+  const report = await reader(resource, 'a1')
+  await report.session.sql.query("select cents from account where id = 'a2'")
+  expect(await report.endReadOnly?.()).toEqual({ kind: 'read-only' })
+  const late = local.query("update account set cents = cents + 1 where id = 'a2'; commit")
+  await expect(late).rejects.toMatchObject({ code: '40001' })
+})
+
+test('R40: a reader that ends before the outcome commits no hidden effect', async () => {
+  const resource = await testDb.start({}, newService())
+  const listener = new pg.Client(testDb.server.url)
+  await listener.connect()
+  onTestFinished(() => listener.end())
+  const heard: unknown[] = []
+  listener.on('notification', ({ payload }) => heard.push(payload))
+  await listener.query("create view ringing as select pg_notify('bell', 'hidden')::text; listen bell")
+  const branch = await open(resource)
+  await branch.session.sql.query('select * from ringing')
+  expect(await branch.endReadOnly?.()).toEqual({ kind: 'read-only' })
+  await listener.query("notify bell, 'last'")
+  await until(() => heard.includes('last'))
+  expect(heard).toEqual(['last'])
+})
+
+test.each([
+  ["with changed as (update account set cents = 1 where id = 'a6' returning 1) select", true],
+  ['select pg_advisory_xact_lock(1)', false],
+  ['select pg_current_xact_id()', false],
+])('only a write counts as a change of data: %s', async (statement, isChange) => {
+  const branch = await open(await testDb.start({}, newService()))
+  await branch.session.sql.query(statement)
+  const hasChanged = await branch.hasChangedData?.()
+  await branch.rollback()
+  expect(hasChanged).toBe(isChange)
+})

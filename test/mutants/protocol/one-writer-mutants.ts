@@ -38,8 +38,8 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
     rule: 'R7',
     fault: 'PostgreSQL rolls back what a serializable branch has read, and never checks it',
     package: 'postgres',
-    code: "(state.isolation === 'serializable' && this.#serial === undefined)",
-    replacement: 'false',
+    code: "way === 'commit' || state.isolation === 'serializable'",
+    replacement: "way === 'commit'",
     caughtBy: [
       test('postgres/preparing', 'reads of a serializable transaction count only once it has committed (prepare)'),
       test('postgres/preparing', 'reads of a serializable transaction count only once it has committed (endReadOnly)'),

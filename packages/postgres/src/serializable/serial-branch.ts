@@ -92,9 +92,13 @@ export class SerialBranch {
     )
   }
 
-  /** Like `check`, for a branch that has written nothing, so that its COMMIT need not wait for a flush. */
-  checkReader(): Promise<Reason | undefined> {
-    return this.check([`release ${workSavepoint}`, 'set local synchronous_commit = off'])
+  /**
+   * Like `check`, for a branch that has written nothing, so that its COMMIT need not wait for a flush. Unless that
+   * COMMIT is the transaction's outcome, hidden effects are undone first. The server still remembers the reads.
+   */
+  checkReader({ keepsEffects }: { readonly keepsEffects: boolean }): Promise<Reason | undefined> {
+    const endWork = keepsEffects ? `release ${workSavepoint}` : `rollback to ${workSavepoint}`
+    return this.check([endWork, 'set local synchronous_commit = off'])
   }
 
   /** Checks the reads of a branch that will roll back. Its code may still be running, so its work stays if possible. */
