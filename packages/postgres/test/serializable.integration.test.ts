@@ -282,6 +282,7 @@ test.each([
   ["with changed as (update account set cents = 1 where id = 'a6' returning 1) select", true],
   ['select pg_advisory_xact_lock(1)', false],
   ['select pg_current_xact_id()', false],
+  ['select clock_timestamp(), pg_advisory_xact_lock(1) from account for share', false],
 ])('only a write counts as a change of data: %s', async (statement, isChange) => {
   const branch = await open(await testDb.start({}, newService()))
   await branch.session.sql.query(statement)
