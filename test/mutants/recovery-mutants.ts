@@ -46,6 +46,20 @@ export const recoveryMutants: readonly Mutant[] = [
     attack('reconcile', 'that its log can still decide'),
   ),
   mutant(
+    'cli',
+    'R41: the plan does not mark an abort without proof',
+    "return outcome === 'aborted' && evidence.outcome === undefined",
+    'return false',
+    attack('reconcile', 'its client may have seen a commit'),
+  ),
+  mutant(
+    'participant',
+    'R16: a running group counts as lost, and is not asked about a manual commit',
+    'running !== undefined && running !== own',
+    'true',
+    test('participant/lost-group', 'if its own group has announced itself last'),
+  ),
+  mutant(
     'participant',
     'R31: a receiver forgets a relayed call',
     'if (received === undefined) return calls',

@@ -1,4 +1,4 @@
-import { type Digest, participantName, type TransactionId } from '@verdict/protocol'
+import { type Digest, ownerOf, participantName, type TransactionId } from '@verdict/protocol'
 import type { JournalEntry } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { weighEvidence } from '../src/reconcile/evidence.ts'
@@ -50,4 +50,16 @@ test('R41: an aborted row proves nothing if it may come from a forced rollback',
 
 test('R41: a transaction with an unknown list is not unapplied while the service that began it is unknown', () => {
   expect(weigh(once, ['nothing', 'nothing'], { missing: undefined })).toBe('open')
+})
+
+test('R41: the evidence says that further participants may exist if their list is lost', () => {
+  const services = [participantName(ownerOf(once)), stock]
+  const answers = services.map((participant) => ({ participant, entries: [] }))
+  const unaccounted = { id: once, heldBy: services, ageMs: 0 }
+  expect(weighEvidence({ id: once, unaccounted }, answers, services)).toMatchObject({
+    isUnapplied: true,
+    why: expect.stringContaining(`a service other than ${services.join(', ')} may have taken part`),
+  })
+  const withList = { id: once, unaccounted: { ...unaccounted, missing: [] } }
+  expect(weighEvidence(withList, answers, services).why).not.toContain('other than')
 })

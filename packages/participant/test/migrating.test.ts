@@ -9,9 +9,13 @@ const settings = { inquireAfterMs: 1_000, drainMs: 100 }
 const list = calledList(instanceOf(9), tokenOf(9), 1)
 
 /** An environment in which one instance starts with a migration, and the result of that start. */
-async function starting(migrate: () => unknown): Promise<{ env: TestEnvironment; outcomes: (Serving | Error)[] }> {
+async function starting(
+  migrate: () => unknown,
+  prepared = [id],
+): Promise<{ env: TestEnvironment; outcomes: (Serving | Error)[] }> {
   const env = await TestEnvironment.set(settings, 0)
-  env.store.prepared.set(id, { id, digest: digestOf(id, list), token: tokenOf(9), writes: ['a'], history: 'same' })
+  for (const id of prepared)
+    env.store.prepared.set(id, { id, digest: digestOf(id, list), token: tokenOf(9), writes: ['a'], history: 'same' })
   const outcomes: (Serving | Error)[] = []
   const process = env.simulation.process('payments-1', async (world) => {
     const serving = env.define().serve({ world, settings, migrate })
@@ -50,6 +54,13 @@ test('the warning about a branch without an outcome precedes the migration, whic
   const migrate = vi.fn(() => warned.messages.join())
   await starting(migrate)
   expect(migrate).toHaveReturnedWith(expect.stringContaining(`the prepared transaction ${id}`))
+})
+
+test('the warning names every prepared branch, and says that the migration may miss their rows', async () => {
+  using warned = collectWarnings()
+  await starting(() => undefined, [id, idOf(2)])
+  expect(warned.messages).toEqual([expect.stringContaining(`the prepared transactions ${id}, ${idOf(2)}.`)])
+  expect(warned.messages[0]).toContain('check afterwards for rows that it has missed')
 })
 
 test('serve throws the error of a migration, and the instance stops', async () => {

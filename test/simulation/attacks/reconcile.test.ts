@@ -61,7 +61,10 @@ test('R41: a committed row proves a commit, which is shown first, and applied on
   await stage.pass(5_000)
   expect(stage.beta.database.prepared()).toHaveLength(1)
   const { code, out } = await verdict(...apply, ...signature, '--json')
-  expect([code, JSON.parse(out).transactions]).toMatchObject([0, [{ id, outcome: 'committed', isDone: true }]])
+  expect([code, JSON.parse(out).transactions]).toMatchObject([
+    0,
+    [{ id, outcome: 'committed', isDone: true, isProven: true }],
+  ])
   await stage.until(() => stage.beta.balance() === 110)
   expect(await verdict(...apply, ...signature)).toMatchObject({
     code: 0,
@@ -78,6 +81,16 @@ test('R41: a transaction that no service has applied is aborted only on request'
   expect((await verdict(...apply, '--abort-unapplied', ...signature)).code).toBe(exitCodes.ok)
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 100, beta: 100 })
+})
+
+test('R41: the plan marks an abort without proof, and says that its client may have seen a commit', async () => {
+  const { id, verdict } = await restoreAfterTransfer('nobody')
+  const { code, out } = await verdict(...apply, '--abort-unapplied')
+  expect(code).toBe(exitCodes.unsafe)
+  expect(out).toMatch(/^abort .*\(abort without proof\)\n.*its client may have been told that it committed/)
+  expect(out).toContain('if a service that the group does not know has committed it')
+  const { transactions } = JSON.parse((await verdict(...apply, '--abort-unapplied', '--json')).out)
+  expect(transactions).toMatchObject([{ id, outcome: 'aborted', isProven: false }])
 })
 
 /** Commits a transfer, whose record the group then deletes. Until `endLoss`, alpha keeps its row. */

@@ -76,7 +76,7 @@ export function addBackupCommands(groups: Command, context: CommandContext): voi
     )
     .option(
       '--abort-unapplied',
-      'with --apply: also abort what no service has committed; confirms that no database has lost commits',
+      'with --apply: also abort, without proof, what no known service has committed; a client may have confirmed it',
     )
     .addOption(byOption())
     .addOption(becauseOption())

@@ -90,7 +90,11 @@ export function weighEvidence(
       undefined,
       `It was begun by ${ownerOf(id)}, which the group does not know. If that is a service, start it.`,
     )
-  return found(undefined, 'No service shows a commit, but its client may have received either outcome.', true)
+  const unproven =
+    'No service shows a commit, but that proves no abort: its client may have been told that it committed.'
+  if (unaccounted.missing !== undefined) return found(undefined, unproven, true)
+  const further = `Its list of participants is lost, so a service other than ${possible.join(', ')} may have taken part and committed.`
+  return found(undefined, `${unproven} ${further}`, true)
 }
 
 /** Whether a service has begun the transaction. An id has only the beginning of a long name. */

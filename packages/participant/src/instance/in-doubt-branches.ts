@@ -1,5 +1,6 @@
 import {
   type GroupId,
+  type GroupName,
   groupOf,
   type InstanceFacts,
   parseGroupId,
@@ -30,6 +31,8 @@ export class InDoubtBranches {
   readonly #recovery: Recovery = newRecovery()
   /** For each branch, the time at which its group last answered an inquiry. */
   readonly #answeredAtMs = new Map<TransactionId, number>()
+  /** For each name, the group that has last announced itself. */
+  readonly #running = new Map<GroupName, GroupId>()
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #sweep: Timer | undefined
   #stopped = false
@@ -69,6 +72,13 @@ export class InDoubtBranches {
     return first && { group: first, count: groups.filter((each) => each === first).length }
   }
 
+  /** Whether another group has replaced that of the transaction under the same name. */
+  isOfLostGroup(id: TransactionId): boolean {
+    const own = groupOf(id)
+    const running = this.#running.get(parseGroupId(own).name)
+    return running !== undefined && running !== own
+  }
+
   /** The trace context of a branch in doubt, if this instance or the resource knows it. */
   traceOf(id: TransactionId): TraceContext | undefined {
     return this.#recovery.watched.get(id)?.doubt.trace
@@ -100,6 +110,7 @@ export class InDoubtBranches {
   }
 
   announced(group: GroupId, term: number): void {
+    this.#running.set(parseGroupId(group).name, group)
     this.#apply({ kind: 'announced', group, term, fraction: this.#context.world.random.fraction() })
   }
 

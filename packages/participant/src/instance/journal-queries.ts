@@ -1,5 +1,6 @@
 import { type GroupId, groupOf, maxIdsPerMessage, type TransactionId } from '@verdict/protocol'
 import { isEarlierIncarnation, type JournalEntry, type JournalQuery } from '@verdict/protocol/internal'
+import type { Branches } from './branches.ts'
 import type { InstanceContext } from './instance-context.ts'
 
 /** More than a participant can have prepared. */
@@ -8,10 +9,12 @@ const maxPrepared = 10_000
 /** Answers an operator's queries about the journal (rule R41). */
 export class JournalQueries {
   readonly #context: InstanceContext
+  readonly #branches: Branches
   #isReading = false
 
-  constructor(context: InstanceContext) {
+  constructor(context: InstanceContext, branches: Branches) {
     this.#context = context
+    this.#branches = branches
   }
 
   /**
@@ -38,7 +41,10 @@ export class JournalQueries {
     const { participant, resource, emit } = this.#context
     if (finish?.participant !== participant) return
     const { id, digest, token, outcome } = finish
-    if ((await resource.finish({ id, digest, token }, outcome)) === 'done') emit({ kind: 'finished', id, outcome })
+    if ((await resource.finish({ id, digest, token }, outcome)) !== 'done') return
+    emit({ kind: 'finished', id, outcome })
+    // The status would otherwise report the branch until the next sweep.
+    await this.#branches.missed({ id, digest, token })
   }
 
   async #listOrphans(group: GroupId): Promise<readonly JournalEntry[]> {

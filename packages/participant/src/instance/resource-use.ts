@@ -1,6 +1,7 @@
 import type { ParticipantName } from '@verdict/protocol'
 import type { HeldRow, Resource, ResourceContext, ResourceFacts } from '../contract/resource.ts'
 import { ParticipantError } from '../core/errors.ts'
+import { maxNamedBranches } from './blocked-migration.ts'
 
 /** A resource that instances of this process use. */
 interface Use {
@@ -62,7 +63,7 @@ export async function checkResource(
     if (error === postponed) return []
     throw error
   }
-  const prepared = await resource.inDoubt(0, 1).catch(() => [])
+  const prepared = await resource.inDoubt(0, maxNamedBranches).catch(() => [])
   await stopResource(resource)
   return prepared
 }
