@@ -76,6 +76,8 @@ export interface FakeGroupOptions {
   readonly found?: Found
   /** Returns the leader's reply to one page of a search. */
   readonly search?: (request: Extract<Request, { type: 'search' }>) => Answer | undefined
+  /** The leader's reply to a query of the journals. */
+  readonly journals?: Answer
   /** The leader's notes of any transaction. */
   readonly notes?: TransactionNotes
   /** Reply of the leader to an operator command. */
@@ -237,6 +239,7 @@ export class FakeGroup {
     listen(sees.operate(group, '*'), (message) => {
       if (options.ignoresOrders) return undefined
       if (message.type === 'reconfigure') return this.reconfigured(message)
+      if (message.type === 'readJournals') return options.journals
       if (message.type === 'move') return this.moved(message)
       if (message.type === 'enter') return { type: 'entered', session: 1 as Revision }
       if (message.type === 'stay') return { type: 'stayed', session: message.session, isOver: true }
