@@ -42,6 +42,7 @@ import { recoveryMutants } from './recovery-mutants.ts'
 import { rehearsalMutants } from './rehearsal-mutants.ts'
 import { releaseMutants } from './release-mutants.ts'
 import { reportMutants } from './report-mutants.ts'
+import { restoreGuardMutants } from './restore-guard-mutants.ts'
 import { retryMutants } from './retry-mutants.ts'
 import { runtimeMutants } from './runtime-mutants.ts'
 import { serializableMutants } from './serializable-mutants.ts'
@@ -98,6 +99,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   tables: [
     ...lostTableMutants,
     ...changedStoreMutants,
+    ...restoreGuardMutants,
     ...outboxTableMutants,
     ...mysqlOutboxMutants,
     ...postgresSnapshotMutants,

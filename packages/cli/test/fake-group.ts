@@ -12,6 +12,7 @@ import {
   type KeyEntry,
   type Message,
   type Move,
+  type Moved,
   namespace,
   type Operate,
   type Operated,
@@ -86,6 +87,8 @@ export interface FakeGroupOptions {
   readonly upgraded?: number
   /** Store that the leader remembers for any participant. */
   readonly store?: RememberedStore
+  /** What the leader reports about earlier moves. */
+  readonly moved?: Pick<Moved, 'leftStores' | 'lastMove'>
   /** What keys hold: claims, or the value of a setting. */
   readonly keys?: Readonly<Record<string, readonly KeyEntry[]>>
   /** Reasons why the leader refuses changes of the members, one after another. Then it accepts them. */
@@ -183,9 +186,12 @@ export class FakeGroup {
     }
   }
 
-  private moved({ order }: Move): Answer {
-    const { store } = this.options
-    if (order === undefined) return { type: 'moved', ...(store && { store }) }
+  private moved({ order, back }: Move): Answer {
+    const { store, moved } = this.options
+    const target = moved?.leftStores?.find(({ mark }) => mark === back?.to)
+    if (back !== undefined) this.moves.push(back)
+    if (target !== undefined) return { type: 'moved', store: target }
+    if (order === undefined) return { type: 'moved', ...(store && { store }), ...moved }
     this.moves.push(order)
     const { by, because } = order
     return {

@@ -31,9 +31,10 @@ export {
   type StateMachineVersion,
 } from './core/machine/decisions.ts'
 export { checkFormat, firstFormat, formatOf, newestFormat, raiseFormat } from './core/machine/format.ts'
+export { restoreOwner } from './core/machine/participant-stores.ts'
 export { recordOf, unsettled } from './core/machine/records.ts'
 export { epochOf, horizonOf, restoreEpochOf } from './core/machine/retention.ts'
 export { mayReportToOwner, replyFrom } from './core/waiter.ts'
 export type { StoreMoves } from './restore.ts'
-export { restoreIn, restoreOwner } from './restore.ts'
+export { restoreIn } from './restore.ts'
 export { type ReplayResult, replayLog } from './snapshots/replay-log.ts'

@@ -1,11 +1,4 @@
-import {
-  type Epoch,
-  type KnownStore,
-  type OwnerName,
-  ownerName,
-  type ParticipantName,
-  type SessionOperation,
-} from '@verdict/protocol'
+import type { Epoch, KnownStore, ParticipantName, SessionOperation } from '@verdict/protocol'
 import { type Entry, type LogIndex, type LogStore, type ReplicaId, type StateSpace, startReplica } from '@verdict/raft'
 import { OverlaySpace } from '@verdict/raft/internal'
 import { noopBus, systemClock, systemRandom, timers, type World } from '@verdict/runtime'
@@ -19,7 +12,7 @@ import {
 import { lastRevision } from './core/machine/coordination/revisions.ts'
 import { type Applied, currentVersion, decisions } from './core/machine/decisions.ts'
 import { formatOf } from './core/machine/format.ts'
-import { storeOf } from './core/machine/participant-stores.ts'
+import { restoreOwner, storeOf } from './core/machine/participant-stores.ts'
 import { epochOf, epochsOfFreshIds } from './core/machine/retention.ts'
 import { defaultSettings } from './core/settings.ts'
 import type { Manifest } from './manifest.ts'
@@ -91,9 +84,6 @@ export interface Restoring {
   readonly laterEntries: readonly Entry[]
   readonly moves?: StoreMoves | undefined
 }
-
-/** The owner under which a restore records its moves. */
-export const restoreOwner: OwnerName = ownerName('restore')
 
 /** The stores that were restored together with a group, and who has done that. */
 export interface StoreMoves {

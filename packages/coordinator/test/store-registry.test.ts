@@ -193,3 +193,29 @@ test('a question about a store does not make its sender a known service', async 
   await recall(harness, east)
   expect(services()).toMatchObject([{ participant: p }])
 })
+
+test.each([
+  ['restore', true],
+  ['ops', undefined],
+])('after a move by %s, only a store that a restore has replaced is refused as such', async (name, wasRestored) => {
+  const harness = LeaderHarness.leading()
+  const owner = ownerName(name)
+  const move = async (from: Store): Promise<void> => {
+    harness.request(
+      { type: 'move', participant: p, order: { from: from.mark, by: 'alice', because: 'a test' } },
+      { subject: on.operate(group, owner), inbox: on.inbox(owner, inboxToken(1)) },
+    )
+    await settled()
+  }
+  const refusalOf = async (store: Store): Promise<unknown[]> => {
+    harness.publish(on.recall(p), { type: 'recall', instance: instance(p), store })
+    await settled()
+    return harness.take('recalled').flatMap(({ message }) => [message.wasLeft, message.wasRestored])
+  }
+  await recall(harness, east)
+  await move(east)
+  await recall(harness, west)
+  expect(await refusalOf(east)).toEqual([true, wasRestored])
+  await move(west)
+  expect(await refusalOf(west)).toEqual([true, undefined])
+})

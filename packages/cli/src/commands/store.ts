@@ -24,6 +24,7 @@ interface MovedOptions extends DecisionOptions {
 
 interface BackOptions extends MovedOptions {
   readonly to?: string
+  readonly acceptPartialTransactions?: true
 }
 
 /** Within this time, a move of a running service counts as a repeat even if it gives another reason. */
@@ -48,6 +49,10 @@ export function addStoreCommand(program: Command, context: CommandContext): void
   withDecisionOptions(store.command('back <participant>'))
     .description('take a move back, so that a participant may use a database that it has left')
     .option('--to <id>', 'the id of the database to return to (default: the one that was left last)')
+    .option(
+      '--accept-partial-transactions',
+      'leave a database of `verdict restore`, although transactions will then exist in only some of their services',
+    )
     .addOption(groupOption())
     .addHelpText(
       'after',
@@ -114,7 +119,7 @@ async function back(context: CommandContext, name: string, options: BackOptions)
   const show = (shown: ShownStore): void =>
     print(context, json, shown, (data) => describeStore(data, context.terminal.paint))
   await withGroup(context, options, async (client, group) => {
-    const { store, leftStores = [] } = await requestStore(client, group, participant)
+    const { store, leftStores = [], lastMove } = await requestStore(client, group, participant)
     const target = to === undefined ? leftStores.at(-1) : leftStores.find(({ mark }) => mark === to)
     if (target === undefined) {
       if (to === store.mark) return show(showStore(group, participant, store))
@@ -126,6 +131,13 @@ async function back(context: CommandContext, name: string, options: BackOptions)
       throw new CommandError('notFound', `${problem} Nothing was changed.${known && ` It has left:${known}`}`)
     }
     const replaces = target.mark !== store.mark
+    if (replaces && lastMove?.as === restoreOwner && !options.acceptPartialTransactions) {
+      show(showStore(group, participant, store))
+      throw new CommandError(
+        'unsafe',
+        `Nothing was done, because \`verdict restore\` has moved ${participant} to the store above. Start ${participant} with the address of that store. If it returns to ${target.text}, it keeps its part of the transactions that the restore has discarded in the other services, and loses its part of those since the restore. If you will repair that data yourself, add --accept-partial-transactions.`,
+      )
+    }
     if (replaces) context.terminal.err(cutOffWarning)
     // Without an id, a repeated command would switch the two stores again.
     if (!yes || (replaces && to === undefined)) {

@@ -16,8 +16,8 @@ import { type Holder, makeToken } from './access/tokens.ts'
 import { type BackupSchedule, ScheduledBackups, signalDelayMs } from './backups.ts'
 import { type NatsServer, type NatsServerOptions, startNatsServer } from './nats-server.ts'
 import { Server } from './server.ts'
-import { refuseUnfinishedRestore } from './unfinished-restore.ts'
-import { Volume } from './volume.ts'
+import { refuseMisplacedRestore, refuseUnfinishedRestore } from './unfinished-restore.ts'
+import { isServerVolume, Volume } from './volume.ts'
 
 /** How long a request to the group may take. The server repeats it. */
 const requestMs = 1_500
@@ -48,6 +48,8 @@ export async function runServer(settings: ServerSettings, context: ReplicaContex
   const { log } = context
   const within = namespace(replicaSettings.namespace)
   refuseUnfinishedRestore(data, self.name)
+  // A restore on which a server has run was moved aside, so this server may still join a group.
+  refuseMisplacedRestore(data, self.name, isServerVolume)
   const volume = new Volume(data, self.name)
   const stopping = new AbortController()
   let nats: NatsServer | undefined

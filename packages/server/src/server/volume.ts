@@ -13,6 +13,7 @@ import { hasName } from '../replica/replica-id.ts'
 import { readManifest } from '../store/manifest.ts'
 import { installStore, type StoreLocation, storeLocation, withStagedStore } from '../store/store-location.ts'
 import { type Card, countsSchema } from './core/card.ts'
+import { refuseMisplacedRestore } from './unfinished-restore.ts'
 
 /** What a server keeps beside the manifest and the store. */
 const stateFile = 'server.json'
@@ -191,8 +192,12 @@ export class Volume {
     this.#written = text
   }
 
-  /** Creates the store of a new group, whose only replica is this server's. */
+  /**
+   * Creates the store of a new group, whose only replica is this server's.
+   * @throws CommandError if a subfolder has a restored group
+   */
   async found(manifest: Manifest): Promise<void> {
+    refuseMisplacedRestore(this.#data, this.#name)
     await withStagedStore(this.location, async (path) => {
       await initLmdbStore({
         path,

@@ -1,4 +1,12 @@
-import type { KnownStore, ParticipantName, RememberedStore, Resolution, Token } from '@verdict/protocol'
+import {
+  type KnownStore,
+  type OwnerName,
+  ownerName,
+  type ParticipantName,
+  type RememberedStore,
+  type Resolution,
+  type Token,
+} from '@verdict/protocol'
 import { maxLeftStores } from '@verdict/protocol/internal'
 import type { StateSpace } from '@verdict/raft'
 import { formatOf, leftStoresFormat } from './format.ts'
@@ -16,7 +24,10 @@ const leftStores = new StoredValue<readonly KnownStore[], [ParticipantName]>((pa
 
 const stopMarks = new StoredValue<true, [ParticipantName]>((participant) => `stopped/${participant}`)
 
-/** Only the command line reads this, because replicas of earlier releases lack it. */
+/** The owner under which a restore records its moves. */
+export const restoreOwner: OwnerName = ownerName('restore')
+
+/** No decision may depend on this, because replicas of earlier releases lack it. */
 const lastMoves = new StoredValue<Resolution, [ParticipantName]>((participant) => `moved/${participant}`)
 
 /** The move that has led a participant to the store that it uses now. */
