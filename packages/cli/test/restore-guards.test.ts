@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { groupIdOf, makeManifest } from '@verdict/coordinator'
 import { GroupClient } from '@verdict/admin'
+import { groupIdOf, makeManifest } from '@verdict/coordinator'
 import { namespace, ownerName, type Token } from '@verdict/protocol'
 import { systemRandom, type World } from '@verdict/runtime'
 import { formatSecret, isServerVolume, newSecret } from '@verdict/server'
@@ -83,7 +83,11 @@ describe('verdict restore', () => {
     write('backup/backup.json', JSON.stringify({ version: 1, group: of, takenAt: '2026-03-01', dumps: [] }))
     const paths = ['--from', join(data, 'backup'), '--folder', join(data, folder)]
     const lines: string[] = []
-    const terminal = { out() {}, err: (text: string) => void lines.push(text), paint: (_: string, text: string) => text }
+    const terminal = {
+      out() {},
+      err: (text: string) => void lines.push(text),
+      paint: (_: string, text: string) => text,
+    }
     const context = { terminal, wallMs: () => nowMs, random: systemRandom, withGroupClient: connectionTo(running) }
     await runProgram(['restore', 'n1', ...paths, '--database', 'orders=ORDERS_URL', ...flags], '1.2.3', context)
     return lines.join('')

@@ -21,8 +21,7 @@ export async function findOldServers(context: CommandContext, group: GroupId): P
     VERDICT_NAMESPACE: namespace = 'verdict',
   } = environment
   try {
-    const usesOwnNats = serverVariables.nats in environment
-    const servers = usesOwnNats ? ownNats : tokenOfMachine(environment, typedName(owner))
+    const servers = environment[serverVariables.nats] ?? tokenOfMachine(environment, typedName(owner))
     if (servers === undefined) return []
     const names = { namespace: typedName(namespace), owner: nameInToken(servers) ?? typedName(owner) }
     return await context.withGroupClient({ servers, ...names, timeout: timeoutSeconds }, async (client) => {
