@@ -15,11 +15,7 @@ const timeoutSeconds = 3
 export async function findOldServers(context: CommandContext, group: GroupId): Promise<readonly string[]> {
   const environment = envOf(process.env)
   if (environment[serverVariables.peers] === undefined) return []
-  const {
-    VERDICT_NATS_URL: ownNats,
-    VERDICT_OWNER: owner = 'cli',
-    VERDICT_NAMESPACE: namespace = 'verdict',
-  } = environment
+  const { VERDICT_OWNER: owner = 'cli', VERDICT_NAMESPACE: namespace = 'verdict' } = environment
   try {
     const servers = environment[serverVariables.nats] ?? tokenOfMachine(environment, typedName(owner))
     if (servers === undefined) return []
