@@ -75,15 +75,24 @@ export async function startPostgres(options: PostgresOptions = {}): Promise<Post
 }
 
 /**
- * The folder that holds `initdb` and `postgres`: `POSTGRES_BIN`, that of an installed PostgreSQL, or of one that is
- * fetched.
+ * The folder that holds `initdb` and `postgres`: `POSTGRES_BIN`, that of the major version in `POSTGRES_VERSION`, that
+ * of an installed PostgreSQL, or of one that is fetched.
  * @throws Error with instructions if there is none.
  */
 export function postgresPrograms(): string {
   const configured = process.env['POSTGRES_BIN']
   if (configured !== undefined && !hasServer(configured))
     throw new Error(`POSTGRES_BIN=${configured} holds no initdb. It names the bin folder of an installed PostgreSQL.`)
-  return configured ?? installedPrograms() ?? fetchedPrograms()
+  return configured ?? requestedPrograms() ?? installedPrograms() ?? fetchedPrograms()
+}
+
+function requestedPrograms(): string | undefined {
+  const version = process.env['POSTGRES_VERSION']
+  if (version === undefined) return undefined
+  const installed = join(debianServers, version, 'bin')
+  const folder = hasServer(installed) ? installed : condaForgeCommands('postgresql', version)
+  if (folder === undefined) throw new Error(`Install PostgreSQL ${version}, or micromamba so that it can be fetched.`)
+  return folder
 }
 
 function hasServer(folder: string): boolean {

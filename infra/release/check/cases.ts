@@ -12,6 +12,8 @@ import { freshSearches, replays } from './searches.ts'
 
 const imageNats = '2.15'
 const oldestNats = '2.9.10'
+/** The version in the Compose files. */
+const composePostgres = '18'
 const mutantShares = 8
 /** CI has run all tests on a release of this line of Node. */
 const lineOfCi = '24'
@@ -20,6 +22,9 @@ const lineOfCi = '24'
 const dependsOnNats = /both-brokers\.ts|configured-nats\.ts|^packages\/broker\/|^test\/processes\/(?:security|server)\//
 /** The longest of those tests run only in the part `slow`, with the machine's version of NATS. */
 const runsWithOneNats = /\/(?:fleet|moving|recover|recover-postgres|stops|operator-repairs)\.[\w.]*test\.ts$/
+
+/** Tests of the PostgreSQL resource, and of serializable transactions, which depend on details of the server. */
+const dependsOnPostgres = /^packages\/postgres\/test\/|^test\/processes\/serializable\//
 
 /** Tests of CI that are skipped without root or without a system tool. */
 const needsPrivileges = /getuid\?\.|'unshare'|whyNoHosts\(|SmallDisk\.mount|'strace'/
@@ -195,6 +200,9 @@ export function candidateCases(tree: Tree): Case[] {
     ...tests('npm', slowFolder('npm'), {}, { ...skipsNothing, needs: [] }),
     ...tests('slow', slowFiles(tree).candidate, recentReleases),
     ...natsTests(tree, imageNats),
+    ...tests(`postgres-${composePostgres}`, filesMatching(tree, dependsOnPostgres, 'integration'), {
+      POSTGRES_VERSION: composePostgres,
+    }),
     ...replays,
     ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration'), {}, skipsNothing),
     ...tests('alerts', ['test/repository/alarms.integration.test.ts'], {}, skipsNothing),

@@ -11,6 +11,7 @@ const clearedVariables = [
   'NATS_URL',
   'NATS_BROKER',
   'NATS_VERSION',
+  'POSTGRES_VERSION',
   'ONLY_RECENT_RELEASES',
   'SEED',
   'STALL_MS',

@@ -19,6 +19,7 @@ import { examineQueueIndex } from '../outbox/queue-index.ts'
 import { examineAnchors } from '../serializable/anchor-list.ts'
 import { selectLimits } from './connection-limits.ts'
 import { obstacle, type ServerSettings, weaknesses } from './durability.ts'
+import { adviseOnMinorVersion } from './minor-version.ts'
 import { examinePublications } from './publications.ts'
 import { type Query, readSettings } from './server-settings.ts'
 import { adviseOnPredicateLocks } from './shared-memory.ts'
@@ -108,7 +109,10 @@ export async function examineServer(
   const ofStandby = findingsOfStandbyWait((await query(selectUnconfirmed)).length, standbyCheck)
   const ofAnchors = state.prepared > 0 ? await examineAnchors(query) : []
   const urgent = [...findingsOfLoss(dropped), ...ofStandby, ...ofAnchors, ...ofPublications]
-  const advice = [...(mayPrepare ? await adviseOnPredicateLocks(query) : []), ...(await adviseOnAutovacuum(query))]
+  const ofPreparing = mayPrepare
+    ? [...adviseOnMinorVersion(settings.version), ...(await adviseOnPredicateLocks(query))]
+    : []
+  const advice = [...ofPreparing, ...(await adviseOnAutovacuum(query))]
   return {
     ...condition,
     ...(advice.length > 0 && { advice: advice.join(' ') }),
