@@ -6,7 +6,8 @@ const firstFixed: Readonly<Record<number, number>> = { 14: 14, 15: 9, 16: 5, 17:
  * @param version the value of `server_version_num`
  */
 export function adviseOnMinorVersion(version: number): readonly string[] {
-  const [major, minor] = [Math.floor(version / 10_000), version % 10_000]
+  const major = Math.floor(version / 10_000)
+  const minor = version % 10_000
   const fixed = firstFixed[major] ?? 0
   if (minor >= fixed) return []
   return [
