@@ -1,7 +1,9 @@
 import type { Clock } from '@verdict/runtime'
 import { invariant } from '@verdict/runtime/internal'
 import { type LogIndex, originOf, type ReplicaId, type Term } from '../core/log/entry.ts'
+import { StoreError } from '../core/log/errors.ts'
 import { valueOverheadBytes } from '../core/log/state-image.ts'
+import { checkCopy } from './digest.ts'
 import { entriesIn } from './log-blocks.ts'
 import { damaged, decodeBase, decodeStoredState, type StoredBase } from './record.ts'
 import type { EngineCopy, EngineView, StorageEngine } from './storage-engine.ts'
@@ -27,6 +29,8 @@ export class StateImages {
    * until then.
    */
   overdue: Promise<void> | undefined
+  /** Set once a copy has shown that the store's values are damaged. The store does not write after that. */
+  damage: StoreError | undefined
   readonly #engine: StorageEngine
   /** The first members of the group. */
   readonly #members: readonly ReplicaId[]
@@ -70,9 +74,9 @@ export class StateImages {
     }
   }
 
-  /** Copies the store. One copy is made at a time. */
+  /** Copies the store, and checks the copy's values. One copy is made at a time. */
   copy(): Promise<EngineCopy> {
-    const copying = this.#copying.then(() => this.#copy())
+    const copying = this.#copying.then(() => this.#copy()).then((copy) => this.#checked(copy))
     this.#copying = copying.catch(() => undefined)
     return copying
   }
@@ -80,6 +84,17 @@ export class StateImages {
   async close(): Promise<void> {
     await this.#copying
     await Promise.all([...this.#copies].map((copy) => copy.remove()))
+  }
+
+  async #checked(copy: EngineCopy): Promise<EngineCopy> {
+    try {
+      await checkCopy(copy, this.#engine.path, this.#engine.pause)
+      return copy
+    } catch (error) {
+      if (error instanceof StoreError && error.code === 'damaged') this.damage = error
+      await copy.remove()
+      throw error
+    }
   }
 
   async #copy(): Promise<EngineCopy> {

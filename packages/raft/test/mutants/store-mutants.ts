@@ -13,6 +13,72 @@ const oldCopy = test(
 /** What is on disk, and what comes back from it. */
 export const storeMutants: readonly Mutant[] = [
   {
+    fault: 'a store opens although its values contradict their digest',
+    package: 'raft',
+    code: 'expected !== undefined && space !== expected.space',
+    replacement: 'false',
+    caughtBy: [test('raft/digest', 'a store with a changed value does not open')],
+  },
+  {
+    fault: 'a store opens although its staged values contradict their digest',
+    package: 'raft',
+    code: 'expected !== undefined && received !== expected.staged',
+    replacement: 'false',
+    caughtBy: [test('raft/digest', 'a store with a changed value of a partly received state image does not open')],
+  },
+  {
+    fault: 'the digest ignores a value that a lookup misses',
+    package: 'raft',
+    code: "if (value === undefined) throw damaged(view.path, 'a key of the state')",
+    replacement: '',
+    caughtBy: [test('raft/digest', 'a value that only a scan finds counts as damage')],
+  },
+  {
+    fault: 'a write of values alone leaves the old digest on disk',
+    package: 'raft',
+    code: ' || changesValues',
+    replacement: '',
+    caughtBy: [test('raft/digest', 'a store opens after every kind of write')],
+  },
+  {
+    fault: 'a new state image inherits the digest of an abandoned one',
+    package: 'raft',
+    code: 'staged.generation === this.staged?.generation ? this.#digests.staged : 0',
+    replacement: 'this.#digests.staged',
+    caughtBy: [test('raft/digest', 'a store opens after every kind of write')],
+  },
+  {
+    fault: 'a copy is passed on although its values contradict their digest',
+    package: 'raft',
+    code: 'await checkCopy(copy, this.#engine.path, this.#engine.pause)',
+    replacement: '',
+    caughtBy: [
+      test(
+        'raft/digest',
+        'a value that changes in an open store reaches no state image or backup, and ends the writes',
+      ),
+    ],
+  },
+  {
+    fault: 'a store keeps writing although a copy contradicted its digest',
+    package: 'raft',
+    code: 'this.#failure ??= this.#stateImages.damage',
+    replacement: '',
+    caughtBy: [
+      test(
+        'raft/digest',
+        'a value that changes in an open store reaches no state image or backup, and ends the writes',
+      ),
+    ],
+  },
+  {
+    fault: 'a closed store is backed up without a check of its digest',
+    package: 'raft',
+    code: 'if (!isCopied) await checkDirectCopy(from, to)',
+    replacement: '',
+    caughtBy: [test('raft/digest', 'a closed store with a changed value is neither backed up nor restored')],
+  },
+  {
     fault: 'a cached value is read after a write has changed it',
     package: 'raft',
     code: 'this.#writing = new Map()\n    this.#cached.clear()',

@@ -1,10 +1,11 @@
 import { mkdirSync } from 'node:fs'
-import { copyFile, open as openFile } from 'node:fs/promises'
+import { copyFile, open as openFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describeDiskError } from '@verdict/runtime'
 import { open } from 'lmdb'
 import type { ReplicaId } from '../../core/log/entry.ts'
 import { StoreError } from '../../core/log/errors.ts'
+import { checkCopy } from '../digest.ts'
 import { uninitialised } from '../record.ts'
 import { makeRestoredStore, type SuccessorStore } from '../restored-store.ts'
 import { useCopy } from './copy-request.ts'
@@ -15,13 +16,28 @@ import { defaultMaxMapBytes } from './store.ts'
 /**
  * Makes a consistent copy of a replica's store, even while the replica is running in another process. The copy is
  * written to the replica's own disk first, so a slow target does not delay the replica.
- * @throws StoreError if the folder contains no store, or the copy cannot be written.
+ * @throws StoreError if the folder contains no store, the store is damaged, or the copy cannot be written.
  */
-export function copyLmdbStore(from: string, to: string): Promise<void> {
-  return writeCopy(from, to, async () => {
-    const isCopied = await useCopy(from, (copy) => copyFile(copy, join(to, dataFile)))
+export async function copyLmdbStore(from: string, to: string): Promise<void> {
+  let isCopied = false
+  await writeCopy(from, to, async () => {
+    isCopied = await useCopy(from, (copy) => copyFile(copy, join(to, dataFile)))
     if (!isCopied) await copyDirectly(from, to)
   })
+  if (!isCopied) await checkDirectCopy(from, to) // a running replica checks its copy itself
+}
+
+/** Removes a copy whose values are damaged, so that it cannot be taken for a backup. */
+async function checkDirectCopy(from: string, to: string): Promise<void> {
+  const engine = new LmdbEngine(to, openOwned(to), defaultMaxMapBytes)
+  try {
+    await checkCopy(engine, from, engine.pause)
+  } catch (error) {
+    await engine.close()
+    await rm(join(to, dataFile), { force: true })
+    throw error
+  }
+  await engine.close()
 }
 
 async function writeCopy(from: string, to: string, write: () => Promise<void>): Promise<void> {
@@ -80,6 +96,7 @@ export async function succeedLmdbStore({
   readonly replica: ReplicaId
 }): Promise<SuccessorStore> {
   await writeCopy(from, path, () => copyDirectly(from, path))
+  await checkDirectCopy(from, path)
   const engine = new LmdbEngine(path, openOwned(path), defaultMaxMapBytes)
   try {
     return await makeRestoredStore(engine, replica)

@@ -146,6 +146,13 @@ function openDatabase(path: string): Database {
   }
 }
 
+/** Turns an error with which LMDB reports a broken page into `damaged`. Returns other errors as they are. */
+export function withDamageNamed(path: string, error: unknown): unknown {
+  const isBrokenPage =
+    error instanceof Error && /^MDB_(CORRUPTED|PAGE_NOTFOUND|BAD_TXN|CURSOR_FULL)/.test(error.message)
+  return isBrokenPage ? damaged(path, 'a page of data.mdb', error) : error
+}
+
 export function cannotOpen(path: string, cause: unknown): StoreError {
   if (cause instanceof DamagedFileError) return damaged(path, 'data.mdb', cause)
   return new StoreError(
