@@ -1,14 +1,9 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { CommandError } from '@verdict/admin'
 import { messageOf } from '@verdict/protocol/internal'
-import { CleanupStack } from '../snapshots/cleanup-stack.ts'
 
 /** Enough for the table of contents of a million objects. */
 const maxBuffer = 2 ** 28
@@ -17,6 +12,23 @@ const identifier = String.raw`(?:"(?:[^"]|"")+"|[^\s;"]+)`
 
 const ownership = new RegExp(`^ALTER .* OWNER TO (${identifier});$`)
 const grant = new RegExp(`GRANT .* TO (${identifier})(?: WITH GRANT OPTION)?;$`)
+const setting = new RegExp(
+  `^ALTER (?:ROLE ${identifier} IN )?DATABASE ${identifier} SET (${identifier}) TO (?:'[^']*'|[^';])*;$`,
+  'gm',
+)
+
+/** Settings that wait until after the load, because they could stop it, make it less durable, or misread its rows. */
+const lateSetting =
+  /^(role|session_authorization|default_transaction_read_only|temp_file_limit|\w+_timeout|synchronous_commit|array_nulls)$/
+
+/** How a database sorts and classifies text. */
+export interface Locale {
+  readonly collate: string | undefined
+  readonly ctype: string | undefined
+  /** The locale of ICU or of the built-in provider, if the database uses one of them. */
+  readonly provided: string | undefined
+  readonly rules: string | undefined
+}
 
 /** What a dump of `verdict backup` needs of its target. */
 export interface Dump {
@@ -24,14 +36,19 @@ export interface Dump {
   /** The major version of the server that was dumped. */
   readonly version: number
   readonly encoding: string | undefined
-  /** The objects to restore, as a list for `pg_restore`. */
-  readonly contents: string
+  /** The name of the database that was dumped. */
+  readonly database: string | undefined
+  readonly locale: Locale
+  /** The objects to restore, in their order, as lines of a list for `pg_restore`. */
+  readonly entries: readonly string[]
   /** The roles that own its objects or have privileges, as SQL names. */
   readonly roles: readonly string[]
   /** Returns the statement that creates its database under a name, which is given in SQL. */
   creation(name: string): string
   /** Returns the statement that gives that database its owner. */
   ownership(name: string): string
+  /** Returns the script with those settings of that database on which the loaded data may depend. */
+  settings(name: string): string
   /** Returns the script with the owner, the settings and the privileges of that database. */
   properties(name: string): string
 }
@@ -56,19 +73,43 @@ export async function readDump(path: string): Promise<Dump> {
   const comment = ofType(/^DATABASE .*; Type: COMMENT;/).flatMap(
     (one) => /^COMMENT ON DATABASE .*';$/ms.exec(one) ?? [],
   )
+  const settings = ofType(/^.*; Type: DATABASE PROPERTIES;/)
+    .flatMap((one) => [...one.matchAll(setting)])
+    .flatMap(([sql, name = '']) => (lateSetting.test(name) ? [] : sql))
+  const option = (name: string): string | undefined =>
+    new RegExp(` ${name} = '((?:[^']|'')*)'`).exec(creation)?.[1]?.replaceAll("''", "'")
   const scriptOf = (statements: readonly string[], name: string): string =>
     statements.map((sql) => sql.replace(new RegExp(`\\bDATABASE ${identifier}`), () => `DATABASE ${name}`)).join('\n')
   return {
     path,
     version: Number(/Dumped from database version: (\d+)/.exec(list)?.[1]),
-    encoding: / ENCODING = '(\w+)'/.exec(creation)?.[1],
+    encoding: option('ENCODING'),
+    database: /^; +dbname: (.*)/m.exec(list)?.[1],
+    locale: {
+      collate: option('(?:LC_COLLATE|LOCALE)'),
+      ctype: option('(?:LC_CTYPE|LOCALE)'),
+      provided: option('(?:ICU|BUILTIN)_LOCALE'),
+      rules: option('ICU_RULES'),
+    },
     roles: [...new Set(sections.flatMap(rolesIn))].filter((role) => role !== 'PUBLIC'),
-    // Only a superuser may comment on an extension that another superuser has installed.
-    contents: list.replaceAll(/^.* COMMENT - EXTENSION .*\n/gm, ''),
+    entries: entriesIn(list),
     creation: (name) => scriptOf([creation], name),
+    settings: (name) => scriptOf(settings, name),
     ownership: (name) => scriptOf(owner, name),
     properties: (name) => scriptOf([...lines.filter((line) => line !== creation), ...comment], name),
   }
+}
+
+function entriesIn(list: string): readonly string[] {
+  // Only a superuser may comment on an extension that another superuser has installed.
+  const entries = list.split(/\r?\n/).filter((line) => /^\d+;/.test(line) && !line.includes(' COMMENT - EXTENSION '))
+  return entries.sort((one, other) => passOf(one) - passOf(other))
+}
+
+/** `pg_restore` reads its list three times, so that no privilege and no event trigger hinders the load. */
+function passOf(entry: string): number {
+  if (/^\d+; \d+ \d+ (MATERIALIZED VIEW DATA|((COMMENT|SECURITY LABEL) - )?EVENT TRIGGER) /.test(entry)) return 3
+  return /^\d+; \d+ \d+ (DEFAULT )?ACL /.test(entry) ? 2 : 1
 }
 
 /** The owner of an object comes last in its section, and the body of a function may look like a statement. */
@@ -101,63 +142,4 @@ function damaged(path: string, why: string): CommandError {
     'failure',
     `Nothing was changed, because ${path} cannot be read: ${why.trim()}. Check that the backup was copied completely, and that pg_restore is as new as the pg_dump that wrote it.`,
   )
-}
-
-/**
- * Restores a dump in one transaction, so that an interruption leaves the database empty.
- * @param env the variables with which libpq reaches the database
- * @param first SQL that belongs to the same transaction
- * @param onTable is called with each table whose rows are being read
- * @throws CommandError
- */
-export async function loadDump(
-  { path, contents }: Dump,
-  env: NodeJS.ProcessEnv,
-  first: string,
-  onTable: (name: string) => void,
-): Promise<void> {
-  await using cleanup = new CleanupStack()
-  const folder = await mkdtemp(join(tmpdir(), 'verdict-restore-'))
-  cleanup.defer(() => rm(folder, { recursive: true, force: true }))
-  const list = join(folder, 'contents')
-  await writeFile(list, contents)
-  const reader = spawn('pg_restore', ['--single-transaction', '--verbose', `--use-list=${list}`, '--file=-', path], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
-  createInterface(reader.stderr).on('line', (line) => {
-    const [, table] = /processing data for table "(.*)"/.exec(line) ?? []
-    if (table !== undefined) onTable(table)
-  })
-  const closed = once(reader, 'close')
-  const errors = await runScript(env, (input) => {
-    input.write(`begin;\n${first};\n`)
-    reader.stdout.pipe(input) // the script ends with its own COMMIT
-  })
-  if (errors !== undefined) reader.stdout.destroy()
-  await closed
-  if (errors === undefined && reader.exitCode === 0) return
-  throw new CommandError(
-    'failure',
-    `${path} could not be restored, and its database is still empty. Fix this, and repeat the command: ${errors ?? 'pg_restore has failed.'}`,
-  )
-}
-
-/** Runs the script that `write` sends to `psql`. Returns its errors, without any data of rows. */
-export async function runScript(
-  env: NodeJS.ProcessEnv,
-  write: (input: NodeJS.WritableStream) => void,
-): Promise<string | undefined> {
-  const args = ['--no-psqlrc', '--no-password', '--quiet', '--set=ON_ERROR_STOP=1', '--set=VERBOSITY=terse']
-  const child = spawn('psql', args, { env, stdio: ['pipe', 'ignore', 'pipe'] })
-  write(child.stdin.on('error', () => undefined))
-  const [errors] = await Promise.all([text(child.stderr), once(child, 'close')]).catch((cause: unknown) => {
-    throw new CommandError(
-      'failure',
-      `psql cannot be run (${messageOf(cause)}). Install the client programs of PostgreSQL.`,
-      { cause },
-    )
-  })
-  return child.exitCode === 0 && !/^(psql:\S+ )?ERROR:/m.test(errors)
-    ? undefined
-    : errors.replaceAll(/^(WARNING|NOTICE):.*\n/gm, '').trim()
 }

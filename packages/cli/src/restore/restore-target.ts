@@ -7,7 +7,8 @@ import type { Client } from 'pg'
 import { databaseClient } from '../requests/database.ts'
 import { type Cleanup, CleanupStack } from '../snapshots/cleanup-stack.ts'
 import { libpqEnvironment } from '../snapshots/libpq-environment.ts'
-import { type Dump, loadDump, runScript } from './dump-file.ts'
+import type { Dump, Locale } from './dump-file.ts'
+import { loadDump, runScript, tryStatements } from './load-dump.ts'
 
 const unknownDatabase = '3D000'
 
@@ -17,7 +18,12 @@ const selectFacts = `
     current_setting('server_version_num')::int / 10000 as version,
     (select oid from pg_database where datname = $1)::text as oid,
     (select pg_encoding_to_char(encoding) from pg_database where datname = $1) as encoding,
+    (select jsonb_strip_nulls(jsonb_build_object('collate', datcollate, 'ctype', datctype,
+        'provided', coalesce(columns -> 'datlocale', columns -> 'daticulocale'), 'rules', columns -> 'daticurules'))
+      from pg_database, to_jsonb(pg_database) as columns where datname = $1) as locale,
     to_regnamespace($2) is not null as "isFilled",
+    (select substring(nspname from '\\d+$')::int from pg_namespace where nspname ~ ('^' || $2 || '_\\d+$')) as loaded,
+    current_setting('max_locks_per_transaction')::int * current_setting('max_connections')::int as locks,
     array(select name from unnest($3::text[]) as name where to_regrole(name) is null) as "missingRoles",
     current_setting('max_prepared_transactions') = '0' as "cannotPrepare",
     (select rolsuper or rolcreatedb from pg_roles where rolname = current_user) as "mayCreate",
@@ -33,7 +39,12 @@ interface Facts {
   /** Null if the database does not exist. */
   readonly oid: string | null
   readonly encoding: string | null
+  readonly locale: Locale | null
   readonly isFilled: boolean
+  /** How many entries of the dump an unfinished load has committed. */
+  readonly loaded: number | null
+  /** The server has room for at least this many locks. */
+  readonly locks: number
   readonly missingRoles: readonly string[]
   readonly cannotPrepare: boolean
   readonly mayCreate: boolean
@@ -41,14 +52,26 @@ interface Facts {
   readonly prepared: number
 }
 
-/** What a target has now. `filled` means that this restore has committed the dump there. */
+/** What a target has now. `filled` means that this restore has committed the dump there, and `partial` a part. */
 export interface TargetState {
-  readonly content: 'missing' | 'empty' | 'filled' | 'other'
+  readonly content: 'missing' | 'empty' | 'partial' | 'filled' | 'other'
   /** Equal for two variables that lead to one database. */
   readonly place: string
   /** Its identity as a store, which changes if the database is dropped and created again. */
   readonly identity: string
   readonly facts: Facts
+}
+
+function contentOf({ oid, isFilled, loaded, anyTable }: Facts): TargetState['content'] {
+  if (oid === null) return 'missing'
+  if (isFilled) return 'filled'
+  if (loaded !== null) return 'partial'
+  return anyTable === null ? 'empty' : 'other'
+}
+
+function describeText(encoding: string | null | undefined, { collate, ctype, provided, rules }: Locale): string {
+  const collation = provided === undefined ? collate : `${provided} (not of libc${rules ? `, rules ${rules}` : ''})`
+  return `encoding ${encoding}, collation ${collation}, character type ${ctype}`
 }
 
 /** The PostgreSQL database into which one dump is restored. */
@@ -82,8 +105,7 @@ export class RestoreTarget {
     const client = await this.#connect(cleanup)
     const [facts] = (await client.query<Facts>(selectFacts, [this.database, this.#marker, this.#dump.roles])).rows
     if (facts === undefined) throw new Error('broken invariant: the facts of a server are one row')
-    const content =
-      facts.oid === null ? 'missing' : facts.isFilled ? 'filled' : facts.anyTable === null ? 'empty' : 'other'
+    const content = contentOf(facts)
     return { content, place: `${facts.server}/${this.database}`, identity: `${facts.server}/${facts.oid}`, facts }
   }
 
@@ -107,27 +129,47 @@ export class RestoreTarget {
     return undefined
   }
 
+  /** Says how the result will differ from a database that the dump creates. The difference may be intended. */
+  differenceIn({ facts: { encoding, locale } }: TargetState): string | undefined {
+    if (locale === null) return undefined
+    const [found, dumped] = [describeText(encoding, locale), describeText(this.#dump.encoding, this.#dump.locale)]
+    const normalize = (text: string): string => text.replaceAll(/utf-?8/gi, 'UTF8')
+    if (normalize(found) === normalize(dumped)) return undefined
+    return `The database in ${this.variable} may sort and compare text differently from the original. It has ${found}, but the dump has ${dumped}. To avoid that, restore into a database that does not exist yet.`
+  }
+
+  /** Says why this target seems to be meant for the dump of another one. */
+  mixUpWith(targets: readonly RestoreTarget[]): string | undefined {
+    const renamed = targets.filter((one) => one.database !== one.#dump.database)
+    const other = renamed.find((one) => one.#dump.database === this.database)
+    if (other === undefined || !renamed.includes(this)) return undefined
+    return `The dump of the database ${this.#dump.database} would go to ${this.database}, and that of ${this.database} to ${other.database}. Check whether ${this.variable} and ${other.variable} are swapped.`
+  }
+
   /**
    * Does what is still missing of creating the database, filling it and applying its properties.
    * @returns the server's error if it has refused a property, as a provider may
    * @throws CommandError
    */
-  async fill({ content }: TargetState, onTable: (name: string) => void): Promise<string | undefined> {
+  async fill({ content, facts }: TargetState, onTable: (name: string) => void): Promise<string | undefined> {
     await using cleanup = new CleanupStack()
     const client = await this.#connect(cleanup)
     const name = client.escapeIdentifier(this.database)
     const reached = await libpqEnvironment(client, this.#url, cleanup)
     const env = { ...reached, PGDATABASE: this.database }
-    const failure =
-      content === 'missing' ? await runScript(reached, (input) => input.end(this.#dump.creation(name))) : undefined
+    // A newer `pg_dump` names the provider also for a server that has only one.
+    const creation = this.#dump.creation(name).replace(facts.version < 15 ? ' LOCALE_PROVIDER = libc' : '', '')
+    const failure = content === 'missing' ? await runScript(reached, [creation]) : undefined
     if (failure !== undefined)
       throw new CommandError('failure', `The database in ${this.variable} could not be created: ${failure}`)
-    // The owner may be the only role that can create objects. If this fails, the properties report it.
-    await runScript(env, (input) => input.end(this.#dump.ownership(name)))
-    if (content !== 'filled') await loadDump(this.#dump, env, `create schema ${this.#marker}`, onTable)
-    return await runScript(env, (input) =>
-      input.end(`\\unset ON_ERROR_STOP\nset default_transaction_read_only = off;\n${this.#dump.properties(name)}\n`),
-    )
+    if (content !== 'filled') {
+      // The owner may be the only role that can create objects, and a materialized view may depend on a setting. If the
+      // server refuses either, the properties report it.
+      await tryStatements(env, `${this.#dump.ownership(name)}\n${this.#dump.settings(name)}`)
+      const { version, locks, loaded } = facts
+      await loadDump(this.#dump, { env, version, locks, marker: this.#marker, loaded: loaded ?? 0 }, onTable)
+    }
+    return await tryStatements(env, this.#dump.properties(name))
   }
 
   /** What a service on the restored database reports to its group. */
