@@ -12,7 +12,7 @@ import { messageOf } from '@verdict/protocol/internal'
 import { CleanupStack } from '../snapshots/cleanup-stack.ts'
 import type { Dump } from './dump-file.ts'
 
-/** A transaction keeps its locks on all that it creates, such as a table with its type, its TOAST table and an index. */
+/** A transaction locks all that it creates, such as a table with its type, its TOAST table and an index. */
 const locksPerEntry = 6
 
 /** Since version 17, one entry stands for up to 1,000 large objects, and each of them needs a lock. */
@@ -87,7 +87,7 @@ function countFitting(entries: readonly string[], locks: number): number {
   return entries.length
 }
 
-/** Adds a statement to the transaction of a script of `pg_restore`. It edits only the settings that precede all data. */
+/** Adds a statement to the transaction of a `pg_restore` script, and edits only the settings before its data. */
 async function* adaptScript(script: AsyncIterable<Buffer>, first: string, version: number): AsyncIterable<Buffer> {
   let head: string | undefined = ''
   for await (const chunk of script) {
