@@ -441,6 +441,10 @@ describe.skipIf(isSkipped)('verdict backup', { timeout: 180_000 }, () => {
 
     server = stack.use(await startPostgres())
     Object.assign(env, { ORDERS_DATABASE_URL: at('orders').url, PAYMENTS_DATABASE_URL: at('payments').url })
+    const swapped = { ...env, ORDERS_DATABASE_URL: at('payments').url, PAYMENTS_DATABASE_URL: at('orders').url }
+    expect(await verdictUnder(swapped, ...restore)).toMatchObject({ code: 5, err: expect.stringContaining('swapped') })
+    const allowed = restore.map((word) => (word === '--yes' ? '--allow-swapped-names' : word))
+    expect((await verdictUnder(swapped, ...allowed)).err).toContain('orders.dump goes to the new database payments')
     const unconfirmed = await verdictUnder(env, ...restore.filter((word) => word !== '--yes'))
     expect([unconfirmed.code, await query(server, `select from pg_database where datname = 'orders'`)]).toEqual([5, []])
     const main = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
