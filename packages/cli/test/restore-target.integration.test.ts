@@ -50,17 +50,17 @@ describe.skipIf(!existsSync(join(programs, 'pg_dump')))('the target of a restore
   afterEach(() => void vi.unstubAllEnvs())
 
   test('a load that needs several transactions continues after a failure, and loads each row once', async () => {
-    await query(server, 'create role keeper login createdb')
+    await query(server, 'create role tenant login createdb')
     const dump = await dumpOf(
       'many',
-      `grant all on schema public to keeper; set role keeper;
-      create table a as select 1 as id; revoke insert on a from keeper;
+      `grant all on schema public to tenant; set role tenant;
+      create table a as select 1 as id; revoke insert on a from tenant;
       create table b as select 2 as id;
       create table c (id int check (current_setting('test.fails', true) is distinct from 'yes')); insert into c values (3)`,
     )
-    await query(server, 'create database many2 owner keeper')
+    await query(server, 'create database many2 owner tenant')
     await query(server, `alter database many2 set test.fails = 'yes'`)
-    const target = await targetOf(dump, 'many2', 'keeper')
+    const target = await targetOf(dump, 'many2', 'tenant')
     const fillSlowly = async (): Promise<unknown> => {
       const found = await target.examine()
       expect(target.faultIn(found)).toBeUndefined()

@@ -132,7 +132,8 @@ export class RestoreTarget {
   /** Says how the result will differ from a database that the dump creates. The difference may be intended. */
   differenceIn({ facts: { encoding, locale } }: TargetState): string | undefined {
     if (locale === null) return undefined
-    const [found, dumped] = [describeText(encoding, locale), describeText(this.#dump.encoding, this.#dump.locale)]
+    const found = describeText(encoding, locale)
+    const dumped = describeText(this.#dump.encoding, this.#dump.locale)
     const normalize = (text: string): string => text.replaceAll(/utf-?8/gi, 'UTF8')
     if (normalize(found) === normalize(dumped)) return undefined
     return `The database in ${this.variable} may sort and compare text differently from the original. It has ${found}, but the dump has ${dumped}. To avoid that, restore into a database that does not exist yet.`
