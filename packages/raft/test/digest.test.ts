@@ -1,13 +1,13 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { LogIndex } from '../src/core/log/entry.ts'
-import { checkValues, digestAfter } from '../src/store/digest.ts'
+import { checkValues, checkValuesWithPauses, digestAfter } from '../src/store/digest.ts'
 import { copyLmdbStore, succeedLmdbStore } from '../src/store/lmdb/copy.ts'
 import { openOwned } from '../src/store/lmdb/database.ts'
 import { LmdbEngine } from '../src/store/lmdb/engine.ts'
-import { initLmdbStore, openLmdbStore } from '../src/store/lmdb/store.ts'
-import { decodeBase, encodeRuns } from '../src/store/record.ts'
+import { initLmdbStore, inspectLmdbStore, openLmdbStore } from '../src/store/lmdb/store.ts'
+import { encodeRuns } from '../src/store/record.ts'
 import type { EngineView, EngineWriter } from '../src/store/storage-engine.ts'
 import type { LogStore } from '../src/store/store.ts'
 import { inFolder } from './lmdb-folder.ts'
@@ -70,6 +70,26 @@ test('a store with a changed value of a partly received state image does not ope
     await expect(open(path)).rejects.toMatchObject(isDamaged)
   }))
 
+test('a store that is only inspected is not checked, and does not write', () =>
+  withStore(async (path) => {
+    changeBit(path, 'committed')
+    const store = await inspectLmdbStore({ path, ...identity })
+    await expect(put(store, { other: 'aborted' })).rejects.toThrow('only inspected')
+    await store.close()
+    await expect(open(path)).rejects.toMatchObject(isDamaged)
+  }))
+
+test('the check of a large store lets other work run', () =>
+  withStore(async (path) => {
+    const store = await open(path)
+    await put(store, Object.fromEntries(Array.from({ length: 5_000 }, (_, n) => [`decision ${n}`, 'committed'])))
+    await store.close()
+    const engine = new LmdbEngine(path, openOwned(path), Number.POSITIVE_INFINITY)
+    const pause = vi.fn(engine.pause)
+    await checkValuesWithPauses(engine, path, pause).finally(() => engine.close())
+    expect(pause).toHaveBeenCalledTimes(4)
+  }))
+
 test('a value that only a scan finds counts as damage', () => {
   const view: EngineView = {
     path: 'The disk',
@@ -78,7 +98,7 @@ test('a value that only a scan finds counts as damage', () => {
     value: () => undefined,
     values: () => [['decision', Buffer.from('committed')]],
   }
-  expect(() => checkValues(view, decodeBase(undefined, view.path), undefined, undefined)).toThrow('is damaged')
+  expect(() => checkValues(view)).toThrow('is damaged')
 })
 
 test('all kinds of empty array have the same digest', () => {

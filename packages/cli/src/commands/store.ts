@@ -91,8 +91,10 @@ async function moved(context: CommandContext, name: string, options: MovedOption
         context.terminal.err(
           `This group will accept the old store again. To have it refused, first run: verdict group upgrade\n`,
         )
-      context.terminal.err(cutOffWarning)
-      if (!yes) return showStore(group, participant, store)
+      if (!yes) {
+        context.terminal.err(cutOffWarning)
+        return showStore(group, participant, store)
+      }
       // The request names the store to leave, so that a delayed duplicate cannot make the group forget the next store.
       const order = { from: store.mark, by, because }
       return showStore(group, participant, (await requestStore(client, group, participant, { order })).store)
@@ -138,7 +140,7 @@ async function back(context: CommandContext, name: string, options: BackOptions)
         `Nothing was done, because \`verdict restore\` has moved ${participant} to the store above. Start ${participant} with the address of that store. If it returns to ${target.text}, it keeps its part of the transactions that the restore has discarded in the other services, and loses its part of those since the restore. If you will repair that data yourself, add --accept-partial-transactions.`,
       )
     }
-    if (replaces) context.terminal.err(cutOffWarning)
+    if (replaces && !yes) context.terminal.err(cutOffWarning)
     // Without an id, a repeated command would switch the two stores again.
     if (!yes || (replaces && to === undefined)) {
       show(showStore(group, participant, store))

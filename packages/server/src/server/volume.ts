@@ -5,7 +5,7 @@ import { CommandError } from '@verdict/admin'
 import { groupIdOf, type Manifest } from '@verdict/coordinator'
 import { messageOf } from '@verdict/protocol/internal'
 import { identifyLmdbStore, initLmdbStore, openLmdbStore, type ReplicaId, type StoreIdentity } from '@verdict/raft'
-import { latestMembership } from '@verdict/raft/internal'
+import { inspectLmdbStore, latestMembership } from '@verdict/raft/internal'
 import { describeDiskError, flushNames, Ownership, readText } from '@verdict/runtime'
 import { z } from 'zod'
 import { readRestoreEpoch } from '../replica/last-restore.ts'
@@ -142,7 +142,7 @@ export class Volume {
         'failure',
         `${dataFolder} is the store of ${identity.replica} in ${identity.group}, but this is the server ${this.#name}, and ${manifest} names ${group}. Mount the right volume.`,
       )
-    const store = await openLmdbStore({ path: dataFolder, ...identity })
+    const store = await inspectLmdbStore({ path: dataFolder, ...identity }) // the replica checks it when it starts
     try {
       const file = join(dataFolder, countFile)
       // A count that cannot be read is 0, so the peers take the store for a copy.
