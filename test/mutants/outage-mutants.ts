@@ -90,8 +90,8 @@ export const outageMutants: readonly Mutant[] = [
   mutant(
     'cli',
     'store moved does not warn of instances that are cut off',
-    'context.terminal.err(cutOffWarning)\n      if (!yes)',
-    'if (!yes)',
+    'context.terminal.err(cutOffWarning)\n        return',
+    'return',
     test('cli/store', 'warns of instances that are cut off (R42)'),
   ),
 ]

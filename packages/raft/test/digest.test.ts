@@ -86,7 +86,8 @@ test('the check of a large store lets other work run', () =>
     await store.close()
     const engine = new LmdbEngine(path, openOwned(path), Number.POSITIVE_INFINITY)
     const pause = vi.fn(engine.pause)
-    await checkValuesWithPauses(engine, path, pause).finally(() => engine.close())
+    await checkValuesWithPauses(engine, path, pause)
+    await engine.close()
     expect(pause).toHaveBeenCalledTimes(4)
   }))
 

@@ -46,7 +46,7 @@ export function refuseMisplacedRestore(data: string, name: string, isIgnored?: (
   if (hasStore(storeLocation(data, name))) return
   // `verdict group restore` writes no file of its own.
   const hasRestore = (folder: string): boolean =>
-    existsSync(join(folder, restoreFile)) ||
+    (existsSync(join(folder, restoreFile)) && readStep(join(folder, restoreFile)) !== undefined) ||
     (folder === join(data, name) && existsSync(join(folder, manifestFile)) && hasStore(storeLocation(folder, name)))
   // The search follows no links, but the folder for the store may be one.
   const folders = [join(data, name), ...subfoldersOf(data, maxDepth)]
@@ -54,7 +54,7 @@ export function refuseMisplacedRestore(data: string, name: string, isIgnored?: (
   if (found === undefined) return
   throw new CommandError(
     'usage',
-    `${found} has the result of \`verdict restore\` or \`verdict group restore\`, but this server's volume is ${data}, so it would start an empty group. If you have just restored there, start the server with --data ${found}, or move the content of that folder to ${data}. Otherwise move that folder out of the volume.`,
+    `${found} has the result of \`verdict restore\` or \`verdict group restore\`, but this server's volume is ${data}, so it could start an empty group. If that is your only restore, start the server with --data ${found}, or move the content of that folder to ${data}. Otherwise move that folder out of the volume.`,
   )
 }
 
