@@ -49,6 +49,26 @@ describe.skipIf(!existsSync(join(programs, 'pg_dump')))('the target of a restore
   beforeEach(() => void vi.stubEnv('PATH', path))
   afterEach(() => void vi.unstubAllEnvs())
 
+  test('the marker fires no restored event trigger', async () => {
+    const dump = await dumpOf(
+      'guarded',
+      `create function forbid() returns event_trigger language plpgsql as $$ begin raise 'forbidden'; end $$;
+      create event trigger no_drop on sql_drop execute function forbid()`,
+    )
+    const target = await targetOf(dump, 'guarded2')
+    await fill(target)
+    await target.unmark()
+    expect(await target.examine()).toMatchObject({ facts: { isFilled: false } })
+  })
+
+  test('a setting whose text cannot be kept is reported', async () => {
+    await query(server, `create database latin encoding 'LATIN1' locale 'C' template template0`)
+    await query(at('latin'), `alter database latin set app.city = U&'K\\00F6ln'`)
+    const file = join(folder, 'latin.dump')
+    await promisify(execFile)('pg_dump', ['--format=custom', `--file=${file}`, at('latin').url])
+    expect(await fill(await targetOf(await readDump(file), 'latin2'))).toContain('not UTF-8')
+  })
+
   test('a load that needs several transactions continues after a failure, and loads each row once', async () => {
     await query(server, 'create role tenant login createdb')
     const dump = await dumpOf(

@@ -22,9 +22,11 @@ test('verdict store moved without --yes changes nothing, shows the store, and ex
   expect(err).toMatch(/^verdict: Nothing was done\. .*add --yes\.$/m)
 })
 
-test.each([[[]], [['--yes']]])('verdict store moved %j warns of instances that are cut off (R42)', async (flags) => {
-  const { err } = await new FakeGroup({ leader: 'n1', store }).run(...moved, ...flags)
-  expect(err).toMatch(/duringOutage.*Stop every instance, or make that database read-only/)
+test('before it is confirmed, verdict store moved warns of instances that are cut off (R42)', async () => {
+  const errorsOf = async (...flags: string[]) =>
+    (await new FakeGroup({ leader: 'n1', store }).run(...moved, ...flags)).err
+  expect(await errorsOf()).toMatch(/duringOutage.*Stop every instance, or make that database read-only/)
+  expect(await errorsOf('--yes')).not.toMatch(/duringOutage/) // scripts may take any output there for a failure
 })
 
 test('verdict store moved exits with 3 if no store is recorded, and with 4 without a leader', async () => {

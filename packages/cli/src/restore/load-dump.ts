@@ -15,6 +15,10 @@ import type { Dump } from './dump-file.ts'
 /** A transaction locks all that it creates, such as a table with its type, its TOAST table and an index. */
 const locksPerEntry = 6
 
+/** A foreign key or a materialized view reads whole tables, and locks each of their partitions and indexes. */
+const readsTables = / (FK CONSTRAINT|MATERIALIZED VIEW DATA) /
+const locksPerRead = 500
+
 /** Since version 17, one entry stands for up to 1,000 large objects, and each of them needs a lock. */
 const largeObjects = / BLOB METADATA | - LARGE OBJECTS /
 const locksPerLargeObjects = 1000
@@ -81,10 +85,15 @@ export async function loadDump(
 function countFitting(entries: readonly string[], locks: number): number {
   let needed = 0
   for (const [index, entry] of entries.entries()) {
-    needed += largeObjects.test(entry) ? locksPerLargeObjects : locksPerEntry
+    needed += locksOf(entry)
     if (needed > locks && index > 0) return index
   }
   return entries.length
+}
+
+function locksOf(entry: string): number {
+  if (largeObjects.test(entry)) return locksPerLargeObjects
+  return readsTables.test(entry) ? locksPerRead : locksPerEntry
 }
 
 /** Adds a statement to the transaction of a `pg_restore` script, and edits only the settings before its data. */

@@ -170,7 +170,11 @@ export class RestoreTarget {
       const { version, locks, loaded } = facts
       await loadDump(this.#dump, { env, version, locks, marker: this.#marker, loaded: loaded ?? 0 }, onTable)
     }
-    return await tryStatements(env, this.#dump.properties(name))
+    const properties = this.#dump.properties(name)
+    const garbled = properties.includes('\uFFFD')
+      ? 'Some of them have text that is not UTF-8, which was changed.'
+      : undefined
+    return (await tryStatements(env, properties)) ?? garbled
   }
 
   /** What a service on the restored database reports to its group. */
@@ -192,7 +196,11 @@ export class RestoreTarget {
   /** Removes the marker, once the state of the restore has this database. */
   async unmark(): Promise<void> {
     await using cleanup = new CleanupStack()
-    await (await this.#connect(cleanup)).query(`begin read write; drop schema if exists ${this.#marker}; commit`)
+    // The restored event triggers could refuse or record the command. Only a superuser can have restored them.
+    const mute = `select set_config('session_replication_role', 'replica', true) where current_setting('is_superuser') = 'on'`
+    await (await this.#connect(cleanup)).query(
+      `begin read write; ${mute}; drop schema if exists ${this.#marker}; commit`,
+    )
   }
 
   /** Connects to the database, or to `postgres` on its server if it does not exist yet. */

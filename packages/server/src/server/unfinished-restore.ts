@@ -46,7 +46,7 @@ export function refuseMisplacedRestore(data: string, name: string, isIgnored?: (
   if (hasStore(storeLocation(data, name))) return
   // `verdict group restore` writes no file of its own.
   const hasRestore = (folder: string): boolean =>
-    (existsSync(join(folder, restoreFile)) && readStep(join(folder, restoreFile)) !== undefined) ||
+    existsSync(join(folder, restoreFile)) ||
     (folder === join(data, name) && existsSync(join(folder, manifestFile)) && hasStore(storeLocation(folder, name)))
   // The search follows no links, but the folder for the store may be one.
   const folders = [join(data, name), ...subfoldersOf(data, maxDepth)]
