@@ -48,6 +48,8 @@ interface Restored {
  * nothing else.
  */
 export class Disaster {
+  /** The ids whose branches the operator has aborted as those of another attempt than the committed one. */
+  readonly abortedAsOtherAttempt = new Set<TransactionId>()
   readonly #simulation: Simulation
   readonly #group: Group
   readonly #members: Members

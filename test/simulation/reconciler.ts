@@ -108,6 +108,7 @@ export class Reconciler {
     const because = [...signature, ...(isPartly ? ['--partly'] : [])]
     if (found.mayBeForgotten) because.push('--data-checked')
     if (found.inLog === (what === 'commit' ? 'aborted' : 'committed')) because.push('--against-log')
+    if (isOtherAttempt) this.#system.disaster?.abortedAsOtherAttempt.add(found.id)
     const { code, err } = await runCommand(groupClient, world, 'txn', what, found.id, ...because)
     const how = `${what}: ${exitCodeName(code)}`
     this.#count(how)

@@ -52,7 +52,7 @@ class PlannedError extends Error {}
 
 /** The error of an operation reaches its caller only as text. */
 const messageOfBug =
-  /\b(?:Type|Reference|Range|Invariant)Error\b|Broken invariant|is not a function|Cannot read propert/
+  /\b(?:Type|Reference|Range|Invariant)Error\b|broken invariant|is not a function|Cannot read propert/i
 
 /** Whether an error or one of its causes comes from a bug in JavaScript, which no refusal or failed statement does. */
 export function isBug(error: unknown): boolean {

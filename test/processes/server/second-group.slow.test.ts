@@ -108,7 +108,12 @@ describe.skipIf(!canRunServers())('two groups on a NATS with logins', () => {
   })
 
   test('an idempotency key takes effect once in both groups', async () => {
-    const [one, other] = await Promise.all([main.order('keyed', 'key'), second.order('keyed', 'key')])
+    // A request that finds the key in use for too long is refused, and must be repeated.
+    const order = (orders: typeof main): ReturnType<typeof main.order> =>
+      orders
+        .order('keyed', 'key')
+        .catch((error) => (error.code === 'idempotency-key-in-use' ? order(orders) : Promise.reject(error)))
+    const [one, other] = await Promise.all([order(main), order(second)])
     expect(one.value).toBe(other.value)
     expect(await countsOf('keyed')).toEqual([1, 1])
   })
