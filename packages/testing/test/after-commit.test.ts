@@ -115,13 +115,19 @@ test('callbacks registered after a savepoint are dropped when it is rolled back'
 
 test('no callback runs if the outcome is in doubt', async () => {
   const giving = new AbortController()
-  orders.on.ending = () => giving.abort()
+  const gaveUp = Promise.withResolvers<void>()
+  orders.on.ending = () => {
+    giving.abort()
+    return gaveUp.promise
+  }
   const work = async () => {
     afterCommit(note('function'))
     await orders.add('orders')
   }
   const run = verdict.client.transaction(work, { signal: giving.signal }).finally(() => delete orders.on.ending)
   await expect(run).rejects.toSatisfy(isInDoubt)
+  gaveUp.resolve()
+  await verdict.client.transaction(() => orders.add('orders')) // waits for the row, and so for the commit
   expect(ran).toEqual([])
 })
 

@@ -171,10 +171,10 @@ export class RestoreTarget {
       await loadDump(this.#dump, { env, version, locks, marker: this.#marker, loaded: loaded ?? 0 }, onTable)
     }
     const properties = this.#dump.properties(name)
-    const garbled = properties.includes('\uFFFD')
+    const undecodable = properties.includes('\uFFFD')
       ? 'Some of them have text that is not UTF-8, which was changed.'
       : undefined
-    return (await tryStatements(env, properties)) ?? garbled
+    return (await tryStatements(env, properties)) ?? undecodable
   }
 
   /** What a service on the restored database reports to its group. */
