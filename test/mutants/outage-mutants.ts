@@ -90,8 +90,8 @@ export const outageMutants: readonly Mutant[] = [
   mutant(
     'cli',
     'store moved does not warn of instances that are cut off',
-    'context.terminal.err(cutOffWarning)\n        return',
-    'return',
+    '{cutOffWarning} Check',
+    '{participant} Check',
     test('cli/store', 'warns of instances that are cut off (R42)'),
   ),
 ]

@@ -32,7 +32,7 @@ const repeatMs = 3_600_000
 
 /** Neither the group nor the command can reach such an instance (rule R42). */
 const cutOffWarning =
-  "An instance with duringOutage: 'local' keeps writing to the database that is left while it is cut off from the servers. Stop every instance, or make that database read-only.\n"
+  "An instance with duringOutage: 'local' keeps writing to the database that is left while it is cut off from the servers. Stop every instance, or make that database read-only."
 
 /** Adds `verdict store moved` and `verdict store back`. */
 export function addStoreCommand(program: Command, context: CommandContext): void {
@@ -91,10 +91,7 @@ async function moved(context: CommandContext, name: string, options: MovedOption
         context.terminal.err(
           `This group will accept the old store again. To have it refused, first run: verdict group upgrade\n`,
         )
-      if (!yes) {
-        context.terminal.err(cutOffWarning)
-        return showStore(group, participant, store)
-      }
+      if (!yes) return showStore(group, participant, store)
       // The request names the store to leave, so that a delayed duplicate cannot make the group forget the next store.
       const order = { from: store.mark, by, because }
       return showStore(group, participant, (await requestStore(client, group, participant, { order })).store)
@@ -102,7 +99,7 @@ async function moved(context: CommandContext, name: string, options: MovedOption
   )
   print(context, json, result, (data) => describeStore(data, context.terminal.paint))
   if (!yes && !isRepeat) {
-    const why = `After this command ${participant} cannot start on this store, and may start once on any other. Check the output above, then add --yes.`
+    const why = `After this command ${participant} cannot start on this store, and may start once on any other. ${cutOffWarning} Check the output above, then add --yes.`
     throw new CommandError('unsafe', `Nothing was done. ${why}`)
   }
 }
@@ -140,12 +137,11 @@ async function back(context: CommandContext, name: string, options: BackOptions)
         `Nothing was done, because \`verdict restore\` has moved ${participant} to the store above. Start ${participant} with the address of that store. If it returns to ${target.text}, it keeps its part of the transactions that the restore has discarded in the other services, and loses its part of those since the restore. If you will repair that data yourself, add --accept-partial-transactions.`,
       )
     }
-    if (replaces && !yes) context.terminal.err(cutOffWarning)
     // Without an id, a repeated command would switch the two stores again.
     if (!yes || (replaces && to === undefined)) {
       show(showStore(group, participant, store))
       const loss = replaces
-        ? ` ${participant} has started on the store above since then. Whatever it has committed there will be missing, unless you have copied it back.`
+        ? ` ${participant} has started on the store above since then. Whatever it has committed there will be missing, unless you have copied it back. ${cutOffWarning}`
         : ''
       const next = `Check this, then ${replaces ? `run the command with --to ${target.mark} --yes` : 'add --yes'}.`
       throw new CommandError(

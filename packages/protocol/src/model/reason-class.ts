@@ -50,3 +50,12 @@ export function isLockConflict(code: string): boolean {
   const found = classifyReason(code)
   return found?.failure === 'service' && found.isContention
 }
+
+/**
+ * Whether a driver's error comes from NOWAIT, with which code asks for a failure instead of a wait. PostgreSQL uses the
+ * same SQLSTATE for a lock timeout, which it raises from an interrupt.
+ */
+export function isFromNowait(error: unknown): boolean {
+  const { code, routine, errno } = Object(error)
+  return (code === '55P03' && routine !== undefined && routine !== 'ProcessInterrupts') || errno === 3572
+}

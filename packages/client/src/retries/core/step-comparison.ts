@@ -105,7 +105,8 @@ export class StepComparison<S extends StepFacts> {
 
   #partOf(lost: SentStep<S>): Rows | undefined {
     const { key, rows = [] } = this.#partners.get(lost) ?? lost
-    const isSmaller = key !== lost.key && rows.length > 0 && rows.length < (lost.rows?.length ?? 0)
+    const hasFewerRows = rows.length > 0 && rows.length < (lost.rows?.length ?? 0)
+    const isSmaller = hasFewerRows && countSeparators(key) < countSeparators(lost.key)
     return isSmaller && lost.step.kind === 'read' && !this.#late.has(lost) ? rows : undefined
   }
 
@@ -141,6 +142,11 @@ export function checkCached(skipped: SkippedStep<StepFacts>, now: Rows | undefin
   if (areEqual(now, rows)) return hasOtherResult ? 'unknown' : 'current'
   if (!mayBeReplaced) return 'stale'
   return isSeen ? 'current' : 'unknown'
+}
+
+/** Measures the lists in a step's text and values. A batch gets shorter, whereas a new time or id keeps its length. */
+function countSeparators(key: string): number {
+  return key.split(/[,&]|%2C|\bor\b/i).length
 }
 
 function areEqual(one: Rows | undefined, other: Rows | undefined): boolean {
