@@ -65,15 +65,18 @@ export async function runTransaction(
   const callback = async (tx: Transaction): Promise<void> => {
     const steps: Step[] = []
     last = { steps, hasUsedCache: cache.size > 0 }
+    const loaded = new Map<List, string>()
     for (const list of plan.cached) {
       const content = cache.get(list) ?? (await load(caller, list))
-      cache.set(list, content)
+      loaded.set(list, content)
       steps.push(stepOf(list.service, list, content))
     }
     for (const { service, appends, ...rest } of plan.steps) {
       const request: Request = appends ? { ...rest, item: newItem() } : rest
       if (request.item !== undefined) items.push(request.item)
       steps.push(stepOf(service, request, await send(caller, tx, service, request)))
+      // If an attempt ends directly after a read, any new read of its retry may replace it, and Verdict only warns.
+      for (const [list, content] of loaded) cache.set(list, content)
     }
     if (plan.throws) throw refusal
   }
