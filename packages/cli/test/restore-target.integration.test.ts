@@ -53,10 +53,12 @@ describe.skipIf(!existsSync(join(programs, 'pg_dump')))('the target of a restore
     const dump = await dumpOf(
       'guarded',
       `create function forbid() returns event_trigger language plpgsql as $$ begin raise 'forbidden'; end $$;
-      create event trigger no_drop on sql_drop execute function forbid()`,
+      create materialized view late as select 1;
+      create event trigger no_drop on ddl_command_start when tag in ('DROP SCHEMA', 'ALTER SCHEMA') execute function forbid()`,
     )
     const target = await targetOf(dump, 'guarded2')
-    await fill(target)
+    const found = await target.examine()
+    await target.fill({ ...found, facts: { ...found.facts, locks: 1 } }, () => {})
     await target.unmark()
     expect(await target.examine()).toMatchObject({ facts: { isFilled: false } })
   })

@@ -69,7 +69,10 @@ export async function loadDump(
     })
     const closed = once(reader, 'close')
     const mark = start === 0 ? 'create schema' : `alter schema ${markerAt(start)} rename to`
-    const errors = await runScript(env, adaptScript(reader.stdout, `${mark} ${markerAt(end)}`, version))
+    const errors = await runScript(
+      env,
+      adaptScript(reader.stdout, withoutEventTriggers(`${mark} ${markerAt(end)}`), version),
+    )
     if (errors !== undefined) reader.stdout.destroy()
     await closed
     if (errors !== undefined || reader.exitCode !== 0)
@@ -79,6 +82,13 @@ export async function loadDump(
       )
     start = end
   } while (start < entries.length)
+}
+
+/** Restored event triggers could refuse or record a command on the marker. Only a superuser can have restored them. */
+export function withoutEventTriggers(command: string): string {
+  const setRole = (value: string): string =>
+    `select set_config('session_replication_role', ${value}, true) where current_setting('is_superuser') = 'on'`
+  return `${setRole("'replica'")}; ${command}; ${setRole('null')}`
 }
 
 /** Returns how many of the first entries fit into one transaction, which takes at least one. */

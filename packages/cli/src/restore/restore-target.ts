@@ -8,7 +8,7 @@ import { databaseClient } from '../requests/database.ts'
 import { type Cleanup, CleanupStack } from '../snapshots/cleanup-stack.ts'
 import { libpqEnvironment } from '../snapshots/libpq-environment.ts'
 import type { Dump, Locale } from './dump-file.ts'
-import { loadDump, runScript, tryStatements } from './load-dump.ts'
+import { loadDump, runScript, tryStatements, withoutEventTriggers } from './load-dump.ts'
 
 const unknownDatabase = '3D000'
 
@@ -196,11 +196,8 @@ export class RestoreTarget {
   /** Removes the marker, once the state of the restore has this database. */
   async unmark(): Promise<void> {
     await using cleanup = new CleanupStack()
-    // The restored event triggers could refuse or record the command. Only a superuser can have restored them.
-    const mute = `select set_config('session_replication_role', 'replica', true) where current_setting('is_superuser') = 'on'`
-    await (await this.#connect(cleanup)).query(
-      `begin read write; ${mute}; drop schema if exists ${this.#marker}; commit`,
-    )
+    const drop = withoutEventTriggers(`drop schema if exists ${this.#marker}`)
+    await (await this.#connect(cleanup)).query(`begin read write; ${drop}; commit`)
   }
 
   /** Connects to the database, or to `postgres` on its server if it does not exist yet. */
