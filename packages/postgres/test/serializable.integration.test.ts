@@ -7,7 +7,7 @@ import { ClientFactory } from '../src/connection/client-factory.ts'
 import { Connection } from '../src/connection/connection.ts'
 import { type PostgresSession, postgres } from '../src/index.ts'
 import { testAnchor } from '../src/serializable/self-test.ts'
-import { maxTurnWaitMs } from '../src/serializable/statements.ts'
+import { maxSerialLockWaitMs } from '../src/serializable/statements.ts'
 import { debit, makeNote, TestDatabase } from './test-database.ts'
 import { Wire } from './wire.ts'
 
@@ -152,7 +152,7 @@ test('an exclusive turn waits for prepared branches, and delays others for a bou
   const exclusive = await writing
   const begunAtMs = performance.now()
   await resource.finish(await prepared(await writer(resource, 'a13')), 'committed')
-  expect(performance.now() - begunAtMs).toBeGreaterThan(maxTurnWaitMs * 0.9)
+  expect(performance.now() - begunAtMs).toBeGreaterThan(maxSerialLockWaitMs * 0.9)
   await resource.finish(await prepared(exclusive), 'committed')
 })
 

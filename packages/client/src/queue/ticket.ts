@@ -23,7 +23,7 @@ const unusedSlotMs = 50
 const waitCauses = { key: 'queue-key', own: 'queue-database', remote: 'queue-service' } as const
 
 /** Resolves with the reason if the transaction gets no slot. Undefined if it need not wait. */
-type Turn = Promise<Reason | undefined> | undefined
+type SlotWait = Promise<Reason | undefined> | undefined
 
 /**
  * Takes one attempt of a transaction through the queues. It needs a slot of its key if it has the option `queue`, and
@@ -42,10 +42,10 @@ export class Ticket {
   #hasCalled = false
   #firstCalled: string | undefined
   #isReported = false
-  #firstTurn: Turn
+  #firstWait: SlotWait
   #unusedTimer: Timer | undefined
-  /** Set during a wait. The turn then resolves with the result of the callback. */
-  #endWait: ((result: () => Reason | Turn) => void) | undefined
+  /** Set during a wait. The wait then resolves with the result of the callback. */
+  #endWait: ((result: () => Reason | SlotWait) => void) | undefined
   #stopWatching: (() => void) | undefined
 
   constructor(context: ClientContext, plan: Plan) {
@@ -79,10 +79,10 @@ export class Ticket {
    * @param name the participant, or all participants of a `submit`
    * @param own the instance, if the branch will be in this process
    */
-  beforeCall(name: string, own?: LocalInstance): Turn {
-    // A parallel call may be slow, and the own database would be occupied for longer if both began only at its turn.
+  beforeCall(name: string, own?: LocalInstance): SlotWait {
+    // A parallel call may be slow, and the own database would be occupied for longer if both began only with its slot.
     if (own === undefined && this.#first?.target.kind === 'own') this.#endWait?.(() => this.#claimFirst(name, own))
-    if (this.#hasCalled) return this.#firstTurn
+    if (this.#hasCalled) return this.#firstWait
     this.#hasCalled = true
     this.#firstCalled = name
     this.#unusedTimer?.cancel()
@@ -90,12 +90,12 @@ export class Ticket {
     const early = this.#first
     if (early?.target.kind === kind && early.target.name === name && this.#claims.has(early)) return undefined
     this.#release(early, 'unused')
-    // A transaction that has had its turn does not go to the end of the queue again.
-    this.#firstTurn = this.#claimFirst(name, own, early && 'first')
-    return this.#firstTurn
+    // A transaction that has had a slot does not go to the end of the queue again.
+    this.#firstWait = this.#claimFirst(name, own, early && 'first')
+    return this.#firstWait
   }
 
-  #claimFirst(name: string, own: LocalInstance | undefined, position?: 'first'): Turn {
+  #claimFirst(name: string, own: LocalInstance | undefined, position?: 'first'): SlotWait {
     this.#release(this.#first, 'other')
     this.#first = this.#claim({ kind: own ? 'own' : 'remote', name, limits: own?.limits ?? remoteLimits }, position)
     return this.#waitFor(this.#first)
@@ -139,18 +139,18 @@ export class Ticket {
   }
 
   /** @param parent is passed on, because a slot arrives in the context of the transaction that frees it */
-  #waitFor(claim: SlotClaim, parent = this.#context.instrumentation.activeContext()): Turn {
+  #waitFor(claim: SlotClaim, parent = this.#context.instrumentation.activeContext()): SlotWait {
     const { instrumentation } = this.#context
     this.#stopWatching ??= onClientLeft(() => this.#abandon())
     if (this.#takeSlot(claim)) {
-      const turn = afterAcceptBacklog()?.then(() => (this.#claims.has(claim) ? undefined : cancelled))
-      return turn && instrumentation.wait('new-connections', this.#plan.waits, turn, parent)
+      const wait = afterAcceptBacklog()?.then(() => (this.#claims.has(claim) ? undefined : cancelled))
+      return wait && instrumentation.wait('new-connections', this.#plan.waits, wait, parent)
     }
     const endSpan = instrumentation.beginWait(waitCauses[claim.target.kind], this.#plan.waits, parent)
     const { clock } = this.#context.world
     const { promise, resolve } = Promise.withResolvers<Reason | undefined>()
     const cancellation = this.#plan.signal && anySignal(this.#plan.signal)
-    const end = (result: () => Reason | Turn): void => {
+    const end = (result: () => Reason | SlotWait): void => {
       endSpan()
       timer.cancel()
       cancellation?.dispose()

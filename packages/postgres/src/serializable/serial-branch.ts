@@ -6,7 +6,7 @@ import { reasonOf, sqlStates } from '../connection/error-reason.ts'
 import { sqlState } from '../connection/server-error.ts'
 import { checkFloorInView } from '../journal/floor.ts'
 import type { Anchor, Anchors } from './anchors.ts'
-import { joinAnchor, keepTurn, takeTurn, touchJournal, undone, workSavepoint } from './statements.ts'
+import { joinAnchor, keepSerialLock, takeSerialLock, touchJournal, undone, workSavepoint } from './statements.ts'
 
 /** `checkFloorInView` fails if the floor has risen since the branch began, so only a young branch uses it. */
 const youngMs = 1_000
@@ -21,26 +21,26 @@ const anchorLost = reason(
 export class SerialBranch {
   readonly #connection: Connection
   readonly #participant: ParticipantName
-  readonly #turn: Turn
+  readonly #mode: Turn
   readonly #anchors: Anchors
   readonly #begunAtMs = timers.nowMs()
-  readonly #takingTurn: Promise<unknown>
-  /** False if the wait has timed out. The branch then runs anyway, because the turn serves only progress. */
-  #hasTurn = false
+  readonly #locking: Promise<unknown>
+  /** False if the wait has timed out. The branch then runs anyway, because the serial lock serves only progress. */
+  #hasLock = false
   #anchor: Anchor | undefined
   /** Whether `validate` has undone the work of the branch, which must then not commit. */
   #isUndone = false
 
   /** Create it before BEGIN is sent. The anchor is made while the branch works, so the vote seldom waits. */
-  constructor(connection: Connection, participant: ParticipantName, turn: Turn, anchors: Anchors) {
+  constructor(connection: Connection, participant: ParticipantName, mode: Turn, anchors: Anchors) {
     this.#connection = connection
     this.#participant = participant
-    this.#turn = turn
+    this.#mode = mode
     this.#anchors = anchors
     anchors.anchorFor(connection)
     const own = connection.proxied ? [connection.proxied.check] : []
-    this.#takingTurn = attempt(connection.script([...own, ...takeTurn(participant, turn)])).then((failure) => {
-      this.#hasTurn = !(failure instanceof Error)
+    this.#locking = attempt(connection.script([...own, ...takeSerialLock(participant, mode)])).then((failure) => {
+      this.#hasLock = !(failure instanceof Error)
     })
   }
 
@@ -71,7 +71,7 @@ export class SerialBranch {
     const checksFloor = timers.nowMs() - this.#begunAtMs < youngMs
     const checking = this.#connection.script([
       this.#join(),
-      ...(this.#hasTurn ? [keepTurn(this.#participant, this.#turn)] : []),
+      ...(this.#hasLock ? [keepSerialLock(this.#participant, this.#mode)] : []),
       ...(checksFloor ? undone([checkFloorInView(this.#participant, id)]) : []),
     ])
     const failure = attempt(checking).then((error) => {
@@ -111,7 +111,7 @@ export class SerialBranch {
   }
 
   async #waitForAnchor(): Promise<Reason | undefined> {
-    await this.#takingTurn
+    await this.#locking
     if (this.#anchor === undefined) {
       this.#anchor = this.#anchors.anchorFor(this.#connection)
       this.#anchor.users += 1

@@ -94,22 +94,25 @@ export function touchJournal(): readonly string[] {
 /** All work of a branch is inside this savepoint, so that its reads can be validated even after a failed statement. */
 export const workSavepoint = 'verdict_work'
 
-/** The longest time for which one branch can delay another through the turn. */
-export const maxTurnWaitMs = 1_000
+/** The longest time for which one branch can delay another through the serial lock. */
+export const maxSerialLockWaitMs = 1_000
 
-function turnLock(name: string, participant: ParticipantName, turn: Turn): string {
-  const inMode = turn === 'shared' ? `${name}_shared` : name
+function lockCall(name: string, participant: ParticipantName, mode: Turn): string {
+  const inMode = mode === 'shared' ? `${name}_shared` : name
   return `${inMode}(hashtextextended('verdict turn ${participant}', 0))`
 }
 
-/** Takes the turn for the session. Inside the branch, the query would fix the read view before it waits. */
-export function takeTurn(participant: ParticipantName, turn: Turn): readonly string[] {
-  return [`set local lock_timeout = ${maxTurnWaitMs}`, `select ${turnLock('pg_advisory_lock', participant, turn)}`]
+/** Takes the serial lock for the session. Inside the branch, the query would fix the read view before it waits. */
+export function takeSerialLock(participant: ParticipantName, mode: Turn): readonly string[] {
+  return [
+    `set local lock_timeout = ${maxSerialLockWaitMs}`,
+    `select ${lockCall('pg_advisory_lock', participant, mode)}`,
+  ]
 }
 
-/** Moves the turn from the session to the transaction, which keeps it while it is prepared. */
-export function keepTurn(participant: ParticipantName, turn: Turn): string {
-  const calls = ['pg_try_advisory_xact_lock', 'pg_advisory_unlock'].map((name) => turnLock(name, participant, turn))
+/** Moves the serial lock from the session to the transaction, which keeps it while it is prepared. */
+export function keepSerialLock(participant: ParticipantName, mode: Turn): string {
+  const calls = ['pg_try_advisory_xact_lock', 'pg_advisory_unlock'].map((name) => lockCall(name, participant, mode))
   return `select ${calls.join(', ')}`
 }
 
