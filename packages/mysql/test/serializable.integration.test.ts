@@ -1,4 +1,5 @@
 import { participantName } from '@verdict/protocol'
+import { isFromNowait } from '@verdict/protocol/internal'
 import { createConnection } from 'mysql2/promise'
 import { describe, expect, test } from 'vitest'
 import { mariaDbPrograms, mysqlPrograms, startMysql } from '../../../infra/servers/mysql.ts'
@@ -40,6 +41,22 @@ describe.each([
     await expect(other.query('select * from account where id = 1 for update nowait')).rejects.toThrow(/lock/i)
     await other.query('select * from verdict_store for update nowait')
     expect(await branch.validate?.()).toBeUndefined()
+  })
+
+  test('the error of NOWAIT is distinguished from a lock timeout', async ({ skip }) => {
+    if (programs === undefined) return skip('the server is not available')
+    await using stack = new AsyncDisposableStack()
+    const { url } = stack.adopt(await startMysqlDatabase(programs, 'bank'), (server) => server.stop())
+    const holder = stack.adopt(await createConnection(url), (connection) => connection.end())
+    const waiter = stack.adopt(await createConnection(url), (connection) => connection.end())
+    await holder.query('create table account (id int primary key)')
+    await holder.query('begin')
+    await holder.query('insert into account values (1)')
+    await waiter.query('set innodb_lock_wait_timeout = 1')
+    const lock = 'select * from account for update'
+    await expect(waiter.query(`${lock} NOWAIT`)).rejects.toSatisfy(isFromNowait)
+    await expect(waiter.execute(`${lock} nowait`)).rejects.toSatisfy(isFromNowait)
+    await expect(waiter.query(lock)).rejects.toSatisfy((error) => error.errno === 1205 && !isFromNowait(error))
   })
 
   test('only a write of the branch itself counts as a change of data, even in a function', async ({ skip }) => {

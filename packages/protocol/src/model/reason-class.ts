@@ -53,9 +53,10 @@ export function isLockConflict(code: string): boolean {
 
 /**
  * Whether a driver's error comes from NOWAIT, with which code asks for a failure instead of a wait. PostgreSQL uses the
- * same SQLSTATE for a lock timeout, which it raises from an interrupt.
+ * same SQLSTATE for a lock timeout, which it raises from an interrupt. In MariaDB, only the statement differs.
  */
 export function isFromNowait(error: unknown): boolean {
-  const { code, routine, errno } = Object(error)
-  return (code === '55P03' && routine !== undefined && routine !== 'ProcessInterrupts') || errno === 3572
+  const { code, routine, errno, sql } = Object(error)
+  if (code === '55P03') return routine !== undefined && routine !== 'ProcessInterrupts'
+  return errno === 3572 || (errno === 1205 && /\b(?:nowait|wait\s+0)\b/i.test(sql))
 }
