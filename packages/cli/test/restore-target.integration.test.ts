@@ -49,6 +49,24 @@ describe.skipIf(!existsSync(join(programs, 'pg_dump')))('the target of a restore
   beforeEach(() => void vi.stubEnv('PATH', path))
   afterEach(() => void vi.unstubAllEnvs())
 
+  test('event triggers that cannot be muted are loaded in the last transaction', async () => {
+    const trigger = (name: string): string =>
+      `create event trigger ${name} on ddl_command_start when tag in ('ALTER SCHEMA') execute function forbid();
+      alter event trigger ${name} enable always; comment on event trigger ${name} is 'A guard'`
+    const dump = await dumpOf(
+      'always',
+      `create function forbid() returns event_trigger language plpgsql as $$ begin raise 'forbidden'; end $$;
+      create materialized view late as select 1 as one`,
+      trigger('first'),
+      trigger('second'),
+    )
+    const target = await targetOf(dump, 'always2')
+    const found = await target.examine()
+    await target.fill({ ...found, facts: { ...found.facts, locks: 1 } }, () => {})
+    const loaded = `select one, (select count(*)::int from pg_event_trigger where evtenabled = 'A') as triggers from late`
+    expect(await query(at('always2'), loaded)).toEqual([{ one: 1, triggers: 2 }])
+  })
+
   test('the marker fires no restored event trigger', async () => {
     const dump = await dumpOf(
       'guarded',

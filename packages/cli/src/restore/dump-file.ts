@@ -106,9 +106,15 @@ function entriesIn(list: string): readonly string[] {
   return entries.sort((one, other) => passOf(one) - passOf(other))
 }
 
-/** `pg_restore` reads its list three times, so that no privilege and no event trigger hinders the load. */
+/** Whether an entry is an event trigger, or describes one. */
+export function isEventTrigger(entry: string): boolean {
+  return /^\d+; \d+ \d+ ((COMMENT|SECURITY LABEL) - )?EVENT TRIGGER /.test(entry)
+}
+
+/** `pg_restore` reads its list several times, so that no privilege and no event trigger hinders the load. */
 function passOf(entry: string): number {
-  if (/^\d+; \d+ \d+ (MATERIALIZED VIEW DATA|((COMMENT|SECURITY LABEL) - )?EVENT TRIGGER) /.test(entry)) return 3
+  if (isEventTrigger(entry)) return 4
+  if (/^\d+; \d+ \d+ MATERIALIZED VIEW DATA /.test(entry)) return 3
   return /^\d+; \d+ \d+ (DEFAULT )?ACL /.test(entry) ? 2 : 1
 }
 

@@ -10,7 +10,7 @@ import { pipeline } from 'node:stream/promises'
 import { CommandError } from '@verdict/admin'
 import { messageOf } from '@verdict/protocol/internal'
 import { CleanupStack } from '../snapshots/cleanup-stack.ts'
-import type { Dump } from './dump-file.ts'
+import { type Dump, isEventTrigger } from './dump-file.ts'
 
 /** A transaction locks all that it creates, such as a table with its type, its TOAST table and an index. */
 const locksPerEntry = 6
@@ -102,6 +102,8 @@ function countFitting(entries: readonly string[], locks: number): number {
 }
 
 function locksOf(entry: string): number {
+  // They come last and in one transaction, because they could refuse the next change of the marker.
+  if (isEventTrigger(entry)) return 0
   if (largeObjects.test(entry)) return locksPerLargeObjects
   return readsTables.test(entry) ? locksPerRead : locksPerEntry
 }
