@@ -108,14 +108,22 @@ describe.skipIf(!canRunServers())('two groups on a NATS with logins', () => {
   })
 
   test('an idempotency key takes effect once in both groups', async () => {
-    // A request that finds the key in use for too long is refused, and must be repeated.
-    const order = (orders: typeof main): ReturnType<typeof main.order> =>
-      orders
-        .order('keyed', 'key')
-        .catch((error) => (error.code === 'idempotency-key-in-use' ? order(orders) : Promise.reject(error)))
-    const [one, other] = await Promise.all([order(main), order(second)])
+    // Only the later of two instances in one process can use its own database, so the callback does not.
+    const order = (group: string, orders: Orders): Promise<{ value: string }> =>
+      orders.service
+        .transaction(
+          (tx) =>
+            tx
+              .on<Stock>('stock')
+              .add('keyed')
+              .then(() => group),
+          { idempotencyKey: 'key', wait: 'applied' },
+        )
+        // A request that finds the key in use for too long is refused, and must be repeated.
+        .catch((error) => (error.code === 'idempotency-key-in-use' ? order(group, orders) : Promise.reject(error)))
+    const [one, other] = await Promise.all([order('main', main), order('second', second)])
     expect(one.value).toBe(other.value)
-    expect(await countsOf('keyed')).toEqual([1, 1])
+    expect(await countsOf('keyed')).toEqual([undefined, 1])
   })
 
   test('a client rejects an id of the other group', async () => {
