@@ -38,7 +38,7 @@ export function isLostConflict({ code, retryable }: Reason): boolean {
   return retryable && (code === reasonCodes.notSerializable || code === reasonCodes.deadlock)
 }
 
-/** Whether the attempt after a lost conflict gets the exclusive turn (rule R40). */
+/** Whether the attempt after a lost conflict gets the exclusive lock (rule R40). */
 export function runsAloneAfter(attempt: number, durationMs: number): boolean {
   return attempt >= attemptsBeforeExclusive && durationMs < maxExclusiveMs
 }
