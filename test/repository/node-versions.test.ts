@@ -8,7 +8,7 @@ function sourcesMatching(pattern: RegExp): string[] {
 
 test('each source that patches Node has tests that run on every supported version', () => {
   const patches =
-    /subscribe\('(?:http|net\.|undici:|tracing:module)|syncBuiltinESM|process\.emit\b|(?:Agent|Emitter|Server|Socket)\.prototype|(?<!typeof )globalThis\.\w+ = /
+    /subscribe\('(?:http|net\.|undici:|tracing:module)|syncBuiltinESM|process\.emit\b|(?:Agent|Emitter|Readable|ReadableStream|Server|Socket)\.prototype|(?<!typeof )globalThis\.\w+ = /
   const isListed = (file: string): boolean => Object.keys(nodePatches).some((start) => file.startsWith(start))
   expect(sourcesMatching(patches).filter((file) => !isListed(file))).toEqual([])
   const tests = testsOfPatches()
