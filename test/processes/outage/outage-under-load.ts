@@ -107,18 +107,28 @@ async function stopMajority({ cluster }: Shop): Promise<Member[]> {
 }
 
 /**
+ * Counts the branches of `orders` that wait for an outcome. MySQL and MariaDB also list a local transaction as prepared
+ * while it commits, so a branch counts only if it is still prepared after the local work has moved on.
+ */
+async function countInDoubt(shop: Shop, load: Load): Promise<number> {
+  const before = await shop.prepared('orders')
+  await load.advance(clients)
+  return (await shop.prepared('orders')).filter((name) => before.includes(name)).length
+}
+
+/**
  * Stops the servers before `stock` votes on two transactions that `orders` has prepared: an order, and the transaction
  * that hands deferred calls over.
  */
 async function stopDuringCommit(shop: Shop, load: Load): Promise<Member[]> {
   const stopped = Promise.withResolvers<Member[]>()
-  const areBothPrepared = async (): Promise<boolean> => (await shop.prepared('orders')).length === 2
+  const areBothPrepared = async (): Promise<boolean> => (await countInDoubt(shop, load)) === 2
   using _trap = shop.stock.proxy.before(/prepare transaction|xa prepare/i, async () => {
     stopped.resolve(until(areBothPrepared, 10_000).then(() => stopMajority(shop)))
     await stopped.promise
     return 'send'
   })
-  expect(await load.order(4_000)).toMatchObject({ code: 'in-doubt' })
+  expect(await load.order(8_000)).toMatchObject({ code: 'in-doubt' })
   return await stopped.promise
 }
 
@@ -158,10 +168,10 @@ export async function runOutageUnderLoad(kind: Kind, servers: readonly string[],
   // With a server left, NATS is reachable, and a remote order waits for the leader as it does without the option.
   if (servers.length === 1) await expectQuickAborts(shop, verdict)
   await load.advance(commits)
-  expect(await shop.prepared('orders')).toHaveLength(2)
+  expect(await countInDoubt(shop, load)).toBe(2)
 
   for (const member of stopped) member.start()
-  await until(async () => (await shop.prepared('orders')).length < 2)
+  await until(async () => (await countInDoubt(shop, load)) < 2)
   await until(async () => (await load.order(10_000)) === undefined)
   await load.advance(commits)
   await load.stop()
