@@ -5,6 +5,7 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, isAbsolute, join } from 'node:path'
 import { installNode } from '../servers/node-versions.ts'
+import { bundledPackages } from '../servers/process.ts'
 import { testsOfPatches } from './node-patches.ts'
 
 const [line = 'latest', ...args] = process.argv.slice(2)
@@ -12,10 +13,12 @@ using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-node-'))
 const node = isAbsolute(line) ? line : installNode(folder.path, line)
 const version = execFileSync(node, ['--version'], { encoding: 'utf8' }).trim()
 console.log(`Node ${version}`)
+const compiler = import.meta.resolve('./node-22.ts')
 const env = {
   ...process.env,
   PATH: `${dirname(node)}${delimiter}${process.env['PATH']}`,
-  ...(version.startsWith('v22.') && { NODE_OPTIONS: `--import=${import.meta.resolve('./node-22.ts')}` }),
+  // Processes that tests start do not inherit NODE_OPTIONS, so they import the compiler in place of the bundle.
+  ...(version.startsWith('v22.') && { NODE_OPTIONS: `--import=${compiler}`, [bundledPackages]: compiler }),
 }
 const vitest = join(import.meta.dirname, '..', 'node_modules', 'vitest', 'vitest.mjs')
 const paths = args.length > 0 ? args : testsOfPatches()
