@@ -46,7 +46,7 @@ export const clientKeyMutants: readonly Mutant[] = [
     'has entities as JSON (K5)',
   ),
   mutant('ignores the fingerprint', 'stored.fingerprint !== key.fingerprint', 'false', 'of its fields does not (K6)'),
-  mutant('ignores case', 'hashOf([owner, key])', 'hashOf([owner, key.toLowerCase()])', 'a missing key is no key (K8)'),
+  mutant('ignores case', '[formerName, key]', '[formerName, key.toLowerCase()]', 'a missing key is no key (K8)'),
   {
     fault: 'key histories: a replay is answered before its key is durable',
     package: 'testing',
