@@ -311,3 +311,17 @@ test('a role that may not create or use the table gets the command, and needs no
   await store(newKey(0), clerk)
   expect(await clerk.deleteExpiredKeys?.(9)).toBe(1)
 })
+
+test('a claim takes no lock if the role has lost its privileges on the table', async () => {
+  const url = await newDatabase('revoked')
+  await testDb.sql(`create role teller login; ${schemaSql({ role: 'teller' })}`, url)
+  const teller = await testDb.start({ connectionString: url.replace('postgres@', 'teller@') })
+  await store(newKey(), teller)
+  await testDb.sql('revoke all on verdict.idempotency_key from teller', url)
+  const branch = await opened(teller)
+  onTestFinished(() => branch.rollback())
+  await expect(branch.claimKey?.(newKey().hash)).rejects.toThrow('the role teller may not create or use')
+  const locks =
+    "select from pg_locks join pg_stat_activity using (pid) where locktype = 'advisory' and usename = 'teller'"
+  expect(await testDb.sql(locks)).toEqual([])
+})

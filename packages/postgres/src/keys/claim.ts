@@ -17,15 +17,16 @@ function keepForSession(setting: string): string {
 
 // A failed statement undoes the local timeouts of `beginBranch`, but does not release the lock. So the session gets
 // them too, until its reset, or else a lost host could hold the key for hours.
-// The subquery fails before the lock is taken if the table cannot be read. Sequential scans are off because the plan
-// of the look-up may be cached while the table is still empty.
+// The subquery fails before the lock is taken if the table cannot be read. Unlike `limit 0`, its condition leaves no
+// scan in the plan, which the server would compile if the role has `enable_seqscan = off`.
+// Sequential scans are off because the plan of the look-up may be cached while the table is still empty.
 const takeLock = `
   select pg_try_advisory_lock(${lockOf('$1')}) as "isLocked",
     ${keepForSession('idle_in_transaction_session_timeout')},
     set_config('idle_session_timeout', current_setting('idle_in_transaction_session_timeout'), false),
     case when $2::boolean then
       ${['tcp_user_timeout', 'tcp_keepalives_idle', 'tcp_keepalives_interval'].map(keepForSession).join(' || ')} end,
-    (select id from verdict.idempotency_key limit 0), set_config('enable_seqscan', 'off', true)`
+    (select id from verdict.idempotency_key where false), set_config('enable_seqscan', 'off', true)`
 
 const selectKey = `select id, encode(fingerprint, 'hex') as fingerprint, encode(value, 'base64') as value,
   ${hasStandby} as "hasStandby" from verdict.idempotency_key where hash = decode($1::text, 'hex')`
