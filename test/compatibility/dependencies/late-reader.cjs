@@ -25,11 +25,12 @@ async function main() {
     arrived[client] = []
     for (const length of process.argv.slice(2)) {
       await verdict.join(async () => {
-        const { body } = await send(`${stock}/${length}`, { method: 'POST' })
+        // `fetch` cancels an unread body once its response is garbage-collected, so the response itself is kept.
+        const response = await send(`${stock}/${length}`, { method: 'POST' })
         // The caller takes its next step while the first body is unread.
         await text((await send(`${stock}/1`, { method: 'POST' })).body)
         await setImmediate()
-        arrived[client].push((await text(body)).length)
+        arrived[client].push((await text(response.body)).length)
       })
     }
   }
