@@ -24,7 +24,7 @@ const install = (...packages: string[]) => user.run('npm', 'install', '--no-audi
 beforeAll(async () => {
   using packed = packAll()
   user = newProject()
-  for (const file of ['http-services.cjs', 'late-reader.cjs'])
+  for (const file of ['http-services.cjs', 'late-reader.cjs', 'discarded-body.cjs'])
     copyFileSync(join(import.meta.dirname, file), user.path(file))
   copyFileSync(`${packed.tarballs.get('verdict')}`, user.path('verdict.tgz'))
   certificates = makeCertificates(user.path('.'), 'IP:127.0.0.1')
@@ -76,5 +76,14 @@ test.each(['6.27.0', '7.26.0', '7.28.0', '7.29.1'])(
     const lengths = [20_000, 100_000, 400_000]
     const printed = await user.run(process.execPath, 'late-reader.cjs', ...lengths.map(String))
     expect(JSON.parse(printed)).toEqual({ fetch: lengths, 'undici.fetch': lengths, 'undici.request': lengths })
+  },
+)
+
+test.each(['6.27.0', '7.29.1', '8.0.1'])(
+  'a large response that is discarded does not block the process with undici %s',
+  async (version) => {
+    await install(`undici@${version}`)
+    const printed = await user.run(process.execPath, 'discarded-body.cjs')
+    expect(JSON.parse(printed)).toEqual({ committed: ['cancel', 'signal', 'destroy', 'dump'], endless: [] })
   },
 )
