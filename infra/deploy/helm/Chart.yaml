@@ -1,4 +1,4 @@
 apiVersion: v2
 name: verdict
 description: A Verdict coordinator group.
-version: 0.11.0
+version: 0.12.0

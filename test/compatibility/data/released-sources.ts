@@ -25,10 +25,11 @@ export const commits = {
   '0.8.0': 'eabaabdb',
   '0.9.0': 'e01db65b',
   '0.10.0': '2a482702',
+  '0.11.0': '0a427f61',
 } as const
 export type ReleasedVersion = keyof typeof commits
 
-export const previousVersion: ReleasedVersion = '0.10.0'
+export const previousVersion: ReleasedVersion = '0.11.0'
 
 const versions = Object.keys(commits) as ReleasedVersion[]
 
