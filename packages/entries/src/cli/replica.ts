@@ -1,2 +1,0 @@
-/** Starts a coordinator when it is imported. */
-import '@verdict/cli/replica'

@@ -1,2 +1,0 @@
-export * from '@verdict/context'
-export * from '@verdict/protocol/internal'

@@ -1,1 +1,0 @@
-export type { Reconciliation, RestoredSystem } from 'verdict/cli'

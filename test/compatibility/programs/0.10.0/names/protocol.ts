@@ -1,1 +1,0 @@
-export type { IsolationLevel, Turn } from 'verdict/protocol'

@@ -1,9 +1,0 @@
-export type {
-  ParticipantProvider,
-  VerdictModuleAsyncOptions,
-  VerdictModuleFactoryOptions,
-  VerdictModuleOptions,
-  VerdictOptionsFactory,
-  VerdictServiceOptions,
-} from 'verdict/nestjs'
-export { getVerdictToken, InjectVerdict, OperationRequest, VerdictModule } from 'verdict/nestjs'

@@ -1,2 +1,0 @@
-export type { Log, LogOptions, Telemetry, TelemetryOptions } from 'verdict/telemetry'
-export { createLog, startTelemetry } from 'verdict/telemetry'

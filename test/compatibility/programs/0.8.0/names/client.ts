@@ -1,2 +1,0 @@
-export type { IdempotencyOptions, IdempotentResult } from 'verdict/client'
-export { emitAfterCommit } from 'verdict/client'

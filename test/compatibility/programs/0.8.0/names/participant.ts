@@ -1,2 +1,0 @@
-export type { KeyClaim, NewKey } from 'verdict/participant'
-export { emitAfterCommit } from 'verdict/participant'

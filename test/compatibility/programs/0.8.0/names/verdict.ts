@@ -1,2 +1,0 @@
-export type { IdempotencyOptions, IdempotentResult, KeyClaim, NewKey } from 'verdict'
-export { emitAfterCommit } from 'verdict'

@@ -1,1 +1,0 @@
-export type { StatementHooks } from 'verdict/participant'

@@ -1,1 +1,0 @@
-export type { WaitForCommits } from 'verdict/protocol'
