@@ -10,7 +10,7 @@ const began = (name: string, kind: WaitKind = 'after-locks', limitMs = 60_000): 
 })
 const listed = (...names: string[]): WaitEvent<Waiter> => ({
   kind: 'listed',
-  branches: names.map((name) => ({ id: idOf(name), isLocal: false, canAsk: name !== 'of-old-leader' })),
+  branches: names.map((name) => ({ id: idOf(name), isLocal: false })),
 })
 const ids = [idOf('stuck')]
 const many = Array.from({ length: 7 }, (_, index) => `undecided-${index}`)
@@ -72,12 +72,6 @@ test('a waiter asks the leader at once, unless it has no lock and the group is b
   expect(newWaits()(0, began('a', 'always'), listed(...many))).toEqual(['list', 'inquire'])
   expect(newWaits()(0, began('a', 'after-calls'), listed('undecided'))).toEqual(['list', 'inquire'])
   expect(newWaits()(0, began('a', 'after-calls'), listed(...many))).toEqual(['list'])
-})
-
-test('a waiter soon gives up on a branch whose leader cannot be asked, unless it is strict', () => {
-  const at = newWaits()
-  at(0, began('a'), listed(), began('b'), listed('of-old-leader'), began('c', 'always'), listed('of-old-leader'))
-  expect(at(20, { kind: 'timer' }).filter((effect) => effect.endsWith('-up'))).toEqual(['b gave-up'])
 })
 
 test('a branch that was prepared long ago gets a quarter of a second', () => {

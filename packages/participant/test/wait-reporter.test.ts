@@ -39,9 +39,9 @@ async function setUp() {
     env.control({ type: 'announce', term: 1, epoch: 7 as Epoch, horizon, ...fields }, env.instance(), from)
     await env.advance()
   }
-  await announce({ detectsDeadlocks: true })
+  await announce({})
   const token = await env.opened('a', { ageMs: 500 })
-  const query = (waits: NonNullable<Announce['waits']>) => announce({ detectsDeadlocks: true, waits })
+  const query = (waits: NonNullable<Announce['waits']>) => announce({ waits })
   const show = async (...waits: readonly LockWait[]): Promise<void> => {
     store.waits = waits
     await env.advance(300)
@@ -84,21 +84,15 @@ describe('an instance', () => {
     expect(reports().length - before).toBeGreaterThan(11)
   })
 
-  test('reports to every group, but not to a leader of an earlier release', async () => {
+  test('reports to every group', async () => {
     const { env, announce, show, reports } = await setUp()
     const leader = env.simulation.process('other-leader')
     leader.start()
     const atOtherGroup: unknown[] = []
     leader.world.bus.subscribe(of.vote(otherGroup, me), (message) => atOtherGroup.push(message))
-    await announce({ term: 2 })
+    await announce({}, otherGroup)
     await show(wait)
-    expect(reports()).toEqual([])
-    await announce({ detectsDeadlocks: true }, otherGroup)
-    await env.advance(300)
-    expect([reports(), atOtherGroup.length > 0]).toEqual([[], true])
-    await announce({ term: 3, detectsDeadlocks: true })
-    await env.advance(300)
-    expect(reports()).not.toEqual([])
+    expect([reports().length > 0, atOtherGroup.length > 0]).toEqual([true, true])
   })
 
   test('names a round only in a report that it began to read after the query', async () => {

@@ -95,7 +95,7 @@ describe.skipIf(!canRunRaces() || !hasCommit(commits['0.8.0']))('with release 0.
             options: { waitForCommits: 'always' },
           }
           const { outcomes, rows } = await system.run({ programs: [program], delaysMs: {} })
-          const message = "postgres-b runs a release before Verdict 0.9, so it cannot honour waitForCommits: 'always'"
+          const message = "postgres-b does not implement waitForCommits, so it cannot honour 'always'"
           expect(outcomes.get(1)).toEqual({ kind: 'failed', message: expect.stringContaining(message) })
           expect(rows).toEqual([])
         }

@@ -33,18 +33,6 @@ const mails = ({ executed }: Service): string[] => executed.flatMap((what) => wh
 const unconfirmed = ({ failures }: Service): number =>
   failures.filter(({ what }) => what.startsWith('the wait of a deferred call')).length
 
-/** Makes the instances believe that the leader runs 0.8.0. */
-async function downgradeLeader(stage: Stage): Promise<void> {
-  stage.wire.rewrite('announce', (message) => {
-    Reflect.deleteProperty(message, 'reportsVisibility')
-    return message
-  })
-  const { leader } = stage.group
-  leader.crash()
-  await stage.newLeader(leader)
-  await stage.pass(1_000)
-}
-
 /** Makes a store retry its jobs at once. */
 const skipPauses: NonNullable<ServiceOptions['adapt']> = (resource) => {
   const start = resource.start.bind(resource)
@@ -115,24 +103,19 @@ describe.each([
   })
 })
 
-describe.each(['this release', '0.8.0'])('R39: with a leader of %s', (release) => {
-  test.each([9_000, 20_000])('a relayed job waits %i ms for its own database, while others pass it', async (ms) => {
-    const stage = await Stage.set()
-    if (release === '0.8.0') await downgradeLeader(stage)
-    const give = (key: string) => (tx: Transaction) =>
-      tx.on<ServiceContract>('alpha').give({ key, amount: 10, to: ['beta'] })
-    const apply = await commitWithLateBeta(stage, give('a'))
-    await commit(stage, give('b'))
-    await stage.until(() => stage.beta.balance('b') === 110, 200)
-    await stage.pass(ms)
-    expect(stage.beta.balance('a')).toBe(100)
-    expect(stage.beta.failures.some(({ call }) => call !== undefined)).toBe(ms > 12_000)
-    apply()
-    await stage.until(() => stage.beta.balance('a') === 110)
-    // A leader of 0.8.0 cannot confirm a commit, so both jobs are counted.
-    const expected = release === '0.8.0' ? [false, 2] : [true, 0]
-    expect([stage.wire.has('awaitVisible'), unconfirmed(stage.beta)]).toEqual(expected)
-  })
+test.each([9_000, 20_000])('R39: a relayed job waits %i ms for its own database, while others pass it', async (ms) => {
+  const stage = await Stage.set()
+  const give = (key: string) => (tx: Transaction) =>
+    tx.on<ServiceContract>('alpha').give({ key, amount: 10, to: ['beta'] })
+  const apply = await commitWithLateBeta(stage, give('a'))
+  await commit(stage, give('b'))
+  await stage.until(() => stage.beta.balance('b') === 110, 200)
+  await stage.pass(ms)
+  expect(stage.beta.balance('a')).toBe(100)
+  expect(stage.beta.failures.some(({ call }) => call !== undefined)).toBe(ms > 12_000)
+  apply()
+  await stage.until(() => stage.beta.balance('a') === 110)
+  expect([stage.wire.has('awaitVisible'), unconfirmed(stage.beta)]).toEqual([true, 0])
 })
 
 test('R39: the job of a one-phase commit does not ask the group', async () => {

@@ -8,7 +8,7 @@ type News = 'nothing' | 'work' | 'lock'
 /** Tracks which branches of a transaction must wait for earlier commits, because of work elsewhere (rule R38). */
 export class LockTracker {
   #option: WaitForCommits | undefined
-  #acceptsOldReleases = false
+  #acceptsNonWaiting = false
   readonly #news = new Map<ParticipantName, News>()
   /** The news for a branch that opens later. */
   #allNews: News
@@ -24,7 +24,7 @@ export class LockTracker {
   /** Gives the rest of the transaction the option `'always'`. */
   alwaysWait(): void {
     this.#option = 'always'
-    this.#acceptsOldReleases = false
+    this.#acceptsNonWaiting = false
     this.noteWork(undefined, true)
   }
 
@@ -32,7 +32,7 @@ export class LockTracker {
   alwaysWaitWherePossible(): void {
     if (this.#option === 'always') return
     this.alwaysWait()
-    this.#acceptsOldReleases = true
+    this.#acceptsNonWaiting = true
   }
 
   /** Records that a statement or a call has ended, at this participant if there is one. */
@@ -56,13 +56,13 @@ export class LockTracker {
 
   /**
    * Records the reply to a call, and returns a reason if the transaction cannot rely on it.
-   * @param locked undefined if the participant's release does not wait
+   * @param locked undefined if the participant does not implement the waits, which the wire format leaves optional
    */
   noteReply(participant: ParticipantName, locked: boolean | undefined): Reason | undefined {
     this.noteWork(participant, locked !== false)
-    if (this.#acceptsOldReleases) return undefined
+    if (this.#acceptsNonWaiting) return undefined
     if (locked !== undefined || this.#option !== 'always') return undefined
-    const message = `${participant} runs a release before Verdict 0.9, so it cannot honour waitForCommits: 'always'. Upgrade all of its instances before you set this option.`
+    const message = `${participant} does not implement waitForCommits, so it cannot honour 'always'. Remove the option, or implement the waits in that participant.`
     return { code: reasonCodes.callNotAllowed, message, retryable: false, participant }
   }
 

@@ -1,6 +1,5 @@
 import { groupOf, type TransactionId } from '@verdict/protocol'
 import { BoundedMap, backoffMs, inRootContext, invariant, withTimeLimit } from '@verdict/runtime/internal'
-import { oldLeader } from '../visibility/earlier-commits.ts'
 import type { OutboxHost } from './host.ts'
 
 /** How long jobs wait for other services. An email must still leave while one of them is down. */
@@ -77,8 +76,7 @@ export class Confirmations {
   async mayStart(id: TransactionId): Promise<boolean> {
     const isConfirmed = (): boolean => this.#results.get(id) === 'confirmed'
     if (!isConfirmed() && (await this.#mayBePreparedHere(id))) return isConfirmed()
-    if (!isConfirmed() && this.#groups.has(groupOf(id)))
-      this.#host.stoppedWaiting(id, 'deferred call', this.#canAsk(id) ? unconfirmed : `${unconfirmed} ${oldLeader}`)
+    if (!isConfirmed() && this.#groups.has(groupOf(id))) this.#host.stoppedWaiting(id, 'deferred call', unconfirmed)
     return true
   }
 
@@ -91,10 +89,6 @@ export class Confirmations {
 
   stop(): void {
     for (const id of this.#waits.keys()) this.#timeOut(id)
-  }
-
-  #canAsk(id: TransactionId): boolean {
-    return this.#groups.has(groupOf(id)) && this.#host.earlierCommits.canAsk(groupOf(id))
   }
 
   /** Never throws, because nothing awaits `#watch`, and `stop` must end the waits of the other transactions too. */
@@ -121,7 +115,7 @@ export class Confirmations {
     const pause = (ms: number) => withTimeLimit(clock, ms, () => ended.promise)
     const lasts = (limitMs: number): boolean =>
       this.#waits.has(id) && clock.nowMs() < beganAtMs + (this.isDraining ? repeatMs / 2 : limitMs)
-    while (lasts(confirmWithinMs) && this.#canAsk(id)) {
+    while (lasts(confirmWithinMs) && this.#groups.has(groupOf(id))) {
       this.#host.askVisible(id)
       await pause(repeatMs)
     }
