@@ -16,14 +16,14 @@ export const releaseMutants: readonly Mutant[] = [
   {
     fault: 'a paused instance keeps taking its share of the calls',
     package: 'participant',
-    code: 'return (prefersOthers && peers.hasWorkingPeer) || (failsAllCalls && peers.awaitsPeers)',
+    code: 'return (prefersOthers && peers.hasWorkingPeer) || (current !== undefined && peers.awaitsPeers)',
     replacement: 'return false',
     caughtBy: [paused],
   },
   {
     fault: 'an instance whose database refuses writers keeps readers waiting',
     package: 'participant',
-    code: '(failsAllCalls && peers.awaitsPeers)',
+    code: '(current !== undefined && peers.awaitsPeers)',
     replacement: '(prefersOthers && peers.awaitsPeers)',
     caughtBy: [attack('pauses', 'instances on a read-only database serve readers without delay while writers fail')],
   },
@@ -59,8 +59,8 @@ export const releaseMutants: readonly Mutant[] = [
   },
   {
     fault: 'an instance takes calls before its server listens',
-    package: 'service',
-    code: 'needsListening: !this.#isInTest',
+    package: 'participant',
+    code: 'needsListening: customWorld === undefined',
     replacement: 'needsListening: false',
     caughtBy: [
       processes(

@@ -2,7 +2,7 @@ import { sharedValue } from '@verdict/protocol/internal'
 
 /** The parts of Verdict that need another package, and what `startService` calls in each. */
 export interface OptionalParts {
-  /** Both return a strict resource for a pool or an ORM instance. */
+  /** Both return the resource for a pool or an ORM instance. */
   postgres?: (database: never) => object
   mysql?: (database: never) => object
   http?: (services: never, options: never) => void

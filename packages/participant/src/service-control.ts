@@ -7,8 +7,6 @@ export interface ServiceControl {
   readonly isPaused: () => boolean
   /** Whether the reason for that pause is a shutdown. */
   readonly isShuttingDown: () => boolean
-  /** Whether the instance takes new work only while the server of its routes listens. */
-  readonly needsListening: boolean
   /** Carries the messages to the client of the same service. */
   readonly link: LocalLink | undefined
 }

@@ -38,6 +38,6 @@ export function defineService(options: AllOptions): AnyParticipant | undefined {
 }
 
 /** Returns the server or request listener of the option `http`. A Fastify application has its server in a property. */
-export function serverOf(http: NonNullable<AllOptions['http']>): HttpOptions['server'] {
+function serverOf(http: NonNullable<AllOptions['http']>): HttpOptions['server'] {
   return typeof http === 'object' && 'server' in http ? http.server : http
 }

@@ -2,45 +2,47 @@ import { createServer, type RequestListener, Server } from 'node:http'
 import { Server as SecureServer } from 'node:https'
 import { readRequestHead, requestLength } from '@verdict/context'
 import { kindOf, reasonCodes } from '@verdict/protocol'
-import { warnOnce } from '@verdict/protocol/internal'
+import { emitWarning, warnOnce } from '@verdict/protocol/internal'
+import { timers } from '@verdict/runtime'
 import { Refusal } from '../contract/refusal.ts'
 import type { Run } from '../contract/run.ts'
 import { ParticipantError } from '../core/errors.ts'
 import { isStarting } from './fastify.ts'
 import { describeEntries, matches, type RouteEntry, readEntry } from './route-list.ts'
 import { serveRequest } from './serve-request.ts'
+import { phaseOf } from './server-phase.ts'
 
 // The entry point of HTTP in a participant: the `http` option, and which requests it accepts. `serve-request.ts` gives
 // a request to the server.
 
 export { ErrorResponse } from './serve-request.ts'
 
+/** After this time, a server that does not listen is more likely a mistake than a slow start. */
+const listenWarningMs = 10_000
+
 /** A server of `node:http` or `node:https`, or a request listener such as an Express application. */
 type HttpServer = Server | SecureServer | RequestListener
 
-/** The `http` option of `defineParticipant` in its long form. */
+/** The `http` option of `defineParticipant`. */
 export interface HttpOptions {
   /**
    * The service's server: a server of `node:http` or `node:https`, an Express application, or `app.server` of Fastify.
-   * It need not be listening.
+   * The instance takes calls only while the server listens, except in tests.
    */
   readonly server: HttpServer
   /**
    * The routes that transactions may reach, such as `['POST /reservations', 'GET /items/:id', '* /orders/*']`. `:name`
    * matches one segment of the path, a final `*` matches the rest, and the method `*` matches every method.
-   * @default all routes, with the warning `VERDICT_ROUTES_NOT_LISTED`
    */
-  readonly routes?: readonly string[]
+  readonly routes: readonly string[]
 }
-
-export type HttpOption = HttpServer | HttpOptions
 
 /** The server of a participant, and the patterns of `METHOD /path` that transactions may request from it. */
 export interface Routes {
   readonly server: Server | SecureServer
   /** The server or request listener that the application has passed. */
   readonly given: object
-  readonly allowed: readonly RouteEntry[] | undefined
+  readonly allowed: readonly RouteEntry[]
 }
 
 /** A request that may be served. */
@@ -55,13 +57,12 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
   if (option === undefined) return undefined
   const bad = (why: string): ParticipantError =>
     new ParticipantError('bad-definition', `${participant} cannot serve its routes in transactions: ${why}`)
-  // A Fastify application is a plain object with a `server`, too.
-  const isLong =
-    Object.getPrototypeOf(option ?? 0) === Object.prototype &&
-    'server' in Object(option) &&
-    !('inject' in Object(option))
-  const { server, routes, ...others }: Record<string, unknown> = isLong ? Object(option) : { server: option }
-  // A warning would not be enough, because a misspelled `routes` allows every route.
+  const { server, routes, ...others }: Record<string, unknown> = Object(option)
+  // A transaction changes what a route can rely on, so the route's owner has to agree to it (rule H6).
+  if (!Array.isArray(routes))
+    throw bad(
+      "it needs a list of routes, as in http: { server: app, routes: ['POST /reservations'] }. List those that transactions need, because their requests pass no gateway.",
+    )
   const [unknown] = Object.keys(others)
   if (unknown !== undefined) throw bad(`http has the unknown field ${unknown}. Expected server and routes.`)
   if (!(server instanceof Server || server instanceof SecureServer || typeof server === 'function'))
@@ -72,8 +73,7 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
     throw bad(
       "it needs callers, such as callers: ['orders'], because requests in a transaction pass no gateway or network policy.",
     )
-  if (routes !== undefined && !Array.isArray(routes)) throw bad(`routes is ${kindOf(routes)}: expected a list.`)
-  const allowed = routes?.map((route: unknown) => {
+  const allowed = routes.map((route: unknown) => {
     const entry = readEntry(route)
     if (entry === undefined)
       throw bad(`${JSON.stringify(route)} is not a route. Expected a method and a path, such as 'POST /items/:id'.`)
@@ -87,13 +87,21 @@ export function readRoutes(participant: string, option: unknown, hasCallers: boo
   return { server: own, given: server, allowed }
 }
 
-/** A transaction changes what a route can rely on, so the route's owner has to agree to it (rule H6). */
-export function warnOfUnlistedRoutes(participant: string, routes: Routes | undefined): void {
-  if (routes === undefined || routes.allowed !== undefined) return
-  warnOnce(
-    `${participant} lets transactions reach all of its routes. In a transaction, the commit of a route is not final and its error response undoes its writes. Check each route that transactions need (docs/guides/http.md), and list it: http: { server, routes: ['POST /reservations'] }, or http: { routes: […] } in VerdictModule.`,
-    { code: 'VERDICT_ROUTES_NOT_LISTED' },
-  )
+/** Warns if the server has not begun to listen in time, unless the returned function is called before. */
+export function warnUnlessListening(participant: string, { given }: Routes): () => void {
+  const check = (): void => {
+    if (phaseOf(given) !== 'starting') return
+    const remedy =
+      typeof given === 'function'
+        ? 'If it does listen, pass the server itself as the option http, instead of the application.'
+        : 'Call listen on the server that you passed as the option http. A slow start needs no action.'
+    emitWarning(
+      `${participant} takes no calls, because its HTTP server has not begun to listen within ${listenWarningMs / 1_000} s. ${remedy}`,
+      { code: 'VERDICT_NOT_LISTENING' },
+    )
+  }
+  const timer = timers.setTimeout(check, listenWarningMs).unref()
+  return () => timers.clearTimeout(timer)
 }
 
 /**
@@ -116,7 +124,7 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
     throw new Refusal(reasonCodes.invalidInput, `The input of ${participant}.(http) is not one HTTP/1.1 request.`)
   const { method } = head
   const [path = ''] = head.target.split(/[?#]/, 1)
-  if (routes.allowed?.some(({ pattern }) => matches(pattern, method, path)) === false)
+  if (!routes.allowed.some(({ pattern }) => matches(pattern, method, path)))
     throw refuse(
       `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of ${participant}. Its routes are: ${describeEntries(routes.allowed, path)}.`,
     )

@@ -10,9 +10,6 @@ import type { Pause } from '@verdict/protocol/internal'
  */
 const sources = ['store', 'application', 'server'] as const
 
-/** Reasons for which an instance leaves calls to the other instances, but takes them if no other one works. */
-type Weakness = 'closing' | 'database'
-
 /**
  * The reasons for which an instance takes no new work. A paused instance opens no branch, runs no job and checks no
  * schedule. It finishes the branches that it has, and keeps reporting to the groups. It resumes once every source has
@@ -20,9 +17,9 @@ type Weakness = 'closing' | 'database'
  */
 export class Pauses {
   readonly #bySource = new Map<(typeof sources)[number], Pause | undefined>()
-  readonly #weaknesses = new Set<Weakness>()
   readonly #onChange: () => void
   #current: Pause | undefined
+  #isDatabaseLost = false
 
   constructor(onChange: () => void) {
     this.#onChange = onChange
@@ -40,15 +37,7 @@ export class Pauses {
 
   /** Whether another instance should take the calls. */
   get prefersOthers(): boolean {
-    return this.#current !== undefined || this.#weaknesses.size > 0
-  }
-
-  /**
-   * Whether every new call would fail here. A database that refuses branches does not count, because some calls may
-   * still work, such as those that only read.
-   */
-  get failsAllCalls(): boolean {
-    return this.#current !== undefined || this.#weaknesses.has('closing')
+    return this.#current !== undefined || this.#isDatabaseLost
   }
 
   /** Sets the reason of one source, or withdraws it. */
@@ -59,9 +48,13 @@ export class Pauses {
     if (this.#current?.message !== before?.message) this.#onChange()
   }
 
-  setWeakness(weakness: Weakness, isPresent: boolean): void {
-    if (this.#weaknesses.has(weakness) === isPresent) return
-    this.#weaknesses[isPresent ? 'add' : 'delete'](weakness)
+  /**
+   * An instance whose database refuses branches leaves calls to the other instances. It is not paused, because some calls
+   * may still work if no other instance does, such as those that only read.
+   */
+  setDatabaseLost(isLost: boolean): void {
+    if (this.#isDatabaseLost === isLost) return
+    this.#isDatabaseLost = isLost
     this.#onChange()
   }
 }
@@ -80,7 +73,7 @@ export function pausedByApplication(participant: string): Pause {
 }
 
 export function serverNotListening(participant: string): Pause {
-  const message = `The HTTP server of this instance of ${participant} does not listen yet, so the instance takes no calls. Call app.listen() after startService(). If the server does listen, pass the server itself as the option http.`
+  const message = `The HTTP server of this instance of ${participant} does not listen yet, so the instance takes no calls. Call app.listen(). If the server does listen, pass the server itself as the option http.`
   return { code: 'not-listening', message }
 }
 

@@ -1,4 +1,4 @@
-import { envText } from '@verdict/runtime'
+import { envText } from './env-text.ts'
 
 /**
  * Returns the origins in `VERDICT_ALLOW`, with which an operator allows a tool that the deployment adds, such as a
