@@ -144,7 +144,7 @@ async function serverOf(name: string): Promise<http.Server> {
 for (const [name, resource] of resources) {
   const server = await serverOf(name)
   origins.set(name, await listen(cleanup, server, name.endsWith('-tls') ? 'https:' : 'http:'))
-  const participant = defineParticipant({ name, resource, http: server, callers: ['shop'] })
+  const participant = defineParticipant({ name, resource, http: { server, routes: ['* /*'] }, callers: ['shop'] })
   cleanup.use(await participant.serve({ onEvent: () => undefined }))
 }
 joinHttp(Object.fromEntries(origins))

@@ -31,7 +31,7 @@ const operations = { reserve: () => send(`${stock}/201`) }
 const shop = defineParticipant({ name: 'shop', resource: memoryResource({}), operations })
 const closed = defineParticipant({ name: 'closed', resource: memoryResource({}), operations, callers: [] })
 const { client } = cleanup.use(await startInProcess({ participants: { shop, closed }, mocked: ['stock'] }))
-joinHttp({ stock: [stock, alias], absent }, { strict: true })
+joinHttp({ stock: [stock, alias], absent })
 
 test('a mock receives the request at its origin, and the caller receives the response', async () => {
   const { value } = await client.transaction(async () => {

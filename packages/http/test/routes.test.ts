@@ -50,7 +50,8 @@ async function serve(option: HttpOptions | HttpOptions['server'] | undefined, ca
   services += 1
   name = `stock-${services}`
   resource = memoryResource({})
-  const participant = defineParticipant({ name, resource, callers, operations: {}, ...(option && { http: option }) })
+  const served = option && { http: 'routes' in option ? option : { server: option, routes: ['* /*'] } }
+  const participant = defineParticipant({ name, resource, callers, operations: {}, ...served })
   const serving = await participant.serve({ onEvent: () => undefined })
   joinHttp({ [name]: url })
   onTestFinished(async () => {
@@ -161,7 +162,7 @@ describe('the first failure (R5)', () => {
         void add().then(() => send(url)) // and never responds
       else void add().then(() => response.end())
     }
-    const middle = defineParticipant({ name: 'middle', resource: store, http: server, callers: ['shop'] })
+    const middle = defineParticipant({ name: 'middle', resource: store, http: { server, routes: ['* /*'] }, callers: ['shop'] })
     const serving = await middle.serve({ onEvent: () => undefined })
     onTestFinished(() => serving.stop())
     await serve((_, response) => void response.writeHead(503).end(), ['shop', 'middle'])
@@ -204,19 +205,6 @@ describe('the routes option', () => {
     const allowed = ['POST /items', 'POST /items/?a=/..', 'PUT /items/7/count', 'DELETE /public', 'GET /public/a/b']
     for (const route of allowed) expect(await refusalOf(...split(route)), route).toBeUndefined()
     expect(await written()).toBe(allowed.length)
-  })
-
-  test('is asked for in one warning if it is missing', async () => {
-    using warnings = collectWarnings()
-    for (const option of [undefined, { server: writing, routes: ['* /*'] }]) {
-      await serve(option)
-      joinHttp({ [name]: [] })
-    }
-    await serve(writing)
-    for (const path of ['/a', '/b']) expect(await refusalOf('POST', path)).toBeUndefined()
-    expect(warnings.mock.calls).toEqual([
-      [expect.stringContaining(`${name} lets transactions reach all`), { code: 'VERDICT_ROUTES_NOT_LISTED' }],
-    ])
   })
 
   test('refuses other routes, and paths that a router may read in another way', async () => {
@@ -275,14 +263,16 @@ describe('no proxy is on the way (H6)', () => {
   })
 
   test.each<[string, object]>([
-    ['it needs callers', { http: writing, callers: undefined }],
-    ['the unknown field route', { http: { server: writing, route: ['GET /'] } }],
-    ['expected a list', { http: { server: writing, routes: 'GET /' } }],
+    ['it needs callers', { http: { server: writing, routes: [] }, callers: undefined }],
+    ['the unknown field route', { http: { server: writing, routes: [], route: ['GET /'] } }],
+    ['it needs a list of routes', { http: writing }],
+    ['it needs a list of routes', { http: { server: writing } }],
+    ['it needs a list of routes', { http: { server: writing, routes: 'GET /' } }],
     ['"/items" is not a route', { http: { server: writing, routes: ['/items'] } }],
     ['"GET /*/a" is not a route', { http: { server: writing, routes: ['GET /*/a'] } }],
     ['"GET /:id.json" is not a route', { http: { server: writing, routes: ['GET /:id.json'] } }],
-    ['app.server of Fastify', { http: Fastify() }],
-    ['HTTP/2 servers are not supported', { http: http2.createServer() }],
+    ['app.server of Fastify', { http: { server: Fastify(), routes: [] } }],
+    ['HTTP/2 servers are not supported', { http: { server: http2.createServer(), routes: [] } }],
   ])('defineParticipant rejects a bad http option: %s', (message, options) => {
     expect(() => defineParticipant({ name: 'bad', resource, callers: [], operations: {}, ...options })).toThrow(message)
   })

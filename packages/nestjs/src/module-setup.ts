@@ -163,7 +163,7 @@ export async function createParticipant(
   if (isResource(result)) {
     const { owner: name, callers, around, http } = options
     const access = { ...(callers !== undefined && { callers }), ...(around !== undefined && { around }) }
-    const routes = server && http && { http: http === true ? server : { ...http, server } }
+    const routes = server && http && { http: { routes: ['* /*'], ...(http !== true && http), server } }
     return defineParticipant({ name, resource: result, ...access, ...routes })
   }
   if (!isServable(result)) {

@@ -1,7 +1,7 @@
 import { declarations } from '@verdict/context'
+import { allowedByOperator } from '@verdict/runtime/internal'
 import { memoryResource, SimulatedDatabase, simulatedResource, startInProcess } from '@verdict/testing'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
-import { allowedByOperator } from '../src/allowed-origins.ts'
 import { type ServiceOptions, startService } from '../src/index.ts'
 
 const servers = 'nats://127.0.0.1:1' // never used, because each mistake is found before
@@ -113,11 +113,11 @@ test.for([
   vi.stubEnv('VERDICT_ALLOW', value)
   onTestFinished(() => {
     vi.unstubAllEnvs()
-    declarations.allowed = new Set()
+    declarations.allowedByOperator = []
   })
   await using _verdict = await startInProcess()
   await using _orders = await startService({ name: 'orders' })
-  expect([...declarations.allowed]).toEqual(origins)
+  expect(declarations.allowedByOperator).toEqual(origins)
 })
 
 test.for(['secret.example', 'localhost:8126', 'https://*.example'])('VERDICT_ALLOW=%s is refused', (value) => {

@@ -58,7 +58,7 @@ const post = async (url: string): Promise<string> => (await fetch(url, { method:
 const ledger = defineParticipant({
   name: 'ledger',
   resource: resources.ledger,
-  http: route('ledger'),
+  http: { server: route('ledger'), routes: ['* /*'] },
   callers: ['orders', 'kiosk', 'stock'],
   operations: {
     book: async (key: string, { table, caller, owner }) => {
@@ -73,7 +73,7 @@ type Ledger = typeof ledger
 const stock = defineParticipant({
   name: 'stock',
   resource: resources.stock,
-  http: route('stock', 'ledger'),
+  http: { server: route('stock', 'ledger'), routes: ['* /*'] },
   callers: owners,
   operations: {
     take: (key: string, { table }) => table.add(key, 1),

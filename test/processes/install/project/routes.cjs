@@ -17,7 +17,7 @@ const server = http.createServer((_, response) => {
 async function main() {
   await events.once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${server.address().port}`
-  const stock = defineParticipant({ name: 'stock', resource, http: server, callers: ['test'] })
+  const stock = defineParticipant({ name: 'stock', resource, http: { server, routes: ['POST /'] }, callers: ['test'] })
   const verdict = await startInProcess({ participants: { stock } })
   joinHttp({ stock: url })
   const post = { method: 'POST' }

@@ -1,4 +1,4 @@
-// Prints why the writing requests of an operation abort a strict transaction, in a process without `joinHttp`.
+// Prints why the writing requests of an operation and a callback abort, in a process without `joinHttp`.
 // `requests.integration.test.ts` runs it.
 import { connect } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
@@ -22,4 +22,5 @@ const messages: unknown[] = []
 for (const client of ['fetch', 'node:http']) {
   messages.push((await reasonOf(verdict.transaction((tx) => tx.on<typeof stock>('stock').reserve(client))))?.message)
 }
+messages.push((await reasonOf(verdict.transaction(() => send(url).catch(() => undefined))))?.message)
 process.stdout.write(JSON.stringify(messages), () => process.exit())
