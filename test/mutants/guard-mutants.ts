@@ -67,17 +67,17 @@ export const guardMutants: readonly Mutant[] = [
     caughtBy: leftRunning('too many late queries abort the transaction, instead of being dropped beside its commit'),
   },
   {
-    fault: 'guard: code of an aborted branch leaves its transaction although the resource is strict',
+    fault: 'guard: code of an aborted job leaves its transaction',
     package: 'participant',
-    code: ' && !isOfService(resource) && ',
-    replacement: ' && ',
+    code: "return unit.outcome === 'committed'",
+    replacement: 'return unit.outcome !== undefined',
     caughtBy: everywhere('code of aborted work never returns to the pool, in: job'),
   },
   {
-    fault: 'guard: code of an aborted callback leaves its transaction although the databases are strict',
+    fault: 'guard: code of an aborted callback leaves its transaction',
     package: 'client',
-    code: ' || hasOnlyStrictDatabases()',
-    replacement: '',
+    code: 'outcome === undefined || hasAmbientDatabase()',
+    replacement: 'outcome === undefined',
     caughtBy: everywhere('code of aborted work never returns to the pool, in: callback'),
   },
   {

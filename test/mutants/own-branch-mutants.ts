@@ -54,19 +54,19 @@ export const ownBranchMutants: readonly Mutant[] = [
     package: 'client',
     code: 'return this.#state.context.world.clock.nowMs() >= this.#refuseUntilMs',
     replacement: 'return this.#state.branches.rollbackReason !== undefined',
-    caughtBy: caught('if the budget is spent, and later queries of the callback are refused'),
+    caughtBy: [test('http/requests', 'a poller of an aborted callback is refused with the remedy')],
   },
   {
     fault: 'what an aborted function left behind commits by itself',
     package: 'client',
     code: '#refuseUntilMs = Math.max(context.world.clock.nowMs(), plan.endsAtMs) + leftBehindMs',
     replacement: '#refuseUntilMs = context.world.clock.nowMs()',
-    caughtBy: caught('is refused after an abort, and continues after a commit'),
+    caughtBy: [test('http/requests', 'a poller of an aborted callback is refused with the remedy')],
   },
   {
     fault: 'what an operation left behind commits by itself while the outcome is open',
     package: 'participant',
-    code: 'return isOver(this.unit, this.#context, this.leftUntilMs)',
+    code: "return this.unit.outcome === 'committed'",
     replacement: 'return true',
     caughtBy: caught(
       'an error after the operation has returned, while the outcome is open, and the transaction aborts',

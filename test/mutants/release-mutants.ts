@@ -71,8 +71,8 @@ export const releaseMutants: readonly Mutant[] = [
   },
   {
     fault: 'a service without calls lets a POST commit outside the transaction',
-    package: 'service',
-    code: 'declarations.isStrict = true',
+    package: 'client',
+    code: '  guardRequests()\n',
     replacement: '',
     caughtBy: [
       test('service/start-service', 'a service without calls refuses a POST that would commit outside the transaction'),

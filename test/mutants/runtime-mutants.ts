@@ -5,7 +5,7 @@ export const runtimeMutants: readonly Mutant[] = [
   {
     fault: 'an untested runtime starts because it passes the probes',
     package: 'context',
-    code: "fault = faultInOtherRuntime('Bun')",
+    code: "faultInOtherRuntime('Bun') ?? ",
     replacement: '',
     caughtBy: [test('context/runtime-check', 'Bun is refused even if it passes every probe')],
   },

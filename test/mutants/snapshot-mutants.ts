@@ -153,10 +153,10 @@ export const snapshotMutants: readonly Mutant[] = [
   ),
   mutant(
     'context',
-    'a GET bypasses a strict snapshot',
-    'refusesReads ? mayUseData(method) : mayWrite(method)',
+    'a GET bypasses a snapshot',
+    'runsInSnapshot() ? mayUseData(method) : mayWrite(method)',
     'mayWrite(method)',
-    test('http/snapshots', 'with strict, a GET to an undeclared origin ends a snapshot'),
+    test('http/snapshots', 'a GET to an undeclared origin ends a snapshot'),
   ),
   mutant(
     'cli',

@@ -14,7 +14,12 @@ joinHttp({ stock: url })
 responses.push(await get())
 await startInProcess()
 const http: RequestListener = (_, response) => response.end('branch')
-await defineParticipant({ name: 'stock', resource: memoryResource({}), http: { server: http, routes: ['* /*'] }, callers: ['shop'] }).serve()
+await defineParticipant({
+  name: 'stock',
+  resource: memoryResource({}),
+  http: { server: http, routes: ['* /*'] },
+  callers: ['shop'],
+}).serve()
 const verdict = await connect({ owner: 'shop' })
 responses.push(await verdict.join(get), await get())
 process.stdout.write(JSON.stringify(responses), () => process.exit())

@@ -162,7 +162,12 @@ describe('the first failure (R5)', () => {
         void add().then(() => send(url)) // and never responds
       else void add().then(() => response.end())
     }
-    const middle = defineParticipant({ name: 'middle', resource: store, http: { server, routes: ['* /*'] }, callers: ['shop'] })
+    const middle = defineParticipant({
+      name: 'middle',
+      resource: store,
+      http: { server, routes: ['* /*'] },
+      callers: ['shop'],
+    })
     const serving = await middle.serve({ onEvent: () => undefined })
     onTestFinished(() => serving.stop())
     await serve((_, response) => void response.writeHead(503).end(), ['shop', 'middle'])

@@ -1,5 +1,5 @@
-// Prints why the writing requests of an operation and a callback abort, in a process without `joinHttp`.
-// `requests.integration.test.ts` runs it.
+// Prints why writing requests abort a transaction, in a process without `joinHttp`. `requests.integration.test.ts`
+// runs it.
 import { connect } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'

@@ -20,7 +20,6 @@ test.each<[string, object, string]>([
   ['a promise of a database', { database: Promise.resolve() }, 'expected a pool of pg or mysql2'],
   ['an ORM on SQLite', { database: { getDialect: () => 'sqlite' } }, 'database uses sqlite'],
   ['a client of postgres.js', { database: { unsafe: http } }, 'follow(database)'],
-  ['a resource that is not strict', { database: Object.assign(memoryResource(), { isStrict: false }) }, 'strict: true'],
   ['routes without a database', { http, routes: ['POST /a'] }, 'requires database'],
   ['http without routes', { database, http, callers: ['orders'] }, 'http but no routes'],
   ['routes without callers', { database, http, routes: ['POST /a'] }, 'callers'],

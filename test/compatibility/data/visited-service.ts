@@ -79,19 +79,18 @@ export async function startVisitedService(
     await currentSession(resource).table.add(visit.key, 1)
     await callNext(undefined, visit)
   }
+  // A request on the network has no session, so its route fails.
+  const network = createServer(({ url = '' }, response) => {
+    route(url).then(
+      () => response.end(),
+      () => response.writeHead(409).end(),
+    )
+  })
   const participant = defineParticipant({
     name,
     resource,
     callers: ['old', 'new', 'old-owner', 'new-owner'],
-    http: {
-      routes: [`POST /${name}/:visit`],
-      server: ({ url = '' }, response) => {
-        route(url).then(
-          () => response.end(),
-          () => response.writeHead(409).end(),
-        )
-      },
-    },
+    http: { server: network, routes: [`POST /${name}/:visit`] },
     operations: {
       async visit(visit: Visit, context) {
         await context.table.add(visit.key, 1)
@@ -100,9 +99,8 @@ export async function startVisitedService(
       count: (key: string, { table }) => table.peek(key),
     },
   })
+  await once(end.use(network).listen(0, '127.0.0.1'), 'listening')
   end.use(await participant.serve({ servers }))
-  const network = end.use(createServer((_, response) => response.writeHead(502).end()))
-  await once(network.listen(0, '127.0.0.1'), 'listening')
   for (const each of ['old', 'new'] as const)
     urls[each] = `http://127.0.0.1:${(network.address() as AddressInfo).port}/${each}`
   joinHttp(urls)

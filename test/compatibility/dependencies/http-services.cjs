@@ -45,7 +45,12 @@ async function main() {
   const urls = { express: await listen(servers.express), fastify: await listen(servers.fastify) }
   const secureUrl = await listen(secure, 'https:')
   for (const [name, server] of Object.entries(servers))
-    await defineParticipant({ name, resource: resources[name], http: { server, routes: ['* /*'] }, callers: ['shop'] }).serve()
+    await defineParticipant({
+      name,
+      resource: resources[name],
+      http: { server, routes: ['* /*'] },
+      callers: ['shop'],
+    }).serve()
   joinHttp({ ...urls, secure: secureUrl })
   const verdict = await connect({ owner: 'shop' })
   const outcome = (work) =>

@@ -17,7 +17,12 @@ async function main() {
   await events.once(server.listen(0, '127.0.0.1'), 'listening')
   const stock = `http://127.0.0.1:${server.address().port}`
   const http = { server, routes: ['POST /:length'] }
-  await defineParticipant({ name: 'stock', resource: memoryResource({}), http: { server: http, routes: ['* /*'] }, callers: ['shop'] }).serve()
+  await defineParticipant({
+    name: 'stock',
+    resource: memoryResource({}),
+    http: { server: http, routes: ['* /*'] },
+    callers: ['shop'],
+  }).serve()
   joinHttp({ stock })
   const verdict = await connect({ owner: 'shop' })
   const arrived = {}

@@ -13,6 +13,11 @@ app.post('/reservations/:id', async (request, response) => {
 })
 
 const resource = postgres(pool, { strict: true })
-const serving = await defineParticipant({ name: 'stock', resource, http: { server: app, routes: ['* /*'] }, callers: ['orders'] }).serve()
+const serving = await defineParticipant({
+  name: 'stock',
+  resource,
+  http: { server: app, routes: ['* /*'] },
+  callers: ['orders'],
+}).serve()
 process.once('SIGTERM', () => void serving[Symbol.asyncDispose]().then(() => process.exit()))
 console.log('listening')

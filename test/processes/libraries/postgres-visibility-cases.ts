@@ -36,7 +36,13 @@ const run = async (index: number): Promise<void> => void (await codes[index]?.()
 const app = express().post('/:index', ({ params }, response) => run(Number(params.index)).then(() => response.end()))
 
 function defineService(name: string, resource: Resource<object>) {
-  return defineParticipant({ name, resource, callers: ['shop'], http: { server: app, routes: ['* /*'] }, operations: { run } })
+  return defineParticipant({
+    name,
+    resource,
+    callers: ['shop'],
+    http: { server: app, routes: ['* /*'] },
+    operations: { run },
+  })
 }
 
 function serve(service: Service, lockTimeoutMs = 5_000) {

@@ -52,7 +52,13 @@ afterAll(() => listening.disposeAsync())
 
 function defineService(name: string, resource: Resource<object>) {
   const run = async (index: number, context: CallContext): Promise<void> => void (await operations[index]?.(context))
-  return defineParticipant({ name, resource, callers: ['shop', 'other'], http: { server: app, routes: ['* /*'] }, operations: { run } })
+  return defineParticipant({
+    name,
+    resource,
+    callers: ['shop', 'other'],
+    http: { server: app, routes: ['* /*'] },
+    operations: { run },
+  })
 }
 
 /** Runs code in a route, which responds with `errorStatus` if the code throws. */

@@ -53,12 +53,14 @@ function route(name: keyof typeof resources, next?: keyof typeof urls): RequestL
     )
 }
 
+const servers = { stock: createServer(route('stock', 'ledger')), ledger: createServer(route('ledger')) }
+
 const post = async (url: string): Promise<string> => (await fetch(url, { method: 'POST' })).text()
 
 const ledger = defineParticipant({
   name: 'ledger',
   resource: resources.ledger,
-  http: { server: route('ledger'), routes: ['* /*'] },
+  http: { server: servers.ledger, routes: ['* /*'] },
   callers: ['orders', 'kiosk', 'stock'],
   operations: {
     book: async (key: string, { table, caller, owner }) => {
@@ -73,7 +75,7 @@ type Ledger = typeof ledger
 const stock = defineParticipant({
   name: 'stock',
   resource: resources.stock,
-  http: { server: route('stock', 'ledger'), routes: ['* /*'] },
+  http: { server: servers.stock, routes: ['* /*'] },
   callers: owners,
   operations: {
     take: (key: string, { table }) => table.add(key, 1),
@@ -127,11 +129,10 @@ describe.skipIf(whyNoNatsServer() !== undefined)('with restricted NATS users', (
 
     const services = { stock, ledger }
     for (const name of ['stock', 'ledger'] as const) {
-      const options = { servers: login(name), settings: { callerGoneMs: 2_000 } }
-      end.use(await services[name].serve({ ...options, onEvent: (event) => void events.push(event) }))
-      const network = end.use(createServer((_, response) => response.end('over the network')))
+      const network = end.use(servers[name])
       await once(network.listen(0, '127.0.0.1'), 'listening')
       urls[name] = `http://127.0.0.1:${(network.address() as AddressInfo).port}`
+      end.use(await services[name].serve({ servers: login(name), onEvent: (event) => void events.push(event) }))
     }
     joinHttp(urls)
     process.on('warning', (warning) => warnings.push(warning))

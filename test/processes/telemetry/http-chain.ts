@@ -76,7 +76,10 @@ async function defineService(name: string, route: () => Promise<unknown>) {
   await once(server.listen(0, '127.0.0.1').unref(), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   joinHttp({ [name]: url })
-  return { url, participant: defineParticipant({ name, resource, http: { server, routes: ['* /*'] }, callers: ['test', 'stock'] }) }
+  return {
+    url,
+    participant: defineParticipant({ name, resource, http: { server, routes: ['* /*'] }, callers: ['test', 'stock'] }),
+  }
 }
 
 async function send(method: string, origin: string): Promise<unknown> {
