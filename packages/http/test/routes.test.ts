@@ -24,7 +24,6 @@ import { memoryResource, startInProcess } from '@verdict/testing'
 import express from 'express'
 import Fastify from 'fastify'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { joinHttp } from '../src/index.ts'
 import { listen, reasonOf, send } from './network.ts'
 
