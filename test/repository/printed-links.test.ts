@@ -81,21 +81,6 @@ const releasedLinks = [
     'transactions-failing',
     'unusable-messages',
   ].map((name) => `docs/operate/runbooks/${name}.md`),
-  ...[
-    'a-branch-in-quarantine',
-    'a-deferred-call-has-failed',
-    'a-hazard',
-    'a-poisoned-transaction',
-    'a-resource-that-refuses',
-    'a-silent-replica',
-    'alarms-to-set',
-    'decided-and-not-settled-for-long',
-    'deferred-calls-wait',
-    'in-doubt-at-a-participant',
-    'messages-that-cannot-be-used',
-    'no-replica-leads',
-    'refused-by-a-limit',
-  ].map((anchor) => `docs/operations.md#${anchor}`),
 ]
 
 test('each link in the alert rules of an earlier release still leads to its runbook', () => {

@@ -161,10 +161,10 @@ export const examples = {
     await verdict.service('render', z.url()).register('http://10.0.0.7:8080')
   },
   async postgres() {
-    await startService({ name: 'orders', database: postgres(pool, { strict: true, capacity: 20 }) })
+    await startService({ name: 'orders', database: postgres(pool, { capacity: 20 }) })
   },
   async mysql() {
-    await startService({ name: 'orders', database: mysql(mysqlPool, { strict: true, capacity: 20 }) })
+    await startService({ name: 'orders', database: mysql(mysqlPool, { capacity: 20 }) })
   },
   async lmdb() {
     await startService({

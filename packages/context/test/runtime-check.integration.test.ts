@@ -56,14 +56,8 @@ test('Bun is refused even if it passes every probe', async () => {
   expect(await faultWith({}, withVersion('bun'))).toContain('does not run on Bun (version 9.1.0)')
 })
 
-test('Deno passes the check with a warning', async () => {
-  const emitWarning = vi.fn()
-  const onDeno = (): void => {
-    withVersion('deno')()
-    Object.assign(process, { emitWarning })
-  }
-  expect(await faultWith({}, onDeno)).toBeUndefined()
-  expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining('Deno'), { code: 'VERDICT_UNTESTED_RUNTIME' })
+test('Deno is refused even if it passes every probe', async () => {
+  expect(await faultWith({}, withVersion('deno'))).toContain('does not run on Deno (version 9.1.0)')
 })
 
 test('Electron passes the check, because it contains Node.js', async () => {

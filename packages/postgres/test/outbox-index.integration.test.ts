@@ -144,6 +144,6 @@ test('a role that may not create the index runs jobs, and gets a warning with th
 })
 
 test('the upgrade guide has the statements that create the index', () => {
-  const guide = readFileSync(new URL('../../../docs/operate/upgrades/to-0-4.md', import.meta.url), 'utf8')
+  const guide = readFileSync(new URL('../../../docs/operate/upgrading.md', import.meta.url), 'utf8')
   expect(guide).toContain(createQueueIndexConcurrently.join(';\n'))
 })

@@ -130,6 +130,6 @@ test('a database without fsync is accepted only under startInProcess', async () 
   const { world } = verdict
   await expect(define({ durability: 'full' }).serve({ world })).rejects.toThrow('fsync is off')
   await expect(define().serve({ world: { ...world, bus: new MemoryBus() } })).rejects.toThrow(
-    "database: postgres(pool, { strict: true, durability: 'weak' })",
+    "database: postgres(pool, { durability: 'weak' })",
   )
 })

@@ -115,7 +115,7 @@ test.each([
   ['docs/operate/security.md', 3],
   ['docs/operate/own-nats.md', 20],
   ['docs/operate/backup-and-restore.md', 5],
-  ['docs/operate/{upgrading,upgrades/*}.md', 2],
+  ['docs/operate/upgrading.md', 2],
   ['docs/operate/runbooks/*.md', 18],
   ['infra/deploy/helm/README.md', 10],
   ['infra/deploy/replicas.md', 20],

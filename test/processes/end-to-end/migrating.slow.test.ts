@@ -93,7 +93,7 @@ test.each(['running', 'down'])('a blocked migration names the prepared branch wh
     name: 'payments',
     servers: nats.url,
     signals: [],
-    database: postgres({ connectionString: testDb.server.url, strict: true }),
+    database: postgres({ connectionString: testDb.server.url }),
     migrate: () => testDb.sql('alter table account add column name text'),
   })
   await expect.poll(() => warned.messages.join()).toContain(`the prepared transaction ${note.id}`)

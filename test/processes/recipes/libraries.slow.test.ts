@@ -67,7 +67,7 @@ const libraries: Readonly<Record<string, readonly [string, string]>> = {
     `import { drizzle } from 'drizzle-orm/node-postgres'
     import { currentSession, inTransaction } from 'verdict'
     import { postgres } from 'verdict/postgres'
-    const database = postgres({ connectionString, strict: true, db: (pool) => drizzle(pool) })
+    const database = postgres({ connectionString, db: (pool) => drizzle(pool) })
     ${start('database')}`,
     'if (inTransaction()) await currentSession(database).db.execute(insert)',
   ],

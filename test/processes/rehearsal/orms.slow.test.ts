@@ -45,7 +45,7 @@ describe('Sequelize in the service that begins the transaction', async () => {
     declare free: number
   }
   Mug.init({ free: DataTypes.INTEGER }, { sequelize, tableName: 'mugs', timestamps: false })
-  running.use(await defineParticipant({ name: 'shop', resource: postgres(sequelize, { strict: true }) }).serve())
+  running.use(await defineParticipant({ name: 'shop', resource: postgres(sequelize) }).serve())
   const verdict = running.use(await connect({ owner: 'shop' }))
   const sell = (load: (options: object) => Promise<Mug>): Promise<void> =>
     verdict.join(() =>
@@ -105,10 +105,10 @@ describe('MikroORM in a route', async () => {
     '/fresh',
     selling((em) => em.findOneOrFail(Mug, 1, { lockMode })),
   )
-  const [resource, http] = [postgres(orm, { strict: true }), { server: app, routes: ['POST /*'] }]
+  const [resource, http] = [postgres(orm), { server: app, routes: ['POST /*'] }]
   running.use(await defineParticipant({ name: 'stock', resource, http, callers: ['orders'] }).serve())
   const stock = await listen(app, running)
-  joinHttp({ stock }, { strict: true })
+  joinHttp({ stock })
   const verdict = running.use(await connect({ owner: 'orders' }))
 
   test('fails the scene with overlapping runs if its identity map has the value from before the lock', async () => {

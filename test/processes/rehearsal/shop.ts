@@ -40,7 +40,7 @@ export async function startShop(): Promise<Shop> {
     running.defer(() => pool.end())
     await pool.query('create table entries (customer int); create table shelf as select 1 as id')
     const app = express().use(express.json({ strict: false }))
-    const resource = postgres(pool, { strict: true })
+    const resource = postgres(pool)
     running.use(
       await defineParticipant({
         name,
@@ -61,7 +61,7 @@ export async function startShop(): Promise<Shop> {
     }
   }
   const [orders, stock, ledger] = [await start('orders'), await start('stock'), await start('ledger')]
-  joinHttp({ stock: stock.url, ledger: ledger.url }, { strict: true })
+  joinHttp({ stock: stock.url, ledger: ledger.url })
   const verdict = running.use(await connect({ owner: 'orders' }))
   const started = running.move()
   return {

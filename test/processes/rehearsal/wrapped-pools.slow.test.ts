@@ -24,7 +24,7 @@ running.use(await startInProcess({ participants: {} }))
 const { url } = running.use(await startPostgres())
 const openPg: Open = () => {
   const pool = new pg.Pool({ connectionString: url })
-  return [pool, () => postgres(pool, { strict: true })]
+  return [pool, () => postgres(pool)]
 }
 const drivers = new Map([['pg', openPg]])
 const programs = mariaDbPrograms()
@@ -33,7 +33,7 @@ if (programs) {
   await running.adopt(createPool(server.url), (admin) => admin.end()).query('create database shop')
   drivers.set('mysql2', () => {
     const pool = createPool(new URL('/shop', server.url).href)
-    return [pool, () => mysql(pool, { strict: true })]
+    return [pool, () => mysql(pool)]
   })
 }
 

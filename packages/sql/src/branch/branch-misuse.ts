@@ -41,6 +41,6 @@ export function endsTransaction(command: string): BranchMisuseError {
 
 export function statementAfterEnd(label: string): BranchMisuseError {
   return new BranchMisuseError(
-    `The branch has ended, so this statement was not run: ${label}. The transaction timed out, or the operation had already returned. Remember to await every query inside the operation.`,
+    `The branch has ended, so this statement was not run: ${label}. The transaction timed out, or the operation had already ended. Await every query inside the operation, and start a timer or a poller in outside(() => …).`,
   )
 }

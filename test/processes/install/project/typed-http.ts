@@ -6,7 +6,7 @@ export const agent: Agent = joinAgent(new Agent({ keepAlive: true }))
 export const dispatcher: Dispatcher = joinDispatcher(new UndiciAgent())
 
 export function join(): void {
-  joinHttp({ stock: process.env['STOCK_URL'] }, { strict: true })
+  joinHttp({ stock: process.env['STOCK_URL'] })
   // @ts-expect-error a port is not a URL
   joinHttp({ stock: 3000 })
 }
