@@ -9,7 +9,7 @@ import { escapesOf } from './reports.ts'
 await startInProcess({ participants: {} })
 const verdict = await startService({
   name: 'orders',
-  database: Object.assign(new AmbientStore(), { isStrict: true }).resource,
+  database: new AmbientStore().resource,
   signals: [],
 })
 

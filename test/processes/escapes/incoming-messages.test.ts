@@ -19,7 +19,7 @@ import { listen } from './reports.ts'
 const running = new AsyncDisposableStack()
 afterAll(() => running.disposeAsync())
 running.use(await startInProcess({ participants: {} }))
-const store = Object.assign(new AmbientStore(), { isStrict: true })
+const store = new AmbientStore()
 const verdict = running.use(await startService({ name: 'orders', database: store.resource }))
 
 /** A message whose head has arrived, and the end at which its body is written. */

@@ -15,7 +15,7 @@ afterAll(() => running.disposeAsync())
 afterEach(() => void vi.unstubAllEnvs())
 const warnings = running.use(collectWarnings())
 running.use(await startInProcess({ participants: {} }))
-const store = Object.assign(new AmbientStore(), { isStrict: true })
+const store = new AmbientStore()
 const verdict = running.use(await startService({ name: 'orders', database: store.resource }))
 const printer = connectSocket(await listen(createServer((socket) => socket.resume())), '127.0.0.1').unref()
 

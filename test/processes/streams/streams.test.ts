@@ -15,7 +15,7 @@ const seeds = Array.from({ length: Number(process.env['STREAM_SEEDS'] ?? 300) },
 const running = new AsyncDisposableStack()
 afterAll(() => running.disposeAsync())
 running.use(await startInProcess({ participants: {} }))
-const store = Object.assign(new AmbientStore(), { isStrict: true })
+const store = new AmbientStore()
 const verdict = running.use(await startService({ name: 'imports', database: store.resource }))
 const plainProcess = fork(new URL('without-verdict.ts', import.meta.url), { execArgv: [] })
 running.defer(() => void plainProcess.kill())

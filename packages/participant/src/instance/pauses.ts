@@ -49,8 +49,8 @@ export class Pauses {
   }
 
   /**
-   * An instance whose database refuses branches leaves calls to the other instances. It is not paused, because some calls
-   * may still work if no other instance does, such as those that only read.
+   * An instance whose database refuses branches leaves calls to the other instances. It is not paused, because some
+   * calls may still work if no other instance does, such as those that only read.
    */
   setDatabaseLost(isLost: boolean): void {
     if (this.#isDatabaseLost === isLost) return
