@@ -6,8 +6,7 @@ const root = join(import.meta.dirname, '..', '..')
  * Matches the code of a test or its helpers that starts processes or servers, mocks a module, starts the global
  * OpenTelemetry SDK, or changes the global HTTP clients. Such a test needs a separate process.
  */
-const processes =
-  /vi\.mock\(|startNodeSdk\(|joinHttp\(|startService[(<]|VerdictServiceOptions|from 'node:child_process'/
+const processes = /vi\.mock\(|startNodeSdk\(|joinHttp\(|startService[(<]|VerdictModule\.|from 'node:child_process'/
 
 /** Whether a test mocks a module, loads it twice or has decorators, so that Vite must transform its sources. */
 export function needsTransform(file: string): boolean {

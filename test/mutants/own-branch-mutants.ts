@@ -30,13 +30,26 @@ export const ownBranchMutants: readonly Mutant[] = [
   {
     fault: 'a transaction in onModuleInit commits in the second database by itself',
     package: 'nestjs',
-    code: 'startups.set(modules, all)',
-    replacement: '',
+    code: 'this.#startups.map((each) => each.joinDatabase())',
+    replacement: '[own?.joinDatabase()]',
     caughtBy: [
       {
         kind: 'test',
         file: 'test/processes/libraries/several-databases.test.ts',
         name: 'a transaction in onModuleInit covers all databases (0)',
+      },
+    ],
+  },
+  {
+    fault: 'a transaction runs before Nest has constructed a later import, whose database commits by itself',
+    package: 'nestjs',
+    code: 'this.#pendingImports > 0',
+    replacement: 'false',
+    caughtBy: [
+      {
+        kind: 'test',
+        file: 'packages/nestjs/test/startup.test.ts',
+        name: 'a later import still waits for its options',
       },
     ],
   },

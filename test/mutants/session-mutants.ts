@@ -293,14 +293,14 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'VerdictModule ignores callers for a participant from defineParticipant',
     package: 'nestjs',
-    code: 'if (misplaced === undefined) return result',
-    replacement: 'if (true) return result',
+    code: 'if (duplicate === undefined) return options',
+    replacement: 'if (true) return options',
     caughtBy: [test('nestjs/routes', 'the application does not start with options that would have no effect')],
   },
   {
     fault: 'a NestJS service takes calls while its providers are destroyed',
     package: 'nestjs',
-    code: 'if (this.#service !== null) beforeClose(this.#moduleRef, () => this.pause())',
+    code: 'beforeClose(this.#moduleRef, () => this.pause())',
     replacement: '',
     caughtBy: [
       test(
@@ -312,8 +312,8 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a NestJS service runs an early transaction without its database',
     package: 'nestjs',
-    code: 'isStrict && each === own',
-    replacement: 'false',
+    code: 'if (!this.#factory.canRun()) throw tooEarly(stillConstructing)',
+    replacement: 'if (!this.#factory.canRun()) return',
     caughtBy: [
       test(
         'nestjs/service',

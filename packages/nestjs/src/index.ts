@@ -3,9 +3,7 @@ export { VerdictModule } from './module.ts'
 export { OperationRequest } from './operation-request.ts'
 export type {
   ParticipantProvider,
-  VerdictModuleAsyncOptions,
   VerdictModuleFactoryOptions,
-  VerdictModuleOptions,
   VerdictOptionsFactory,
   VerdictServiceOptions,
 } from './options.ts'

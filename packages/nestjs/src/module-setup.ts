@@ -1,15 +1,10 @@
 import type { Server } from 'node:http'
 import type { InjectionToken, ModuleMetadata, Provider } from '@nestjs/common'
-import { defineParticipant, type Resource } from '@verdict/participant'
 import { checkServiceOptions, defineService } from '@verdict/service/internal'
 import type {
-  AnyModuleOptions,
   Dependency,
-  ParticipantOrDatabase,
   ParticipantProvider,
-  VerdictModuleAsyncOptions,
   VerdictModuleFactoryOptions,
-  VerdictModuleOptions,
   VerdictOptionsFactory,
   VerdictServiceOptions,
 } from './options.ts'
@@ -23,36 +18,26 @@ interface Factory<Result, Token> {
   useFactory(...injected: unknown[]): Result | Promise<Result>
 }
 
-/** The arguments of `forRoot` and of both forms of `forRootAsync`, in one form. */
+/** The arguments of `forRoot` and of `forRootAsync`, in one form. */
 export interface ModuleSetup {
   readonly imports?: ModuleMetadata['imports']
   readonly providers?: readonly Provider[]
-  readonly options: Factory<AnyModuleOptions, Dependency>
-  readonly participant?: Factory<ParticipantOrDatabase, InjectionToken> | undefined
+  readonly options: Factory<VerdictServiceOptions, Dependency>
+  readonly participant?: Factory<Servable, InjectionToken> | undefined
 }
 
-export function constantSetup(options: AnyModuleOptions): ModuleSetup {
+export function constantSetup(options: VerdictServiceOptions): ModuleSetup {
   return { options: { inject: [], useFactory: () => options } }
 }
 
-/** @throws TypeError if the arguments fit neither form */
-export function asyncSetup(asyncOptions: VerdictModuleAsyncOptions<Tokens> | VerdictModuleFactoryOptions): ModuleSetup {
-  if ('owner' in asyncOptions) {
-    const { imports, inject = [], useFactory, ...options } = asyncOptions
-    if (typeof useFactory !== 'function') {
-      throw new TypeError(
-        'VerdictModule.forRootAsync was given owner but no useFactory that returns the participant. With useClass or useExisting, return owner from createVerdictOptions.',
-      )
-    }
-    return { ...constantSetup(options), imports, participant: factoryOf({ inject, useFactory }) }
-  }
+/** @throws TypeError */
+export function asyncSetup(asyncOptions: VerdictModuleFactoryOptions): ModuleSetup {
+  refuseOwner(asyncOptions)
   const { imports, inject = [], useFactory, useClass, useExisting, participant, ...others } = asyncOptions
   const [misplaced] = Object.keys(others)
   if (misplaced !== undefined) {
     throw new TypeError(
-      'name' in others
-        ? 'VerdictModule.forRootAsync was given name beside its factory. Return all options of the service from useFactory.'
-        : `VerdictModule.forRootAsync was given ${misplaced} but no owner. Either add owner beside it, or return all options from the factory.`,
+      `VerdictModule.forRootAsync was given ${misplaced} beside its factory. Return all options of the service from useFactory.`,
     )
   }
   if ([useFactory, useClass, useExisting].filter((one) => one !== undefined).length !== 1) {
@@ -73,45 +58,29 @@ function factoryOf({ inject = [], useFactory }: ParticipantProvider<Tokens>): Mo
   )
 }
 
-/**
- * Runs the options factory and checks its result.
- * @throws TypeError
- */
-export async function createOptions(setup: ModuleSetup, injected: readonly unknown[]): Promise<AnyModuleOptions> {
-  const options = await setup.options.useFactory(...injected)
-  if (Object(options) !== options || isServable(options) || isResource(options)) {
-    throw new TypeError(
-      "VerdictModule got no options. Its factory must return an object such as { name: 'orders', database: source }. If useFactory returns the participant itself, put owner beside useFactory.",
-    )
-  }
-  if (isService(options)) return checkService(setup, options)
-  if (options.participant !== undefined && setup.participant !== undefined) {
-    throw new TypeError(
-      'VerdictModule was given a participant both in its options and by a factory. Remove one of them.',
-    )
-  }
-  if (options.participant !== undefined || setup.participant !== undefined) return options
-  if (options.migrate !== undefined) {
-    throw new TypeError(
-      'VerdictModule was given migrate but no participant, so the migration would never run. Add a participant, or run the migration elsewhere.',
-    )
-  }
-  const unused = accessOptionIn(options)
-  if (unused !== undefined)
-    throw new TypeError(`VerdictModule was given ${unused} but no participant. Add one, such as postgres(source).`)
-  return options
-}
-
-/** A released program may pass an object that has a `name` for another purpose, but always has `owner`. */
-export function isService(options: AnyModuleOptions): options is VerdictServiceOptions {
-  return 'name' in options && !('owner' in options)
+/** @throws TypeError */
+function refuseOwner(options: object): void {
+  if (!('owner' in options)) return
+  throw new TypeError(
+    "VerdictModule has no option owner. It takes name and the other options of startService, as in { name: 'orders', database: source }. The upgrade notes have the steps: docs/operate/upgrading.md.",
+  )
 }
 
 /** The options of a service that describe its participant. */
 const participantOptions = ['database', 'routes', 'callers', 'around', 'operations', 'refusals', 'schedules', 'outbox']
 
-/** @throws TypeError, ClientError */
-function checkService(setup: ModuleSetup, options: VerdictServiceOptions): VerdictServiceOptions {
+/**
+ * Runs the options factory and checks its result.
+ * @throws TypeError, ClientError
+ */
+export async function createOptions(setup: ModuleSetup, injected: readonly unknown[]): Promise<VerdictServiceOptions> {
+  const options = await setup.options.useFactory(...injected)
+  if (Object(options) !== options || isServable(options) || isResource(options)) {
+    throw new TypeError(
+      "VerdictModule got no options. Its factory must return an object such as { name: 'orders', database: source }. A factory that returns the result of defineParticipant belongs in participant: { inject, useFactory }.",
+    )
+  }
+  refuseOwner(options)
   checkServiceOptions(options)
   const own = ['http', 'signals'].find((name) => name in options)
   if (own !== undefined)
@@ -129,12 +98,20 @@ function checkService(setup: ModuleSetup, options: VerdictServiceOptions): Verdi
   )
 }
 
-/** Returns the participant of a service: the result of the participant's factory, or one that the options describe. */
-async function createService(
+export function hasParticipant(setup: ModuleSetup, options: VerdictServiceOptions): boolean {
+  return setup.participant !== undefined || options.database !== undefined
+}
+
+/**
+ * Returns the result of the participant's factory, or else the participant that the options describe.
+ * @param server the application's HTTP server. Without it, the participant has no routes.
+ * @throws TypeError if the factory returns no participant, or one with another name than the service
+ */
+export async function createParticipant(
   setup: ModuleSetup,
   options: VerdictServiceOptions,
   injected: readonly unknown[],
-  server: Server | undefined,
+  server?: Server,
 ): Promise<Servable> {
   const { routes, ...others } = options
   const result =
@@ -147,43 +124,7 @@ async function createService(
   )
 }
 
-/**
- * Runs the participant's factory, if there is one. A database becomes a participant with the name of the owner.
- * @param server the application's HTTP server, for the option `http`
- * @throws TypeError if the result is neither a participant nor a database, or does not fit the options
- */
-export async function createParticipant(
-  setup: ModuleSetup,
-  options: AnyModuleOptions,
-  injected: readonly unknown[],
-  server?: Server,
-): Promise<Servable> {
-  if (isService(options)) return await createService(setup, options, injected, server)
-  const result = setup.participant === undefined ? options.participant : await setup.participant.useFactory(...injected)
-  if (isResource(result)) {
-    const { owner: name, callers, around, http } = options
-    const access = { ...(callers !== undefined && { callers }), ...(around !== undefined && { around }) }
-    const routes = server && http && { http: { routes: ['* /*'], ...(http !== true && http), server } }
-    return defineParticipant({ name, resource: result, ...access, ...routes })
-  }
-  if (!isServable(result)) {
-    throw new TypeError(
-      'VerdictModule got no participant: expected the result of defineParticipant, or a database such as postgres(source). If useFactory returns options, move owner into them.',
-    )
-  }
-  const misplaced = accessOptionIn(options)
-  if (misplaced === undefined) return result
-  throw new TypeError(
-    `VerdictModule was given ${misplaced}, but its participant comes from defineParticipant. Pass callers, around and http to defineParticipant instead. For http, inject HttpAdapterHost into the participant's factory, and pass host.httpAdapter.getHttpServer().`,
-  )
-}
-
-/** Returns the name of an option that applies only to a participant that the module defines itself. */
-function accessOptionIn(options: VerdictModuleOptions): string | undefined {
-  return (['http', 'callers', 'around'] as const).find((name) => options[name])
-}
-
-function isResource(result: unknown): result is Resource<object> {
+function isResource(result: unknown): boolean {
   return typeof Object(result).open === 'function'
 }
 

@@ -43,8 +43,6 @@ export class StartupRecovery {
   readonly #stopped = Promise.withResolvers<void>()
   readonly #warning = new AbortController()
   readonly #watching: Promise<void>
-  /** Pending while the client connects. Never rejects. */
-  #connecting: Promise<unknown> | undefined
 
   constructor(modules: ModulesContainer, createParticipant: EarlyParticipant) {
     this.#modules = modules
@@ -68,19 +66,6 @@ export class StartupRecovery {
     } catch (error) {
       await this.stop()
       throw error
-    }
-  }
-
-  /**
-   * Delays the warning about migrations while the client waits for a leader, because the client reports that cause
-   * itself.
-   */
-  async whileConnecting<Client>(connecting: Promise<Client>): Promise<Client> {
-    this.#connecting = connecting.catch(() => undefined)
-    try {
-      return await this.stopIfFailing(connecting)
-    } finally {
-      this.#connecting = undefined
     }
   }
 
@@ -154,10 +139,6 @@ export class StartupRecovery {
 
   async #warnOfSlowStart(): Promise<void> {
     if (!(await wait(slowStartMs, this.#warning.signal))) return
-    if (this.#connecting !== undefined) {
-      await this.#connecting
-      return await this.#warnOfSlowStart()
-    }
     this.#logger.warn(
       `The application has been starting for more than ${slowStartMs / 1000} s, and Verdict has not started its participant yet. If a migration is running, it may be waiting for the locks of prepared branches that a crashed process left, and only the participant can release those. ${remedy}`,
     )

@@ -3,7 +3,7 @@ import { Inject, Module, Scope } from '@nestjs/common'
 import { defineParticipant } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { InjectVerdict, VerdictModule, type VerdictModuleOptions, type VerdictOptionsFactory } from '../src/index.ts'
+import { InjectVerdict, VerdictModule, type VerdictOptionsFactory, type VerdictServiceOptions } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
 class Config {
@@ -13,8 +13,8 @@ class Config {
 class Options implements VerdictOptionsFactory {
   declare readonly config: Config
 
-  createVerdictOptions(): VerdictModuleOptions {
-    return { owner: this.config.name }
+  createVerdictOptions(): VerdictServiceOptions {
+    return { name: this.config.name }
   }
 }
 Inject(Config)(Options.prototype, 'config')
@@ -47,19 +47,20 @@ test.each(
       VerdictModule.forRootAsync({
         imports,
         inject: [Config, { token: 'absent', optional: true }],
-        useFactory: async (config) => ({ owner: config.name }),
+        useFactory: async (config) => ({ name: config.name }),
         participant: { inject: [Shelf], useFactory: (shelf) => defineStock(shelf) },
       }),
     useClass: () => VerdictModule.forRootAsync({ imports, useClass: Options, participant }),
     useExisting: () => VerdictModule.forRootAsync({ imports, useExisting: 'options', participant }),
-    'a participant in the options': () =>
-      VerdictModule.forRootAsync({ useFactory: () => ({ owner: 'stock', participant: defineStock(new Shelf()) }) }),
-    'imports in the short form': () =>
+    'operations in the options': () =>
       VerdictModule.forRootAsync({
-        owner: 'stock',
+        useFactory: () => ({ name: 'stock', database: memoryResource(), operations: { count: () => 2 } }),
+      }),
+    'a participant that injects a provider of imports': () =>
+      VerdictModule.forRootAsync({
         imports,
-        inject: [Config, Shelf],
-        useFactory: (_, shelf) => defineStock(shelf),
+        useFactory: () => ({ name: 'stock' }),
+        participant: { inject: [Config, Shelf], useFactory: (_, shelf) => defineStock(shelf) },
       }),
   }),
 )('forRootAsync connects the client and serves the participant with %s', async (_, register) => {
@@ -75,7 +76,8 @@ test('migrate runs before the first call, and its error fails the start', async 
     startApplication<Services>({
       imports: [
         VerdictModule.forRootAsync({
-          useFactory: () => ({ owner: 'stock', migrate, participant: defineStock(shelf) }),
+          useFactory: () => ({ name: 'stock', migrate }),
+          participant: { useFactory: () => defineStock(shelf) },
         }),
       ],
     })
@@ -84,22 +86,32 @@ test('migrate runs before the first call, and its error fails the start', async 
   expect((await app.verdict.transaction((tx) => tx.on('stock').count())).value).toBe(7)
 })
 
-const owner = 'stock'
+const name = 'stock'
 
 test.each<readonly [string, object]>([
   ['exactly one of useFactory', {}],
   ['exactly one of useFactory', { useClass: Options, useExisting: 'options' }],
-  ['return owner from createVerdictOptions', { owner, useClass: Options }],
-  ['was given servers but no owner', { servers: 'localhost', useClass: Options }],
-  ['put owner beside useFactory', { useFactory: () => memoryResource() }],
-  ['move owner into them', { owner, useFactory: () => ({ group: 'main' }) }],
-  ['owner is missing', { useFactory: () => ({}) }],
+  ['was given servers beside its factory', { servers: 'localhost', useClass: Options }],
+  ['belongs in participant', { useFactory: () => memoryResource() }],
+  ['belongs in participant', { useFactory: () => defineStock(new Shelf()) }],
+  ['name is missing', { useFactory: () => ({}) }],
   ['has no useFactory', { useClass: Options, participant: memoryResource() }],
-  ['Remove one of them', { useFactory: () => ({ owner, participant: memoryResource() }), participant }],
-  ['the migration would never run', { useFactory: () => ({ owner, migrate: () => undefined }) }],
+  ['migrate, which requires database', { useFactory: () => ({ name, migrate: () => undefined }) }],
 ])('a mistake in the arguments of forRootAsync fails the start with "%s"', async (message, options) => {
   const start = async () => startApplication({ imports: [VerdictModule.forRootAsync(options)] })
   await expect(start()).rejects.toThrow(message)
+})
+
+test.each(
+  Object.entries({
+    forRoot: () => VerdictModule.forRoot({ owner: name, participant: memoryResource() } as never),
+    'forRoot, beside name': () => VerdictModule.forRoot({ name, owner: name } as never),
+    forRootAsync: () => VerdictModule.forRootAsync({ owner: name, ...participant } as never),
+    'the result of the factory': () => VerdictModule.forRootAsync({ useFactory: () => ({ owner: name }) as never }),
+  }),
+)('owner in %s fails the start with a message that points to name and the upgrade notes', async (_, register) => {
+  const start = async () => startApplication({ imports: [register()] })
+  await expect(start()).rejects.toThrow(/no option owner\. It takes name .* docs\/operate\/upgrading\.md/)
 })
 
 test('options that depend on a request-scoped provider fail the start', async () => {
@@ -109,14 +121,14 @@ test('options that depend on a request-scoped provider fail the start', async ()
   const module = VerdictModule.forRootAsync({
     imports: [TenantModule],
     inject: ['tenant'],
-    useFactory: () => ({ owner }),
+    useFactory: () => ({ name }),
   })
   await expect(startApplication({ imports: [module] })).rejects.toThrow('depend on a request-scoped provider')
 })
 
 test('the compiler checks both factories against what is injected', () => {
   // @ts-expect-error the factory takes a Config
-  VerdictModule.forRootAsync({ inject: [Shelf], useFactory: (config: Config) => ({ owner: config.name }) })
+  VerdictModule.forRootAsync({ inject: [Shelf], useFactory: (config: Config) => ({ name: config.name }) })
   // @ts-expect-error the factory takes a Shelf
   VerdictModule.forRootAsync({ useClass: Options, participant: { inject: [Config], useFactory: defineStock } })
 })

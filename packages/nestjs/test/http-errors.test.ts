@@ -60,7 +60,7 @@ class OrdersController {
   }
 }
 
-@Module({ imports: [VerdictModule.forRoot({ owner: 'orders' })], controllers: [OrdersController] })
+@Module({ imports: [VerdictModule.forRoot({ name: 'orders' })], controllers: [OrdersController] })
 class OrdersApp {}
 
 /** Filters of the application, as in a typical service: one for a custom error, and a catch-all filter. */

@@ -114,7 +114,7 @@ describe.each(['Express', 'Fastify'] as const)('with %s', (platform) => {
   })
 })
 
-test.each(['name', 'owner'])('a key works in onModuleInit of a module with the option %s', async (option) => {
+test('a key works in onModuleInit', async () => {
   await using _verdict = await startInProcess()
   const values: string[] = []
   const useFactory = (verdict: Verdict): object => ({
@@ -122,7 +122,7 @@ test.each(['name', 'owner'])('a key works in onModuleInit of a module with the o
       for (const value of ['first', 'second']) values.push(await verdict.join(() => value, { idempotencyKey: 'seed' }))
     },
   })
-  const options = option === 'name' ? { name: 'orders', database: store } : { owner: 'orders', participant: store }
+  const options = { name: 'orders', database: store }
   const providers = [{ provide: 'seed', inject: [getVerdictToken()], useFactory }]
   await using _app = await startApplication({ imports: [VerdictModule.forRoot(options)], providers })
   expect(values).toEqual(['first', 'first'])

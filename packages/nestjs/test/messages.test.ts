@@ -147,6 +147,6 @@ test('a deferred call that returns an Observable causes a warning that names las
 
 test('a further application does not wrap the methods again', async () => {
   const send: unknown = Reflect.get(ClientProxy.prototype, 'send')
-  await using _shop = await startApplication({ imports: [VerdictModule.forRoot({ owner: 'shop' })] })
+  await using _shop = await startApplication({ imports: [VerdictModule.forRoot({ name: 'shop' })] })
   expect(Reflect.get(ClientProxy.prototype, 'send')).toBe(send)
 })

@@ -49,6 +49,8 @@ const defineStock = (shelf: Shelf) =>
     operations: { take: (count: number) => shelf.take(count) },
   })
 
+const stockOptions = () => ({ name: 'stock' })
+
 interface Services {
   stock: ReturnType<typeof defineStock>
 }
@@ -65,7 +67,10 @@ class Job implements OnApplicationBootstrap {
 }
 
 @Module({
-  imports: [ShelfModule, VerdictModule.forRootAsync({ owner: 'stock', inject: [Shelf], useFactory: defineStock })],
+  imports: [
+    ShelfModule,
+    VerdictModule.forRootAsync({ useFactory: stockOptions, participant: { inject: [Shelf], useFactory: defineStock } }),
+  ],
   providers: [Job],
 })
 class StockApp {}
@@ -99,7 +104,7 @@ class OrdersController {
 }
 
 @Module({
-  imports: [VerdictModule.forRoot({ owner: 'orders' })],
+  imports: [VerdictModule.forRoot({ name: 'orders' })],
   providers: [Orders],
   controllers: [OrdersController],
 })
@@ -157,11 +162,10 @@ test('a participant ends its branches before the database of its application clo
   expect(steps).toEqual(['1 left at the start', 'paid', 'database closed'])
 })
 
-test('a factory may return just a database, which takes part under the name of the owner', async () => {
+test('a database without operations takes part under the name of the service', async () => {
   await using _ = await startInProcess()
-  const useFactory = () => memoryResource()
   const app = await NestFactory.createApplicationContext(
-    VerdictModule.forRootAsync({ owner: 'orders', useFactory }),
+    VerdictModule.forRoot({ name: 'orders', database: memoryResource() }),
     options,
   )
   const verdict = app.get<Verdict>(getVerdictToken())
@@ -170,23 +174,31 @@ test('a factory may return just a database, which takes part under the name of t
   await app.close()
 })
 
-test('a factory that returns no participant fails the start with an explanation', async () => {
+test.each([
+  ['nothing', () => undefined],
+  ['just a database', memoryResource],
+])('a participant factory that returns %s fails the start with an explanation', async (_result, useFactory) => {
   await using _ = await startInProcess()
-  const useFactory = (() => undefined) as never
+  const participant = { useFactory: useFactory as never }
   class App {}
-  Module({ imports: [VerdictModule.forRootAsync({ owner: 'stock', useFactory })] })(App)
+  Module({ imports: [VerdictModule.forRootAsync({ useFactory: stockOptions, participant })] })(App)
   const starting = NestFactory.createApplicationContext(App, { ...options, logger: false })
   await expect(starting).rejects.toThrow('defineParticipant')
 })
 
 test('the compiler compares the parameters of a factory with what is injected', () => {
   // @ts-expect-error the factory takes a Shelf
-  VerdictModule.forRootAsync({ owner: 'stock', inject: [Job], useFactory: defineStock })
+  VerdictModule.forRootAsync({ useFactory: stockOptions, participant: { inject: [Job], useFactory: defineStock } })
 })
 
 test('two imports with the same options are one module if Nest compares their metadata, as Nest 10 does', async () => {
   await using _ = await startInProcess()
-  const options = { owner: 'stock', participant: defineStock(new Shelf()) }
+  const shelf = new Shelf()
+  const options = {
+    name: 'stock',
+    database: memoryResource(),
+    operations: { take: (count: number) => shelf.take(count) },
+  }
   @Module({ imports: [VerdictModule.forRoot(options), VerdictModule.forRoot(options)], providers: [Job] })
   class App {}
   const app = await NestFactory.createApplicationContext(App, {

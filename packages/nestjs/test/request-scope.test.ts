@@ -49,7 +49,9 @@ afterEach(() => running[Symbol.asyncDispose]())
 async function serve(inject: readonly InjectionToken[], define: (...injected: never[]) => (input: string) => unknown) {
   const useFactory = (...injected: never[]) => defineShop(define(...injected))
   const app = await startApplication<{ shop: Shop }>({
-    imports: [VerdictModule.forRootAsync({ owner: 'shop', inject, useFactory })],
+    imports: [
+      VerdictModule.forRootAsync({ useFactory: () => ({ name: 'shop' }), participant: { inject, useFactory } }),
+    ],
     providers,
   })
   return { ...app, call: (input: string) => app.verdict.transaction((tx) => tx.on('shop').use(input)) }

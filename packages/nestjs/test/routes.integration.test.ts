@@ -38,7 +38,7 @@ import { AxiosError } from 'axios'
 import { firstValueFrom, map, NEVER, retry, Subject, switchMap, TimeoutError, takeUntil, timeout } from 'rxjs'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
-import { getVerdictToken, VerdictModule, type VerdictModuleOptions } from '../src/index.ts'
+import { getVerdictToken, VerdictModule, type VerdictServiceOptions } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
 const tenant = new AsyncLocalStorage<unknown>()
@@ -97,12 +97,12 @@ class ItemsController {
 const adapters = { Express: () => new ExpressAdapter(), Fastify: () => new FastifyAdapter() }
 type Platform = keyof typeof adapters
 
-const stockModule = (options: Partial<VerdictModuleOptions> = {}): DynamicModule =>
+const stockModule = (options: Partial<VerdictServiceOptions> = {}): DynamicModule =>
   VerdictModule.forRoot({
-    owner: 'stock',
-    participant: store,
+    name: 'stock',
+    database: store,
     callers: ['orders'],
-    http: { routes: ['* /*'] },
+    routes: ['* /*'],
     ...options,
   })
 
@@ -202,18 +202,21 @@ describe.each(['Express', 'Fastify'] as const)('on %s', (platform) => {
     expect(wasListening).toBe(true)
   })
 
-  test('a request during the shutdown is served, or aborts its transaction as retryable', async () => {
+  test('a request of a branch that outlasts the wait of the shutdown is served, or aborts as retryable', async () => {
     const app = await createStock(platform)
     const url = await declared(app)
     const server: Server = app.getHttpServer()
     let closing: Promise<void> | undefined
     const outcome = await client
-      .transaction(async () => {
-        await send(`${url}/items/1`)
-        closing = outside(() => app.close())
-        await vi.waitUntil(() => !server.listening, { interval: 2 })
-        return await send(`${url}/items`, ann, 'GET')
-      })
+      .transaction(
+        async () => {
+          await send(`${url}/items/1`)
+          closing = outside(() => app.close())
+          await vi.waitUntil(() => !server.listening, { interval: 2, timeout: 20_000 })
+          return await send(`${url}/items`, ann, 'GET')
+        },
+        { budgetMs: 30_000 },
+      )
       .then(
         ({ value }) => value,
         ({ retryable }) => ({ retryable }),
@@ -234,14 +237,14 @@ test('a request to an application that does not listen is refused as retryable',
   })
 })
 
-test('callers, http.routes and around of the module apply, and metadata reaches the client', async () => {
+test('callers, routes and around of the module apply, and metadata reaches the client', async () => {
   const verdict = stockModule({
-    http: { routes: ['POST /items/:count'] },
+    routes: ['POST /items/:count'],
     around: ({ context }, run) => tenant.run(context.metadata['tenant'], run),
   })
   const url = await declared(await createStock('Express', verdict))
-  const start = (owner: string) =>
-    startApplication({ imports: [VerdictModule.forRoot({ owner, metadata: () => ({ tenant: 'west' }) })] })
+  const start = (name: string) =>
+    startApplication({ imports: [VerdictModule.forRoot({ name, metadata: () => ({ tenant: 'west' }) })] })
   await using orders = await start('orders')
   await using other = await start('other')
   const { value } = await orders.verdict.transaction(() => send(`${url}/items/1`))
@@ -251,27 +254,19 @@ test('callers, http.routes and around of the module apply, and metadata reaches 
   await expect(other.verdict.transaction(() => send(`${url}/items/1`))).rejects.toMatchObject(notAllowed)
 })
 
-test('http: true starts with a warning, because it lists no routes', async () => {
-  using warnings = collectWarnings()
-  const imports = [VerdictModule.forRoot({ owner: 'unlisted', participant: memoryResource(), callers: [], http: true })]
-  const app = await NestFactory.create({ module: class Unlisted {}, imports }, { logger: false })
-  await (await app.init()).close()
-  expect(warnings).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('unlisted lets transactions reach all'), {
-    code: 'VERDICT_ROUTES_NOT_LISTED',
-  })
-})
-
 test('a participant from defineParticipant serves the routes of HttpAdapterHost', async () => {
   const verdict = VerdictModule.forRootAsync({
-    owner: 'stock',
-    inject: [HttpAdapterHost, User],
-    useFactory: (host) =>
-      defineParticipant({
-        name: 'stock',
-        resource: store,
-        callers: ['orders'],
-        http: host.httpAdapter.getHttpServer(),
-      }),
+    useFactory: () => ({ name: 'stock' }),
+    participant: {
+      inject: [HttpAdapterHost, User],
+      useFactory: (host) =>
+        defineParticipant({
+          name: 'stock',
+          resource: store,
+          callers: ['orders'],
+          http: { server: host.httpAdapter.getHttpServer(), routes: ['POST /items/:count'] },
+        }),
+    },
   })
   const url = await declared(await createStock('Fastify', verdict))
   await client.transaction(() => send(`${url}/items/2`))
@@ -279,15 +274,17 @@ test('a participant from defineParticipant serves the routes of HttpAdapterHost'
 })
 
 test('the application does not start with options that would have no effect', async () => {
-  const start = (options: Partial<VerdictModuleOptions>) =>
-    startApplication({ imports: [VerdictModule.forRoot({ owner: 'stock', ...options })] })
-  const participant = defineParticipant({ name: 'stock', resource: store })
-  await expect(start({ participant, callers: ['orders'] })).rejects.toThrow('Pass callers, around and http to define')
-  await expect(start({ callers: ['orders'] })).rejects.toThrow('callers but no participant')
-  await expect(start({ participant: store, callers: ['orders'], http: true })).rejects.toThrow('has no HTTP server')
+  const start = (verdict: DynamicModule) => startApplication({ imports: [verdict] })
+  const options = { name: 'stock', callers: ['orders'] }
+  const participant = { useFactory: () => defineParticipant({ name: 'stock', resource: store }) }
+  await expect(start(VerdictModule.forRootAsync({ useFactory: () => options, participant }))).rejects.toThrow(
+    'Pass callers to defineParticipant',
+  )
+  await expect(start(VerdictModule.forRoot(options))).rejects.toThrow('callers, which requires database')
+  await expect(start(stockModule())).rejects.toThrow('has no HTTP server')
   const withoutCallers = await createStock(
     'Express',
-    VerdictModule.forRoot({ owner: 'a', participant: store, http: true }),
+    VerdictModule.forRoot({ name: 'a', database: store, routes: ['* /*'] }),
   )
   await expect(withoutCallers.init()).rejects.toThrow('it needs callers')
 })
@@ -295,15 +292,15 @@ test('the application does not start with options that would have no effect', as
 test("the application's own database takes part in verdict.join in onModuleInit", async () => {
   Object.assign(store, { isAmbient: true })
   let isJoined = false
-  const useFactory = (): typeof store => {
+  const useFactory = () => {
     isJoined = true
-    return store
+    return defineParticipant({ name: 'stock', resource: store })
   }
   const service = (verdict: Verdict) => ({
     onModuleInit: () => verdict.join(async () => isJoined && (await ambientSession(store))?.table.add('early', 1)),
   })
   await using _app = await startApplication({
-    imports: [VerdictModule.forRootAsync({ owner: 'stock', useFactory })],
+    imports: [VerdictModule.forRootAsync({ useFactory: () => ({ name: 'stock' }), participant: { useFactory } })],
     providers: [{ provide: 'service', inject: [getVerdictToken()], useFactory: service }],
   })
   expect(store.value('early')).toBe(1)
@@ -332,7 +329,7 @@ describe('HttpService', () => {
       }
     }
     class Orders {}
-    Module({ imports: [HttpModule, VerdictModule.forRoot({ owner: 'orders' })], controllers: [OrdersController] })(
+    Module({ imports: [HttpModule, VerdictModule.forRoot({ name: 'orders' })], controllers: [OrdersController] })(
       Orders,
     )
     const app = await create(Orders)

@@ -151,13 +151,17 @@ describe('with Verdict running', () => {
     expect(store.value('reserved')).toBe(2)
   })
 
-  const withParticipant = (options: Partial<VerdictServiceOptions>, name = 'stock', resource = store) =>
+  const withParticipant = (options: Partial<VerdictServiceOptions>, name = 'stock') =>
     VerdictModule.forRootAsync({
       useFactory: () => ({ name: 'stock', ...options }),
       participant: {
         inject: ['ItemsWithClient'],
         useFactory: (items: Items) =>
-          defineParticipant({ name, resource, operations: { reserve: (count: number) => items.reserve(count) } }),
+          defineParticipant({
+            name,
+            resource: store,
+            operations: { reserve: (count: number) => items.reserve(count) },
+          }),
       },
     })
   const providers = [{ provide: 'ItemsWithClient', inject: [getVerdictToken()], useFactory: () => new Items() }]
@@ -190,11 +194,6 @@ describe('with Verdict running', () => {
     ],
     ['outbox and a participant', () => withParticipant({ outbox: {} }), 'both outbox and a participant'],
     ['a participant with another name', () => withParticipant({}, 'other'), 'with the name stock'],
-    [
-      'a participant that is not strict',
-      () => withParticipant({}, 'stock', Object.assign(store, { isStrict: false })),
-      'always strict',
-    ],
   ])('the start fails for %s', async (_, verdict, message) => {
     const start = async () => await startApplication({ imports: [verdict()], providers })
     const waits = vi.spyOn(scheduler, 'wait')
@@ -331,29 +330,5 @@ describe('during an outage', () => {
     await expectOnlyTransactionsToFail(url)
     await app.close()
     expect(lines().join()).not.toContain('migration')
-  })
-
-  test('an application with owner blames no migration while it waits for a leader', async () => {
-    const lines = spyOnLog()
-    await using nats = await startNats()
-    const [slowStart, connecting] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-    vi.spyOn(scheduler, 'wait').mockImplementationOnce(() => slowStart.promise)
-    const waiting = new AbortController()
-    const options = {
-      owner: 'stock',
-      participant: store,
-      signal: waiting.signal,
-      get servers() {
-        connecting.resolve()
-        return nats.url
-      },
-    }
-    const started = startApplication({ imports: [VerdictModule.forRoot(options)] })
-    await connecting.promise
-    slowStart.resolve()
-    await scheduler.yield()
-    expect(lines()).toEqual([])
-    waiting.abort(new Error('The test has ended.'))
-    await expect(started).rejects.toThrow('The test has ended.')
   })
 })

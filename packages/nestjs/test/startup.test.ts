@@ -1,14 +1,15 @@
 import 'reflect-metadata'
 import { scheduler } from 'node:timers/promises'
-import { Logger, Module, type Provider } from '@nestjs/common'
+import { type DynamicModule, Logger, Module, type Provider } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import type { Verdict } from '@verdict/client'
-import { defineParticipant, type Resource } from '@verdict/participant'
+import { defineParticipant } from '@verdict/participant'
 import { ambientSession } from '@verdict/participant/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { collectWarnings, type Warnings } from '../../../infra/test-runner/warnings.ts'
 import { getVerdictToken, VerdictModule } from '../src/index.ts'
+import { startApplication } from './applications.ts'
 
 /** A database object that commits by itself until `join` is called, as a DataSource does until `postgres` is. */
 class Database {
@@ -16,9 +17,9 @@ class Database {
   readonly store = Object.assign(memoryResource(), { isAmbient: true })
   #isJoined = false
 
-  join(): Resource<object> {
+  join(operations = {}) {
     this.#isJoined = true
-    return this.store
+    return defineParticipant({ name: 'orders', resource: this.store, operations })
   }
 
   async insert(key: string): Promise<void> {
@@ -41,12 +42,20 @@ afterEach(async () => {
   vi.restoreAllMocks()
 })
 
-/** Starts an application whose factory gets the provider `service`. */
-async function start(service: (verdict: Verdict) => unknown, useFactory: (service: never) => object) {
+/**
+ * Starts an application whose participant factory gets the provider `service`.
+ * @param earlier imports before that of `orders`. The service gets the client of the first import.
+ */
+async function start(
+  service: (verdict: Verdict) => unknown,
+  useFactory: (service: never) => object,
+  earlier: DynamicModule[] = [],
+) {
   const provider: Provider = { provide: 'service', inject: [getVerdictToken()], useFactory: service }
-  const verdict = VerdictModule.forRootAsync({ owner: 'orders', inject: ['service'], useFactory: useFactory as never })
+  const participant = { inject: ['service'], useFactory: useFactory as never }
+  const verdict = VerdictModule.forRootAsync({ useFactory: () => ({ name: 'orders' }), participant })
   class App {}
-  Module({ imports: [verdict], providers: [provider] })(App)
+  Module({ imports: [...earlier, verdict], providers: [provider] })(App)
   const app = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false })
   resources.push({ [Symbol.asyncDispose]: () => app.close() })
   return app.get<Verdict>(getVerdictToken())
@@ -59,10 +68,6 @@ const emptyTransactionAtInit = (verdict: Verdict) => ({
     this.isReady = true
   },
 })
-
-function expectWarning(cause: string): void {
-  expect(warnings).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(cause), { code: 'VERDICT_NOT_STARTED' })
-}
 
 test("the application's own database takes part in a transaction in onModuleInit", async () => {
   const factory = vi.fn(() => database.join())
@@ -95,45 +100,95 @@ test('an early transaction aborts if the participant cannot be served, even if i
 
 test('after an early transaction without the database, the participant is made from initialized providers', async () => {
   const verdict = await start(emptyTransactionAtInit, ({ isReady }: { readonly isReady: boolean }) =>
-    defineParticipant({ name: 'orders', resource: database.join(), operations: { wasReady: () => isReady } }),
+    database.join({ wasReady: () => isReady }),
   )
   expect((await verdict.transaction((tx) => tx.on('orders')['wasReady']?.())).value).toBe(true)
   expect(warnings).not.toHaveBeenCalled()
 })
 
-test('an early transaction runs with a warning if the factory fails before its providers are initialized', async () => {
-  await start(emptyTransactionAtInit, ({ isReady }: { readonly isReady: boolean }) => {
-    if (!isReady) throw new Error('Not connected yet.')
-    return database.join()
+describe.each<[string, () => DynamicModule[]]>([
+  ['its own import', () => []],
+  ['another import', () => [VerdictModule.forRoot({ name: 'billing', database: memoryResource() })]],
+  ['an import without a database', () => [VerdictModule.forRoot({ name: 'gateway' })]],
+])('a transaction that a database cannot join yet, begun by the client of %s,', (_, earlier) => {
+  let refusal: unknown
+  beforeEach(() => {
+    refusal = undefined
   })
-  expectWarning('useFactory failed')
-})
 
-test('an early transaction runs with a warning if the factory waits for the hook that began it', async () => {
-  vi.spyOn(scheduler, 'wait').mockResolvedValue()
-  await start(emptyTransactionAtInit, async (service: { readonly isReady: boolean }) => {
-    await vi.waitUntil(() => service.isReady)
-    return database.join()
-  })
-  expectWarning('did not return')
-})
+  async function insert(verdict: Verdict): Promise<void> {
+    refusal = await verdict.transaction(() => database.insert('early')).catch((error: unknown) => error)
+  }
 
-test('a transaction in the factory of a provider runs with a warning, and does not run useFactory', async () => {
-  const factory = vi.fn(() => database.join())
-  await start((verdict) => verdict.transaction(() => factory.mock.calls.length), factory)
-  expect(factory).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ value: 0 }))
-  expectWarning('still constructing providers')
-})
-
-test('a transaction in useFactory does not wait for useFactory', async () => {
-  await start(
-    (verdict) => ({ verdict }),
-    async ({ verdict }: { readonly verdict: Verdict }) => {
-      await verdict.transaction(() => undefined)
-      return database.join()
+  const insertAtInit = (verdict: Verdict) => ({
+    isReady: false,
+    async onModuleInit() {
+      await insert(verdict)
+      this.isReady = true
     },
-  )
-  expect(warnings).not.toHaveBeenCalled()
+  })
+
+  /** Also checks that the refusal has not harmed the start. */
+  async function expectRefusal(verdict: Verdict, cause: string): Promise<void> {
+    expect(refusal).toMatchObject({ message: expect.stringContaining(cause) })
+    await verdict.transaction(() => database.insert('late'))
+    expect([database.alone, database.store.value('early'), database.store.value('late')]).toEqual([[], undefined, 1])
+  }
+
+  test('is refused if the factory fails before its providers are initialized', async () => {
+    const useFactory = ({ isReady }: { readonly isReady: boolean }) => {
+      if (!isReady) throw new Error('Not connected yet.')
+      return database.join()
+    }
+    await expectRefusal(await start(insertAtInit, useFactory, earlier()), 'Not connected yet.')
+  })
+
+  test('is refused if the factory waits for the hook that began it', async () => {
+    vi.spyOn(scheduler, 'wait').mockResolvedValue()
+    const useFactory = async (service: { readonly isReady: boolean }) => {
+      await vi.waitUntil(() => service.isReady)
+      return database.join()
+    }
+    await expectRefusal(await start(insertAtInit, useFactory, earlier()), 'did not return')
+  })
+
+  test('is refused in the factory of a provider, and does not run useFactory', async () => {
+    const useFactory = vi.fn(() => database.join())
+    const service = (verdict: Verdict) => insert(verdict).then(() => ({ runs: useFactory.mock.calls.length }))
+    await expectRefusal(await start(service, useFactory, earlier()), 'still constructing providers')
+    expect(useFactory).toHaveBeenCalledExactlyOnceWith({ runs: 0 })
+  })
+
+  test('is refused in useFactory', async () => {
+    const useFactory = ({ verdict }: { readonly verdict: Verdict }) => insert(verdict).then(() => database.join())
+    await expectRefusal(await start((verdict) => ({ verdict }), useFactory, earlier()), 'useFactory itself began it')
+  })
+})
+
+test('a transaction in the factory of a provider is refused while a later import still waits for its options', async () => {
+  const ended = Promise.withResolvers<unknown>()
+  const service = (verdict: Verdict) =>
+    verdict.transaction(() => database.insert('early')).then(ended.resolve, ended.resolve)
+  const orders = VerdictModule.forRootAsync({
+    useFactory: () => ended.promise.then(() => ({ name: 'orders' })),
+    participant: { useFactory: () => database.join() },
+  })
+  await using _app = await startApplication({
+    imports: [VerdictModule.forRoot({ name: 'gateway' }), orders],
+    providers: [{ provide: 'service', inject: [getVerdictToken()], useFactory: service }],
+  })
+  expect(database.alone).toEqual([])
+  expect(await ended.promise).toMatchObject({ code: 'not-served' })
+})
+
+test('an application without a database may begin a transaction in the factory of a provider', async () => {
+  const work = vi.fn()
+  const service = (verdict: Verdict) => verdict.transaction(work)
+  await using _app = await startApplication({
+    imports: [VerdictModule.forRoot({ name: 'gateway' })],
+    providers: [{ provide: 'service', inject: [getVerdictToken()], useFactory: service }],
+  })
+  expect(work).toHaveBeenCalledOnce()
 })
 
 test('a start that does not reach the participant within seconds logs what it may be waiting for', async () => {

@@ -42,9 +42,8 @@ const defineStock = (source: DataSource) =>
       }),
     }),
     VerdictModule.forRootAsync({
-      owner: 'stock',
-      inject: [DataSource],
-      useFactory: defineStock,
+      useFactory: () => ({ name: 'stock' }),
+      participant: { inject: [DataSource], useFactory: defineStock },
     }),
   ],
 })

@@ -22,7 +22,7 @@ class Greeter {
 @Injectable()
 class Options implements VerdictOptionsFactory {
   createVerdictOptions() {
-    return { owner: 'greeter' }
+    return { name: 'greeter' }
   }
 }
 

@@ -29,6 +29,12 @@ const definePayments = (source: DataSource) =>
     },
   })
 
+const withParticipant = (useFactory: typeof definePayments) =>
+  VerdictModule.forRootAsync({
+    useFactory: () => ({ name: 'payments' }),
+    participant: { inject: [DataSource], useFactory },
+  })
+
 /**
  * Leaves a prepared branch of `payments` without an instance, as a crash does. The transaction then gets its outcome.
  */
@@ -106,7 +112,7 @@ for (const { type, start: startServer, isInstalled } of servers) {
       test('commits the branch of a committed transaction, completes its migration and accepts calls', async () => {
         await using stack = await crash('committed')
         const warn = vi.spyOn(Logger.prototype, 'warn')
-        const verdict = VerdictModule.forRootAsync({ owner: 'web', inject: [DataSource], useFactory: definePayments })
+        const verdict = withParticipant(definePayments)
         stack.use(await start(options, verdict))
         expect(warn).toHaveBeenCalledWith(expect.stringContaining('prepared branches of payments (1 found)'))
         await using client = await connect<{ payments: ReturnType<typeof definePayments> }>({ owner: 'checkout' })
@@ -116,7 +122,7 @@ for (const { type, start: startServer, isInstalled } of servers) {
 
       test('rolls back the branch of an aborted transaction, also if the options depend on the DataSource', async () => {
         await using stack = await crash('aborted')
-        const useFactory = (injected: DataSource) => ({ owner: 'payments', participant: definePayments(injected) })
+        const useFactory = (injected: DataSource) => ({ name: 'payments', database: injected })
         stack.use(await start(options, VerdictModule.forRootAsync({ inject: [DataSource], useFactory })))
         expect(await source.query('select cents, name from account')).toEqual([{ cents: 100, name: null }])
       })
@@ -130,10 +136,7 @@ for (const { type, start: startServer, isInstalled } of servers) {
             if (!injected.options.migrationsRun) throw new Error('Not ready.')
             return definePayments(injected)
           }
-          const starting = start(
-            options,
-            VerdictModule.forRootAsync({ owner: 'web', inject: [DataSource], useFactory }),
-          )
+          const starting = start(options, withParticipant(useFactory))
           await vi.waitFor(
             () => expect(error).toHaveBeenCalledWith(expect.stringMatching(/Not ready.*option migrate/)),
             30_000,

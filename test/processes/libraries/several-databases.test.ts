@@ -1,14 +1,14 @@
 import 'reflect-metadata'
 import { type DynamicModule, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
-import { memoryResource, startInProcess } from '@verdict/testing'
+import { startInProcess } from '@verdict/testing'
 import pg from 'pg'
-import { type RunningService, startService } from 'verdict'
+import { defineParticipant, type RunningService, startService } from 'verdict'
 import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
+import { postgres as postgresResource } from 'verdict/postgres'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 const stack = new AsyncDisposableStack()
 afterAll(() => stack.disposeAsync())
@@ -114,18 +114,19 @@ test.for<{ name: string }[]>([[], [{ name: 'gateway' }]])(
   },
 )
 
-test('a transaction in onModuleInit runs with a warning if the factory of another import fails so early', async () => {
-  using emitWarning = collectWarnings()
-  const east = await createBank()
+test('a transaction in onModuleInit is refused if the factory of another import fails so early', async () => {
+  const [east, west] = [await createBank(), await createBank()]
   let isReady = false
   const useFactory = () => {
     if (!isReady) throw new Error('The database is not ready.')
-    return memoryResource()
+    return defineParticipant({ name: west.name, resource: postgresResource(west.database) })
   }
-  const late = VerdictModule.forRootAsync({ owner: 'late', useFactory })
+  const late = VerdictModule.forRootAsync({ useFactory: () => ({ name: west.name }), participant: { useFactory } })
   await initialize([VerdictModule.forRoot(east), late], async (verdict) => {
-    await verdict.transaction(() => add(east, 1))
+    const transfer = (cents: number) => verdict.transaction(() => add(west, cents).then(() => add(east, -cents)))
+    await expect(transfer(11)).rejects.toThrow('The database is not ready.')
     isReady = true
+    await transfer(1)
   })
-  expect(emitWarning).toHaveBeenCalledWith(expect.any(String), { code: 'VERDICT_NOT_STARTED' })
+  expect(await balances(east, west)).toEqual([9, 11])
 })

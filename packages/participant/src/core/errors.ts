@@ -12,7 +12,8 @@ export type ParticipantErrorCode =
   | 'already-serving'
   /**
    * `tx.local` was called with a participant that this process does not serve. Await the participant's `serve` before
-   * the first transaction.
+   * the first transaction. In NestJS, it also means that a transaction began too early during the start:
+   * docs/guides/nestjs.md#startup-and-shutdown.
    */
   | 'not-served'
   /**

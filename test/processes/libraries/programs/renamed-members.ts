@@ -34,5 +34,5 @@ joinDispatcher(new Agent())
 
 const { NestFactory } = await import('@nestjs/core')
 const { VerdictModule } = await import('verdict/nestjs')
-await NestFactory.createApplicationContext(VerdictModule.forRoot({ owner: 'nest' }))
+await NestFactory.createApplicationContext(VerdictModule.forRoot({ name: 'nest' }))
 setImmediate(() => process.exit())

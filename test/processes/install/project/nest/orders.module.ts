@@ -24,7 +24,7 @@ export class OrdersController {
 }
 
 @Module({
-  imports: [VerdictModule.forRoot({ owner: 'orders' })],
+  imports: [VerdictModule.forRoot({ name: 'orders' })],
   providers: [OrdersService],
   controllers: [OrdersController],
 })

@@ -24,7 +24,12 @@ const defineStock = (stock: StockService) =>
 export type Stock = ReturnType<typeof defineStock>
 
 @Module({
-  imports: [VerdictModule.forRootAsync({ owner: 'stock', inject: [StockService], useFactory: defineStock })],
+  imports: [
+    VerdictModule.forRootAsync({
+      useFactory: () => ({ name: 'stock' }),
+      participant: { inject: [StockService], useFactory: defineStock },
+    }),
+  ],
   providers: [StockService],
 })
 export class StockApp {}
