@@ -17,8 +17,6 @@ export class AmbientStore {
   readonly alone: string[] = []
   /** Steps of a branch at which a test may wait or fail. */
   readonly on: { opening?: () => unknown; ending?: () => unknown; finishing?: () => unknown } = {}
-  /** The option `strict` of the resource. */
-  isStrict = false
   readonly #database = memoryDatabase()
 
   constructor(capacity = 8) {
@@ -35,7 +33,6 @@ export class AmbientStore {
     this.resource = new Proxy(inner, {
       get: (target, name) => {
         if (name === 'isAmbient') return true
-        if (name === 'isStrict') return this.isStrict
         if (name === 'open') return open
         if (name === 'finish') return finish
         const value: unknown = Reflect.get(target, name, target)

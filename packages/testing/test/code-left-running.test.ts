@@ -49,22 +49,11 @@ beforeAll(async () => {
 afterAll(() => resources.disposeAsync())
 afterEach(() => {
   vi.restoreAllMocks()
-  store.isStrict = false
   store.alone.length = 0
 })
 
 const write = () => inTimer(() => store.add('usage'))
 const readAndWrite = () => client.transaction((tx) => Promise.all([tx.on('prices').read(), tx.on('stock').take()]))
-
-test('the timer of an operation that has only read can write after its branch has ended, with a warning', async () => {
-  using warnings = collectWarnings()
-  await readAndWrite()
-  await write()
-  expect(store.alone).toEqual(['usage'])
-  expect(warnings).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('prices.read left running'), {
-    code: 'VERDICT_DIFFERS_FROM_POOL',
-  })
-})
 
 test.each([
   ['in one phase', readAndWrite],
@@ -73,8 +62,7 @@ test.each([
     () => client.transaction(async (tx) => [tx.id, await Promise.all([tx.on('prices').read(), tx.on('stock').take()])]),
   ],
   ['by itself', () => client.transaction((tx) => tx.on('prices').read())],
-])('with strict, the timer of an operation that has only read can write after a commit %s', async (_, commit) => {
-  store.isStrict = true
+])('the timer of an operation that has only read can write after a commit %s', async (_, commit) => {
   await commit()
   await write()
   expect(store.alone).toEqual(['usage'])
@@ -97,18 +85,16 @@ function writeDuringRefusedCommit(): Promise<unknown> {
   return late.promise
 }
 
-test('with strict, a write after the end of a read-only branch is held, and refused if the writer aborts', async () => {
+test('a write after the end of a read-only branch is held, and refused if the writer aborts', async () => {
   collectWarnings()
-  store.isStrict = true
   const late = writeDuringRefusedCommit()
   await expect(readAndWrite()).rejects.toMatchObject({ reason: { code: 'sold-out' } })
   expect(await late).toMatchObject({ code: 'unawaited-work', message: expect.stringContaining('had been rolled back') })
   expect(store.alone).toEqual([])
 })
 
-test('a strict resource refuses the timer of an operation that has only read if the outcome does not arrive', async () => {
+test('the timer of an operation that has only read is refused if the outcome does not arrive', async () => {
   collectWarnings()
-  store.isStrict = true
   vi.spyOn(InteractiveTransaction.prototype, 'sendOutcomeToReaders').mockReturnValue()
   const after = vi.spyOn(systemClock, 'after')
   await readAndWrite()
@@ -144,15 +130,15 @@ test('the timer of a deferred call that has succeeded can write', async () => {
   expect(store.alone).toEqual(['usage'])
 })
 
-test('the timer of a deferred call that has failed is refused only for a limited time', async () => {
+test('the timer of a deferred call that has failed is refused, also long after its budget', async () => {
   collectWarnings()
   await client.transaction((tx) => tx.after('prices').job(true))
   await verdict.idle()
   await expect(write()).rejects.toThrow()
   expect(store.alone).toEqual([])
   vi.spyOn(systemClock, 'nowMs').mockReturnValue(systemClock.nowMs() + callBudgetMs + leftBehindMs)
-  await write()
-  expect(store.alone).toEqual(['usage'])
+  await expect(write()).rejects.toThrow()
+  expect(store.alone).toEqual([])
 })
 
 /** Calls `prices.read`, whose timer then writes while the callback continues. */
@@ -169,14 +155,13 @@ function writeBeforeOutcome(count: number, rest: (tx: Transaction) => unknown) {
 }
 
 test('a branch that has only read waits for the outcome if it holds a late write', async () => {
-  store.isStrict = true
   const { transaction, writes } = writeBeforeOutcome(1, () => expect(store.alone).toEqual([]))
   await transaction
   await Promise.all(writes)
   expect(store.alone).toEqual(['usage'])
 })
 
-test('without strict, a write that a read-only branch holds is not run if the writer aborts', async () => {
+test('a write that a read-only branch holds is not run if the writer aborts', async () => {
   const duringCommit = writeDuringRefusedCommit()
   const { transaction, writes } = writeBeforeOutcome(1, () => undefined)
   await expect(transaction).rejects.toMatchObject({ reason: { code: 'sold-out' } })
@@ -191,12 +176,8 @@ test('too many late queries abort the transaction, instead of being dropped besi
   expect([results.filter(({ status }) => status === 'fulfilled'), store.alone]).toEqual([[], []])
 })
 
-test.each([
-  ['a strict resource refuses', true, []],
-  ['the default mode runs', false, ['usage']],
-])('%s a late write of a callback whose transaction is in doubt', async (_, isStrict, written) => {
-  using warnings = collectWarnings()
-  store.isStrict = isStrict
+test('a late write of a callback whose transaction is in doubt is refused', async () => {
+  collectWarnings()
   const [cancel, stuck] = [new AbortController(), Promise.withResolvers<void>()]
   let late: Promise<unknown> | undefined
   store.on.ending = () => {
@@ -213,9 +194,7 @@ test.each([
   delete store.on.ending
   stuck.resolve()
   await verdict.idle()
-  expect(store.alone).toEqual(written)
-  const warning = [expect.stringContaining('is in doubt'), { code: 'VERDICT_DIFFERS_FROM_POOL' }]
-  if (!isStrict) expect(warnings).toHaveBeenCalledWith(...warning)
+  expect(store.alone).toEqual([])
 })
 
 test('a held write of a callback whose transaction aborts fails with transaction-over, and is reported as lost', async () => {
