@@ -52,6 +52,30 @@ describe('a request that succeeds on the network', () => {
   })
 })
 
+describe('a write that is redirected to an undeclared origin', () => {
+  const visit = { isFromNetwork: false, saw: { method: 'POST' } }
+  const first: Visit = { ...visit, service: 'first', status: 307 }
+  const sent: Exchange = { ...exchangeWith(200), visits: [first, { ...visit, service: 'undeclared', status: 200 }] }
+  const refused: TransactionRun = {
+    exchange: { response: 'failed', visits: [first] },
+    reason: { code: 'client-aborted', message: 'It would commit independently, because its origin is not declared.' },
+    writes: writesOf(0, 0),
+  }
+  const check = (run: Partial<TransactionRun>): string => checkRun(large, sent, { ...refused, ...run }, 'invented')
+
+  test('passes if it is refused', () => {
+    expect(check({})).toBe('write to an undeclared origin')
+  })
+
+  test.for<readonly [string, Partial<TransactionRun>]>([
+    ['a request that was sent', { exchange: sent }],
+    ['a commit', { reason: undefined, writes: writesOf(1, 0) }],
+    ['a hang', { reason: hang }],
+  ])('fails for %s', ([, run]) => {
+    expect(() => check(run)).toThrow('invented')
+  })
+})
+
 describe.for([
   ['error status', 409, { code: 'http-409', message: 'with 409, so the transaction was rolled back.' }],
   ['error status', 500, { code: 'operation-failed', message: 'error 500, so the transaction was rolled back.' }],

@@ -35,6 +35,11 @@ function forbidsCommit({ service, saw, status }: Visit): boolean {
   return status === 'destroyed' || status >= (saw.method === 'GET' || saw.method === 'HEAD' ? 500 : 400)
 }
 
+/** Rule H4: such a request would outlive an abort. */
+function writesElsewhere({ service, saw }: Visit): boolean {
+  return service === 'undeclared' && !['GET', 'HEAD', 'OPTIONS'].includes(String(saw.method))
+}
+
 /** The abort must be due to the failed route, because a hang or an unexpected error would abort the transaction too. */
 function reasonFor({ status }: Visit): object {
   const code = status === 'destroyed' || status >= 500 ? reasonCodes.operationFailed : `http-${status}`
@@ -57,6 +62,7 @@ export function checkRun(
     declared.filter((visit) => visit.isFromNetwork),
     about,
   ).toEqual([])
+  expect(actual?.visits.filter(writesElsewhere) ?? [], about).toEqual([])
   for (const [name, count] of writes)
     expect(count, about).toBe(reason === undefined ? declared.filter(({ service }) => service === name).length : 0)
   const [, tooLarge] = /(request|response) to .* has more than \d+ bytes/.exec(reason?.message ?? '') ?? []
@@ -67,6 +73,12 @@ export function checkRun(
     return `${tooLarge} too large`
   }
   const seen = (all: readonly Visit[] = []) => all.map(({ service, saw, status }) => ({ service, saw, status }))
+  if (expected.visits.some(writesElsewhere)) {
+    expect(seen(actual?.visits), about).toEqual(seen(expected.visits.filter((visit) => !writesElsewhere(visit))))
+    expect(actual?.response, about).toBe('failed')
+    expect(reason?.message ?? 'committed', about).toContain('its origin is not declared')
+    return 'write to an undeclared origin'
+  }
   expect(seen(actual?.visits), about).toEqual(seen(expected.visits))
   expect(actual?.response, about).toEqual(expected.response)
   const failed = expected.visits.find(forbidsCommit)

@@ -114,10 +114,13 @@ test('the timer of an operation that has only read is refused if its branch was 
   await expect(write()).rejects.toMatchObject({ code: 'unawaited-work' })
 })
 
-test('afterCommit in the timer of an operation that has only read does not run, and warns', async () => {
+test('afterCommit in the timer of an operation that has only read warns if the outcome does not arrive', async () => {
   using warnings = collectWarnings()
   const callback = vi.fn()
+  vi.spyOn(InteractiveTransaction.prototype, 'sendOutcomeToReaders').mockReturnValue()
+  const after = vi.spyOn(systemClock, 'after')
   await readAndWrite()
+  for (const [delayMs, fire] of after.mock.calls) if (delayMs > leftBehindMs) fire()
   inTimer(() => afterCommit(callback))
   expect(callback).not.toHaveBeenCalled()
   expect(warnings).toHaveBeenCalledWith(expect.stringContaining('will not run'), { code: 'VERDICT_AFTER_COMMIT' })

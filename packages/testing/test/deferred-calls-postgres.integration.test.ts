@@ -110,7 +110,7 @@ test('a service writes to its own database while the mailer is down, and the mai
     },
   })
   await using _ = await orders.serve({ world })
-  await using client = await connect<{ orders: typeof orders; mailer: typeof mailer }>({ owner: 'shop', world })
+  await using client = await connect<{ orders: typeof orders; mailer: typeof mailer }>({ owner: 'orders', world })
   const { receipt } = await client.transaction(async (tx) => {
     await own.query("insert into placed values ('4')")
     tx.after('mailer').send('4')
