@@ -4,7 +4,7 @@ import { expandFamilies } from '../../../test/hosts/all-scenarios.ts'
 import { nodeLines } from '../../servers/node-versions.ts'
 import { testsOfPatches } from '../../test-runner/node-patches.ts'
 import { isTimed, setOf, type TestSet, testFiles, testSets } from '../../test-runner/test-sets.ts'
-import { publicFolders } from '../previous/public-tests.ts'
+import { subjects } from '../previous/subjects.ts'
 import type { Case, Command } from './case.ts'
 import { countPath, countRuns, countScenario, countStates } from './counts.ts'
 import type { Tree } from './fingerprint.ts'
@@ -28,10 +28,6 @@ const dependsOnPostgres = /^packages\/postgres\/test\/|^test\/processes\/seriali
 
 /** Tests of CI that are skipped without root or without a system tool. */
 const needsPrivileges = /getuid\?\.|'unshare'|whyNoHosts\(|SmallDisk\.mount|'strace'/
-
-/** Tests that run once for each earlier release. */
-const upgradesFromEachRelease = /\b(?:versionsWithServers|testsUpgradeFrom)\b/
-const recentReleases = { ONLY_RECENT_RELEASES: '1' }
 
 /** Slow tests that have their own part, because they need further programs or belong to the long run. */
 const slowFolders = {
@@ -125,17 +121,23 @@ function slowFiles(tree: Tree): { readonly candidate: readonly string[]; readonl
   return { candidate, long }
 }
 
-/** The test files lie in the previous release's commit, so each case is a folder of them. */
-function previous(tree: Tree, installer: string): Case[] {
+/** The examples and the manual of the previous release. Their tests lie in its commit, so each case is a subject. */
+function previous(tree: Tree): Case[] {
   const harness = [...tree.keys()].filter((path) => path.startsWith('infra/release/previous/'))
-  return publicFolders.map((name) => ({
-    part: `previous-${installer}`,
+  return Object.keys(subjects).map((name) => ({
+    part: 'previous',
     name,
-    entries: [...harness, 'infra/release/pack.ts'],
-    needs: ['servers'],
+    entries: [
+      ...harness,
+      'infra/release/pack.ts',
+      'CHANGELOG.md',
+      'test/repository/public-names.txt',
+      'test/compatibility/data/released-sources.ts',
+    ],
+    needs: ['servers', 'tools'],
     maySkip: true,
     runs: 'in-batch',
-    commands: () => [{ script: 'test:previous', args: [installer, name], count: (output) => countPath(output, name) }],
+    commands: () => [{ script: 'test:previous', args: [name], count: (output) => countPath(output, name) }],
   }))
 }
 
@@ -196,9 +198,9 @@ export function candidateCases(tree: Tree): Case[] {
   const skipsNothing = { maySkip: false }
   return [
     ...tests('image', filesOf('image'), {}, skipsNothing),
-    ...tests('chart', slowFolder('chart'), recentReleases, skipsNothing),
+    ...tests('chart', slowFolder('chart'), {}, skipsNothing),
     ...tests('npm', slowFolder('npm'), {}, { ...skipsNothing, needs: [] }),
-    ...tests('slow', slowFiles(tree).candidate, recentReleases),
+    ...tests('slow', slowFiles(tree).candidate),
     ...natsTests(tree, imageNats),
     ...tests(`postgres-${composePostgres}`, filesMatching(tree, dependsOnPostgres, 'integration'), {
       POSTGRES_VERSION: composePostgres,
@@ -206,7 +208,7 @@ export function candidateCases(tree: Tree): Case[] {
     ...replays,
     ...tests('privileged', filesMatching(tree, needsPrivileges, 'quick', 'integration'), {}, skipsNothing),
     ...tests('alerts', ['test/repository/alarms.integration.test.ts'], {}, skipsNothing),
-    ...previous(tree, 'npm'),
+    ...previous(tree),
     ...nodeLines.filter((line) => line !== lineOfCi).flatMap(patches),
     ...readme('latest'),
     ...hosts(imageNats, ['candidate']),
@@ -217,13 +219,11 @@ export function candidateCases(tree: Tree): Case[] {
 /** Everything that the candidate's check leaves out or shortens. */
 export function longCases(tree: Tree): Case[] {
   return [
-    ...previous(tree, 'pnpm'),
     ...patches(lineOfCi),
     ...nodeLines.filter((line) => line !== 'latest').flatMap(readme),
     ...tests('versions', filesOf('versions')),
     ...tests('trial', slowFolder('trial')),
     ...tests('slow', slowFiles(tree).long),
-    ...tests('old-releases', filesMatching(tree, upgradesFromEachRelease, 'slow')),
     ...natsTests(tree, oldestNats),
     ...[imageNats, oldestNats].flatMap((version) => hosts(version, ['all'])),
     ...properties(tree),

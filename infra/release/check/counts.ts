@@ -60,7 +60,7 @@ export function countStates(output: string): Counts {
  * Reads the differential test's line for each pair of server and library. `passes` are the findings that are correct.
  */
 export function countPrograms(output: string, passes: readonly string[]): Counts {
-  return [...output.matchAll(/^\w.*, (?:strict|default|service): (.+) \([\d.]+ s\)$/gm)]
+  return [...output.matchAll(/^\w+, [^:\n]+: (.+) \([\d.]+ s\)$/gm)]
     .flatMap(([, summary = '']) => [...summary.matchAll(/(\d+) ([^,]+)/g)])
     .map(([, count, finding = '']) => ({
       ...noCounts,

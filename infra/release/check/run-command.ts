@@ -12,7 +12,6 @@ const clearedVariables = [
   'NATS_BROKER',
   'NATS_VERSION',
   'POSTGRES_VERSION',
-  'ONLY_RECENT_RELEASES',
   'SEED',
   'STALL_MS',
   'CHART',

@@ -101,18 +101,15 @@ function seededTest(part: string, fixedSeeds: number, file: string, variable: st
 function differential(name: string, fixedSeeds: number, args: readonly string[]): Search {
   const entries = ['test/processes/differential/differential.ts']
   const runs = args.includes('--server') ? 'beside-others' : 'alone'
-  const search = batches(
+  return batches(
     { part: `differential-${name}`, entries, needs: ['servers'], runs, fixedSeeds },
     20,
     (from, seeds) => ({
       script: 'differential',
       args: [...args, '--from', from, '--seeds', seeds],
-      count: (output) => countPrograms(output, args.includes('--against') ? diagnoses : passes),
+      count: (output) => countPrograms(output, args.includes('--previous') ? diagnoses : passes),
     }),
   )
-  // Packing each release takes most of a replay's time.
-  const env = { ONLY_RECENT_RELEASES: '1' }
-  return { ...search, replay: (from, seeds) => search.replay(from, seeds).map((command) => ({ ...command, env })) }
 }
 
 /** Serializable transactions on real databases. Each run of the test file has one seed. */
@@ -189,7 +186,7 @@ const searches: readonly Search[] = [
   ...['strict', 'default'].map((mode) => differential(mode, 30, ['--mode', mode])),
   differential('layers', 30, ['--layers']),
   ...serverNames.map((server) =>
-    differential(`releases-${server}`, server === 'postgres' ? 20 : 0, ['--against', 'all', '--server', server]),
+    differential(`releases-${server}`, server === 'postgres' ? 20 : 0, ['--previous', '--server', server]),
   ),
   seededTest('differential-http', 2_000, 'packages/http/test/differential.integration.test.ts', 'HTTP_CASES'),
   seededTest('streams', 2_000, 'test/processes/streams/streams.test.ts', 'STREAM_SEEDS'),

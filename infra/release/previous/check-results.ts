@@ -1,4 +1,4 @@
-import type { Difference } from './differences.ts'
+import type { Exception } from './exceptions.ts'
 
 export interface TestResult {
   readonly file: string
@@ -12,11 +12,10 @@ export interface TestResult {
  */
 export function checkResults(
   results: readonly TestResult[],
-  differences: readonly Difference[],
+  exceptions: readonly Exception[],
 ): { readonly passed: number; readonly skipped: number; readonly problems: readonly string[] } {
   const failed = results.filter(({ state }) => state !== 'passed' && state !== 'skipped')
-  const mustFail = differences.filter(({ isSkipped }) => !isSkipped)
-  const listed = mustFail.flatMap(({ file, titles }) =>
+  const listed = exceptions.flatMap(({ file, titles }) =>
     titles.map((title) => ({
       file,
       title,
@@ -29,7 +28,16 @@ export function checkResults(
     ...unexpected.map(({ file, title }) => `Failed: ${file}: ${title}`),
     ...listed
       .filter(({ found }) => found.length === 0)
-      .map(({ file, title }) => `Listed in differences.ts, but did not fail: ${file}: ${title}`),
+      .map(({ file, title }) => `Listed in exceptions.ts, but did not fail: ${file}: ${title}`),
   ]
   return { passed, skipped: results.length - passed - unexpected.length, problems }
+}
+
+/** Describes the exceptions whose step is in no table row of the changelog's section for this version. */
+export function findMissingSteps(exceptions: readonly Exception[], changelog: string, version: string): string[] {
+  const section = changelog.split(/^## /m).find((text) => text.startsWith(`${version}\n`)) ?? ''
+  const rows = section.split('\n').filter((line) => line.startsWith('|'))
+  return exceptions
+    .filter(({ step }) => step === '' || !rows.some((row) => row.includes(step)))
+    .map(({ file, step }) => `The changelog of ${version} has no upgrade step with "${step}", which ${file} needs.`)
 }

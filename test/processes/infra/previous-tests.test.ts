@@ -1,28 +1,13 @@
+import { readFileSync } from 'node:fs'
+import manifest from 'verdict/package.json' with { type: 'json' }
 import { expect, test } from 'vitest'
-import { checkResults } from '../../../infra/release/previous/check-results.ts'
-import { isRewording } from '../../../infra/release/previous/rewording.ts'
+import { checkResults, findMissingSteps } from '../../../infra/release/previous/check-results.ts'
+import { exceptions } from '../../../infra/release/previous/exceptions.ts'
 
-const message = 'The lock was not granted in time'
-
-test.each([
-  [message, 'no lock in time', true],
-  [`lock-timeout: ${message}`, /lock-timeout: no lock/, true],
-  [`deadlock: ${message}`, 'lock-timeout: no lock', false],
-  [`500 ${message}`, '503 no lock', false],
-  [message, 'committed', false],
-  [message, TypeError, false],
-  ['a text of the application itself', 'another text', false],
-  [undefined, 'no lock in time', false],
-])('%s counts as a rewording of %s: %s', (received, expected, result) => {
-  expect(isRewording(received, expected, `throw new Error('${message}')`, '')).toBe(result)
-})
-
-test('a message that the previous release had too is another error, and not a rewording', () => {
-  expect(isRewording(message, 'no such table', message, message)).toBe(false)
-})
+const exception = { subject: 'recipes', file: 'a', titles: ['one'], step: 'List the routes' } as const
 
 test('a test of the previous release may fail only if it is listed, and must fail then', () => {
-  const listed = [{ file: 'a', titles: ['one'], reason: 'corrected' }]
+  const listed = [exception]
   const failed = { file: 'a', title: 'one', state: 'failed' }
   expect(checkResults([failed], listed)).toEqual({ passed: 0, skipped: 1, problems: [] })
   expect(checkResults([{ ...failed, state: 'passed' }], listed).problems).toHaveLength(1)
@@ -30,8 +15,16 @@ test('a test of the previous release may fail only if it is listed, and must fai
   expect(checkResults([failed, { ...failed, file: 'b' }, { ...failed, title: 'two' }], listed).problems).toHaveLength(2)
 })
 
-test('a message that has only gained a link counts as reworded, but a different one with a link does not', () => {
-  const received = 'It is closed. (See docs/reference/errors.md#closed)'
-  const expected = ['It is closed.', /is closed\.$/, 'It is open.', /is open\.$/]
-  expect(expected.map((one) => isRewording(received, one, '', ''))).toEqual([true, true, false, false])
+test.each([
+  ['a row of this version', '## 2.0.0\n\n| A route | List the routes. |\n', 0],
+  ['a row of another version', '## 2.0.0\n\n## 1.0.0\n\n| A route | List the routes. |\n', 1],
+  ['a sentence', '## 2.0.0\n\nList the routes.\n', 1],
+  ['another step', '## 2.0.0\n\n| A route | Remove it. |\n', 1],
+])('an exception needs its step in a row of this version, and the changelog has %s', (_, changelog, missing) => {
+  expect(findMissingSteps([exception], changelog, '2.0.0')).toHaveLength(missing)
+})
+
+test('the changelog has the step of each exception', () => {
+  const changelog = readFileSync(new URL('../../../CHANGELOG.md', import.meta.url), 'utf8')
+  expect(findMissingSteps(exceptions, changelog, manifest.version)).toEqual([])
 })

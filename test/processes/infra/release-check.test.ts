@@ -237,15 +237,6 @@ test.each(Object.entries(failedSeeds))("the candidate's check replays each faile
   for (const seed of seeds) expect(JSON.stringify(commandsOf(replayed, part))).toMatch(new RegExp(`\\b${seed}\\b`))
 })
 
-test('only the long run upgrades from releases before the last two', () => {
-  const files = argsOf(long, 'old-releases')
-  expect(files).toContain('test/compatibility/data/rolling-upgrade.slow.test.ts')
-  const isLimited = ({ env }: Command): boolean => env?.['ONLY_RECENT_RELEASES'] !== undefined
-  expect(commandsOf(long, 'old-releases').filter(isLimited)).toEqual([])
-  const ofCandidate = commandsOf(candidate, 'slow', 'chart').filter(({ args }) => files.includes(String(args[0])))
-  expect(ofCandidate.filter(isLimited)).toHaveLength(files.length)
-})
-
 test('the requirements fail on a machine that cannot get MySQL', () => {
   const args = ['--conditions=@verdict/source', 'infra/release/check/requirements.ts', 'servers']
   const { status, stderr } = spawnSync(process.execPath, args, { env: { PATH: '' }, encoding: 'utf8' })
@@ -292,10 +283,13 @@ test('the summary of each command gives its counts', () => {
   ])
 })
 
-test('the two checks together run each test that CI leaves out once, and both installers', () => {
+test('the two checks together run each test that CI leaves out once', () => {
   const files = argsOf(both, 'slow', 'chart', 'trial', 'versions', 'image', 'readme-latest', 'npm')
   expect(files.toSorted()).toEqual(testFiles('slow', 'versions', 'image'))
-  expect(new Set(commandsOf(both, 'previous').map(({ args }) => args[0]))).toEqual(new Set(['npm', 'pnpm']))
+})
+
+test("the candidate's check runs the examples and the manual of the previous release", () => {
+  expect(argsOf(candidate, 'previous')).toEqual(['names', 'types', 'examples', 'recipes'])
 })
 
 test.each(['22', '24', 'latest'])("the README's commands and the patches run on Node %s", (line) => {
