@@ -23,7 +23,6 @@ const alone = { maxWorkers: 1, sequence: { groupOrder: 1 } }
 /** A set decides when a file runs, and a project decides how. `npm test -- --project raft` runs one project. */
 const projectFolders = {
   raft: 'packages/raft/test/',
-  released: 'test/compatibility/programs/',
   versions: 'test/compatibility/dependencies/',
   image: 'test/deployment/image/',
   simulation: 'test/simulation/',
@@ -35,7 +34,7 @@ const projectFolders = {
  * Projects whose files each get a process. Services that fail on purpose leave operations and connections behind, and
  * neither `joinHttp` nor the mock of a module can be undone.
  */
-const isolated = ['servers', 'end-to-end', 'released-http', 'transformed', 'timed']
+const isolated = ['servers', 'end-to-end', 'transformed', 'timed']
 /** Projects whose files only compute, in simulated time. */
 const simulated = ['model', 'simulation']
 /** Projects whose tests start hundreds of processes. */
@@ -44,7 +43,6 @@ const startsProcesses = ['servers', 'end-to-end', 'timed']
 function projectOf(file: string): string {
   if (isTimed(file)) return 'timed'
   const [name] = Object.entries(projectFolders).find(([, folder]) => file.startsWith(folder)) ?? []
-  if (name === 'released') return file.endsWith('.http.test.ts') ? 'released-http' : name
   if (name !== 'versions' && needsTransform(file)) return 'transformed'
   return name ?? (needsOwnProcess(file) ? 'servers' : 'unit')
 }

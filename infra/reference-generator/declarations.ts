@@ -35,8 +35,6 @@ export interface Signature {
 export interface Field {
   readonly name: string
   readonly doc: string
-  /** The release that has it first, where a tag says so. */
-  readonly since: string | undefined
   /** Of a field in a union: by the `kind` of its member. */
   readonly kind: string | undefined
   /** What doc comments say of the members of a union, by their `kind` or value. */
@@ -56,7 +54,7 @@ export class Declarations implements Disposable {
     this.#api.close()
   }
 
-  /** What a module exports, without deprecated names. */
+  /** What a module exports. */
   exportsOf(path: string): readonly Declared[] {
     return [...this.#symbolsOf(path).values()].map((symbol) => this.#declared(symbol))
   }
@@ -140,14 +138,13 @@ export class Declarations implements Disposable {
   }
 
   #field(symbol: CompilerSymbol, type: Type, kind: string | undefined): Field {
-    const { name, doc, tags } = this.#declared(symbol)
+    const { name, doc } = this.#declared(symbol)
     const inner = this.#itemOf(type)
     let fields: readonly Field[] | undefined
     const texts = [symbol, inner.getAliasSymbol(), ...this.#membersOf(inner).map((one) => one.getAliasSymbol())]
     return {
       name,
       doc,
-      since: tags.get('since') ?? this.#sinceOf(inner),
       kind,
       isList: inner !== (this.#checker.getNonNullableType(type) ?? type),
       members: new Map(texts.flatMap((one) => (one === undefined ? [] : membersIn(this.#sourceOf(one))))),
@@ -161,11 +158,6 @@ export class Declarations implements Disposable {
   #docOf(type: Type): string {
     const symbol = type.getAliasSymbol() ?? type.getSymbol()
     return symbol === undefined ? '' : this.#checker.getDocumentationCommentOfSymbol(symbol)
-  }
-
-  #sinceOf(type: Type): string | undefined {
-    const symbol = type.getAliasSymbol() ?? type.getSymbol()
-    return symbol && this.#declared(symbol).tags.get('since')
   }
 
   #fieldsOf(type: Type): readonly Field[] {
@@ -225,7 +217,6 @@ export class Declarations implements Disposable {
     const symbols = new Map(
       this.#checker
         .getExportsOfModule(module)
-        .filter((one) => !this.#checker.getJsDocTagsOfSymbol(one).some(({ name }) => name === 'deprecated'))
         .map((one) => [one.name, (one.flags & SymbolFlags.Alias) === 0 ? one : this.#checker.getAliasedSymbol(one)]),
     )
     this.#exports.set(path, symbols)

@@ -119,24 +119,14 @@ function describe(schema: Schema, root: Field): object {
   const fields = inner.map((row) => {
     const path = row.field.replace(/^(\[\])?\./, '')
     const steps = path.split('.').map((part) => part.replace(/\W+$/, ''))
-    const { found, since } = find(root, steps, row.of)
-    return { path, type: row.form, since, meaning: meaningOf(found, row.form) }
+    return { path, type: row.form, meaning: meaningOf(find(root, steps, row.of), row.form) }
   })
-  return { type: form, since: root.since, meaning: meaningOf(root, form), ...(fields.length > 0 && { fields }) }
+  return { type: form, meaning: meaningOf(root, form), ...(fields.length > 0 && { fields }) }
 }
 
-/**
- * The declaration of a field, by its path. Of a union one of a member that has it. `since` is absent if it is that of
- * the surrounding map.
- */
-function find(
-  root: Field,
-  path: readonly string[],
-  of: readonly string[] = [],
-): { found: Field; since: string | undefined } {
+/** The declaration of a field, by its path. In a union, it comes from a member that has the field. */
+function find(root: Field, path: readonly string[], of: readonly string[] = []): Field {
   let found = root
-  let { since } = root
-  let outer = since
   for (const name of path) {
     const all = found.fields().filter((one) => one.name === name)
     const fitting = all.filter(({ kind }) => kind === undefined || of.length === 0 || of.includes(kind))
@@ -144,10 +134,8 @@ function find(
     if (first === undefined) throw new Error(`${root.name} has no ${path.join('.')}`)
     // What the members of a union are stands above them, and not above their kinds.
     found = name === 'kind' && first.members.size === 0 ? { ...first, members: found.members } : first
-    outer = since
-    since = found.since ?? since
   }
-  return { found, since: since === outer ? undefined : since }
+  return found
 }
 
 /** What a field is, and what each of the words that it may have means. */

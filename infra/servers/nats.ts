@@ -65,8 +65,7 @@ const smallBroker: Command = [process.execPath, ...startOptions, join(import.met
 
 /**
  * The versions that `NATS_VERSION` can choose, and the releases of Debian that have them. 2.15 is the series of the
- * image, and 2.10.27 is in the image of 0.5.0. Debian's testing release replaces its packages over time, so CI must not
- * ask for a version from there.
+ * image. Debian's testing release replaces its packages over time, so CI must not ask for a version from there.
  */
 const debianReleases: Readonly<Record<string, string>> = { '2.9.10': 'bookworm', '2.10.27': 'trixie', '2.15': 'forky' }
 

@@ -4,7 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 const computing =
   /(?:simulation\/histories|protocol\/(?:interactive|overlapping)|search\/search|attacks\/(?:crashes|trouble)|test\/floods)(?:\.integration)?\.test\.ts$/
 /** Parts whose tests mostly wait for servers or timeouts. */
-const waiting = ['conformance', 'released']
+const waiting = ['conformance']
 /** One computing file is started for each so many files of those parts. */
 const between = 4
 /**

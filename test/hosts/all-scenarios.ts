@@ -40,7 +40,6 @@ const candidateScenarios = [
   'five-two-down',
   'old-services-leader-down',
   'rolling-upgrade',
-  'rolling-upgrade-from-v09',
 ]
 
 /** Names that stand for several scenarios. */

@@ -1,6 +1,6 @@
 import { comesTrue } from '../../infra/servers/until.ts'
 import type { Instance } from './instance.ts'
-import { followsLeader, type ServerName } from './layout.ts'
+import type { ServerName } from './layout.ts'
 import type { Server } from './server.ts'
 import type { Site } from './site.ts'
 
@@ -46,8 +46,7 @@ async function place(site: Site, instance: Instance, leader: Server, first: Serv
     if (!instance.isRunning) await instance.restart()
     return
   }
-  const follows = async (): Promise<boolean> =>
-    followsLeader(site.layout) && (await comesTrue(() => instance.usesOnly(leader.host), followMs))
+  const follows = (): Promise<boolean> => comesTrue(() => instance.usesOnly(leader.host), followMs)
   if (instance.isRunning && (await follows())) return
   const hidden = first === undefined ? [] : site.servers.filter(({ name }) => name !== first)
   await instance.restart(hidden.map(({ host }) => host))

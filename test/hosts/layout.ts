@@ -1,4 +1,3 @@
-import { commits, previousVersion, type ReleasedVersion } from '../compatibility/data/released-sources.ts'
 import type { MysqlKind } from './database.ts'
 
 export type ServerName = 'a' | 'b' | 'c' | 'd' | 'e'
@@ -17,8 +16,6 @@ export interface Layout {
   /** The version of nats-server on those servers, if it differs from that of the others. */
   readonly previousNats?: string
   readonly hasPreviousServices?: boolean
-  /** An earlier release that takes the place of the previous one. */
-  readonly release?: ReleasedVersion
   /** The server whose volume is small enough to fill. */
   readonly smallVolume?: ServerName
   /** The server whose flushes wait while the site's `stallFlag` exists. */
@@ -35,15 +32,6 @@ export interface Layout {
 
 export function serverNamesOf({ servers = 3 }: Layout): readonly ServerName[] {
   return (['a', 'b', 'c', 'd', 'e'] as const).slice(0, servers)
-}
-
-export function previousCommitOf({ release = previousVersion }: Layout): string {
-  return commits[release]
-}
-
-/** Whether the services move to the leader's server, which needs 0.6.0 or later on both sides. */
-export function followsLeader({ release }: Layout): boolean {
-  return release !== '0.5.0'
 }
 
 export function usesPreviousRelease({ previousServers = [], hasPreviousServices = false }: Layout): boolean {

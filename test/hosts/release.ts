@@ -27,10 +27,7 @@ function releaseIn(folder: string, env: Environment): Release {
 
 export const currentRelease: Release = releaseIn(root, {})
 
-/**
- * Takes the previous release, or an earlier one, from Git, and writes it into a new folder. It uses the libraries of
- * this clone.
- */
+/** Takes a release from Git, and writes it into a new folder. It uses the libraries of this clone. */
 export function checkOutPreviousRelease(folder: string, commit: string): Release {
   mkdirSync(folder)
   checkOutSources(commit, folder)

@@ -4,9 +4,9 @@ import { whyNoNatsServer } from '../../infra/servers/nats.ts'
 import { type NetworkTool, networkTool } from '../../infra/servers/network-tools.ts'
 import { postgresPrograms } from '../../infra/servers/postgres.ts'
 import { installedProgram } from '../../infra/servers/programs.ts'
-import { hasCommit } from '../compatibility/data/released-sources.ts'
+import { hasCommit, previousCommit } from '../compatibility/data/released-sources.ts'
 import { programsOf } from './database.ts'
-import { previousCommitOf, usesPreviousRelease } from './layout.ts'
+import { usesPreviousRelease } from './layout.ts'
 import { runSync } from './run-sync.ts'
 import type { Scenario } from './scenario.ts'
 
@@ -31,7 +31,6 @@ export function whyNoHosts(): string | undefined {
 
 /** Returns a message that explains why a machine with test hosts cannot run this scenario, or undefined if it can. */
 export function whyNotScenario({ layout = {}, tools = [] }: Pick<Scenario, 'layout' | 'tools'>): string | undefined {
-  const previousCommit = previousCommitOf(layout)
   if (usesPreviousRelease(layout) && !hasCommit(previousCommit))
     return `This clone lacks the commit ${previousCommit} of the previous release.`
   if (layout.stallingDisk && !installedProgram('cc')) return 'A stalling disk needs cc on PATH.'

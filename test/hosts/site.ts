@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Cluster } from '../../infra/servers/cluster.ts'
 import type { Environment } from '../../infra/servers/process.ts'
+import { previousCommit } from '../compatibility/data/released-sources.ts'
 import { type Database, startDatabase, startStandby } from './database.ts'
 import { Disk, stallingEnvironment } from './disk.ts'
 import type { CommandResult, Host } from './host.ts'
 import { Instance, type ServiceName } from './instance.ts'
-import { type Layout, previousCommitOf, type ServerName, serverNamesOf, usesPreviousRelease } from './layout.ts'
+import { type Layout, type ServerName, serverNamesOf, usesPreviousRelease } from './layout.ts'
 import { Network } from './network.ts'
 import type { Order } from './order.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from './release.ts'
@@ -184,7 +185,7 @@ export class Site implements AsyncDisposable {
   async #start(): Promise<void> {
     const { layout, network } = this
     if (usesPreviousRelease(layout))
-      this.#oldest = checkOutPreviousRelease(join(network.folder, 'previous'), previousCommitOf(layout))
+      this.#oldest = checkOutPreviousRelease(join(network.folder, 'previous'), previousCommit)
     await this.#addHosts()
     await this.cluster.prepare()
     writeFileSync(this.revokedFile, '')

@@ -6,7 +6,7 @@ const spreadLiteral = /\.\.\.\{\s/
 const destructuredObject = /\b(const|let) \{[\w\s,]*\} = \{(?![^}]*\.\.\.)/
 const destructuredArray = /\b(const|let) \[.*\] = \[(?!\.\.\.)(.*\])?( \/\/.*)?$/m
 
-const exempt = /^test\/compatibility\/programs\/|^test\/repository\/packing\./
+const exempt = /^test\/repository\/packing\./
 
 function filesWith(form: RegExp, pattern: string): readonly string[] {
   return sources(pattern)

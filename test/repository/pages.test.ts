@@ -84,6 +84,5 @@ function wideLines(text: string): string[] {
 
 test('prose is wrapped at 100 columns', () => {
   expect(wideLines('word '.repeat(21))).toHaveLength(1)
-  const editable = [...pages.values()].filter(({ path }) => !path.startsWith('test/compatibility/programs/'))
-  expect(editable.flatMap(({ path, text }) => wideLines(text).map((line) => `${path}: ${line}`))).toEqual([])
+  expect([...pages.values()].flatMap(({ path, text }) => wideLines(text).map((line) => `${path}: ${line}`))).toEqual([])
 })

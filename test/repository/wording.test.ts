@@ -30,9 +30,8 @@ const fixedText = [
   /an end is told from the others|ends as it is told/g, // titles of conformance rules, by which programs select them
 ]
 
-/** Old public names, programs and data of earlier releases, and the lists above. */
-const fixedFiles =
-  /\/old-names\.ts$|^test\/compatibility\/(programs|data)\/|^test\/repository\/(wording|public-names)\./
+/** Data of earlier releases, the public names, and the lists above. */
+const fixedFiles = /^test\/compatibility\/data\/|^test\/repository\/(wording|public-names)\./
 
 function findings(text: string): readonly string[] {
   const words = fixedText

@@ -6,7 +6,7 @@ import { orderSchema, saveOrder } from '../src/orders.ts'
 export function defineOrders(connectionString: string) {
   return defineParticipant({
     name: 'orders',
-    resource: postgres({ connectionString, strict: true }),
+    resource: postgres({ connectionString }),
     operations: {
       place: { input: orderSchema, run: (input, { sql }) => saveOrder(sql, input) },
     },

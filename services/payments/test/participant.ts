@@ -6,7 +6,7 @@ import { charge, chargeSchema } from '../src/payments.ts'
 export function definePayments(connectionString: string) {
   return defineParticipant({
     name: 'payments',
-    resource: postgres({ connectionString, strict: true }),
+    resource: postgres({ connectionString }),
     operations: {
       charge: {
         input: chargeSchema,

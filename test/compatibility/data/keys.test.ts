@@ -42,7 +42,7 @@ describe.each(Recording.all().filter((each) => each.has('keys.json')))('idempote
   test('are replayed from PostgreSQL', async () => {
     await using server = await startPostgres()
     await query(server, recording.readText('keys.sql'))
-    await expectReplays(postgres({ connectionString: server.url, strict: true }), ids.PostgreSQL)
+    await expectReplays(postgres({ connectionString: server.url }), ids.PostgreSQL)
   })
 
   test.skipIf(programs === undefined)('are replayed from MariaDB', async () => {
@@ -51,7 +51,7 @@ describe.each(Recording.all().filter((each) => each.has('keys.json')))('idempote
     const { url: uri } = end.adopt(await startMysqlDatabase(programs, 'orders'), (each) => each.stop())
     const connection = end.adopt(await createConnection({ uri, multipleStatements: true }), (each) => each.end())
     await connection.query(recording.readText('mysql-keys.sql'))
-    await expectReplays(mysql({ uri, strict: true }), ids.MariaDB)
+    await expectReplays(mysql({ uri }), ids.MariaDB)
   })
 
   test('are replayed from LMDB', async () => {

@@ -1,13 +1,13 @@
 /**
- * The README's order in every combination of this version and an earlier release, while the servers are upgraded one by
- * one.
+ * The README's order in every combination of this version and the previous release, while the servers are upgraded one
+ * by one.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { describe, expect, test } from 'vitest'
 import { whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { MixedShop, type Version, versions } from './mixed-shop.ts'
-import { commits, hasCommit, versionsWithServers } from './released-sources.ts'
+import { hasCommit, previousCommit, previousVersion } from './released-sources.ts'
 
 /** A message that one version waits for, and the other never sends, delays every order by at least this time. */
 const fallbackMs = 100
@@ -16,8 +16,6 @@ const maxRounds = 50
 const shortPathHops = 5
 /** Much longer than a client relies on the leader's last reply. */
 const idleMs = 3_000
-/** A server of 0.5 logs this when a new service checks which servers it can reach. */
-const probeWarning = /TLS handshake error: (EOF|.*connection reset by peer|.*broken pipe)/
 
 /**
  * Places orders, and checks that each is visible in both databases when it returns. Returns the time of the fastest
@@ -57,13 +55,10 @@ async function expectPromptOrders(shop: MixedShop): Promise<void> {
     }
   }
   const logged = logs().flatMap((lines, nth) => lines.slice(before[nth]))
-  expect(logged.filter((line) => !probeWarning.test(line))).toEqual([])
+  expect(logged).toEqual([])
 }
 
-/**
- * Waits until the new services use the short path for an order that follows a pause. Beside a leader of 0.5, they need
- * its first announcement.
- */
+/** Waits until the new services use the short path for an order that follows a pause. */
 async function untilShortPath(shop: MixedShop, pauseMs = 500): Promise<void> {
   let hops: number | undefined
   for (let round = 0; round < maxRounds && hops !== shortPathHops; round += 1) {
@@ -73,12 +68,12 @@ async function untilShortPath(shop: MixedShop, pauseMs = 500): Promise<void> {
   expect(hops).toBe(shortPathHops)
 }
 
-const cannotRun = whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])
+const cannotRun = whyNoNatsServer() !== undefined || !hasCommit(previousCommit)
 
-describe.skipIf(cannotRun).each(versionsWithServers)('beside release %s', (oldVersion) => {
+describe.skipIf(cannotRun)(`beside release ${previousVersion}`, () => {
   test('every mix of services and servers commits, without a warning or a delay', { timeout: 600_000 }, async () => {
     await using end = new AsyncDisposableStack()
-    const shop = await MixedShop.create(commits[oldVersion], end)
+    const shop = await MixedShop.create(previousCommit, end)
     await shop.cluster.start(shop.serverOf('old'))
     await Promise.all(versions.flatMap((version) => [shop.startOrders(version), shop.startStock(version)]))
     await expectPromptOrders(shop)

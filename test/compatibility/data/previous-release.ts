@@ -1,5 +1,5 @@
 /**
- * A replica and the service `old` in one process. `mixed-group-suite.ts` runs this file on the sources of an earlier
+ * A replica and the service `old` in one process. `mixed-group.test.ts` runs this file on the sources of the previous
  * release.
  */
 import { makeManifest } from '@verdict/coordinator'

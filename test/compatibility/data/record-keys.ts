@@ -23,7 +23,7 @@ export async function recordKeys(recording: Recording, draft: string): Promise<v
 async function recordPostgres(recording: Recording): Promise<RequestIds> {
   await using end = new AsyncDisposableStack()
   const { url: connectionString } = end.use(await startPostgres())
-  const ids = await commitRequests(postgres({ connectionString, strict: true }))
+  const ids = await commitRequests(postgres({ connectionString }))
   const client = end.adopt(new pg.Client({ connectionString }), (each) => each.end())
   await client.connect()
   recording.writeText('keys.sql', await journalText(client))
@@ -35,7 +35,7 @@ async function recordMariaDb(recording: Recording): Promise<RequestIds> {
   if (programs === undefined) throw new Error('Recording needs MariaDB, which was not found. Install it.')
   await using end = new AsyncDisposableStack()
   const { url: uri } = end.adopt(await startMysqlDatabase(programs, 'orders'), (each) => each.stop())
-  const ids = await commitRequests(mysql({ uri, strict: true }))
+  const ids = await commitRequests(mysql({ uri }))
   const connection = end.adopt(await createConnection({ uri, dateStrings: true }), (each) => each.end())
   const table = 'verdict_idempotency_key'
   const [[created]] = await connection.query<RowDataPacket[]>(`show create table ${table}`)

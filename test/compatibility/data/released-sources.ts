@@ -16,32 +16,17 @@ import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../i
 
 const root: string = join(import.meta.dirname, '..', '..', '..')
 
-/** The releases that tests run beside this checkout. */
+/** The commits of the releases whose code tests run. */
 export const commits = {
-  '0.4.0': 'd049d837',
-  '0.5.0': '41ad3b33',
-  '0.6.0': '9b0a8c19',
-  '0.7.0': 'd0c06dbe',
-  '0.8.0': 'eabaabdb',
+  '0.4.0': 'd049d837', // writes stores that must still open
+  '0.8.0': 'eabaabdb', // these two have faults that the races must find
   '0.9.0': 'e01db65b',
-  '0.10.0': '2a482702',
   '0.11.0': '0a427f61',
 } as const
-export type ReleasedVersion = keyof typeof commits
 
-export const previousVersion: ReleasedVersion = '0.11.0'
-
-const versions = Object.keys(commits) as ReleasedVersion[]
-
-/** Whether to test upgrades from this release. The check of a candidate leaves all but the last two to the long run. */
-export function testsUpgradeFrom(version: ReleasedVersion): boolean {
-  return process.env['ONLY_RECENT_RELEASES'] === undefined || versions.slice(-2).includes(version)
-}
-
-/** The releases to test that have `verdict server` and `startService`. */
-export const versionsWithServers: readonly ReleasedVersion[] = versions.filter(
-  (version) => version !== '0.4.0' && testsUpgradeFrom(version),
-)
+/** The release from which a rolling upgrade works, and whose documented programs must still run. */
+export const previousVersion = '0.11.0'
+export const previousCommit: string = commits[previousVersion]
 
 /** Whether this clone has a commit. A shallow clone has only the newest ones. */
 export function hasCommit(commit: string): boolean {

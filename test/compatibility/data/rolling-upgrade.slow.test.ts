@@ -1,10 +1,11 @@
 /**
- * An installation that an earlier release has created is upgraded under load, rolled back, and upgraded again. No order
- * may fail.
+ * An installation that the previous release has created is upgraded under load, rolled back, and upgraded again. No
+ * order may fail.
  */
 import { mkdtempDisposableSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { newestFormat } from '@verdict/coordinator/internal'
 import type { GroupStatus } from 'verdict/cli'
 import { expect, test } from 'vitest'
 import { Cluster } from '../../../infra/servers/cluster.ts'
@@ -17,7 +18,7 @@ import { ordersPerNotice } from '../../hosts/programs/notices.ts'
 import { drawOf } from '../../hosts/programs/prizes.ts'
 import { checkOutPreviousRelease, currentRelease, type Release } from '../../hosts/release.ts'
 import { BusyShop } from './busy-shop.ts'
-import { commits, hasCommit, previousVersion, testsUpgradeFrom, versionsWithServers } from './released-sources.ts'
+import { hasCommit, previousCommit, previousVersion } from './released-sources.ts'
 
 const options = { timeout: 900_000 }
 
@@ -62,13 +63,13 @@ async function upgradeAndRollBack(shop: BusyShop, old: Release, replaceGroup: (r
   await shop.replaceServices(currentRelease)
 }
 
-test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).each(versionsWithServers)(
-  'servers and services of %s are upgraded and rolled back with their volumes, tokens and backups',
+test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(previousCommit))(
+  `servers and services of ${previousVersion} are upgraded and rolled back with their volumes, tokens and backups`,
   options,
-  async (oldVersion) => {
+  async () => {
     await using end = new AsyncDisposableStack()
     const cluster = end.use(await Cluster.create(['a', 'b', 'c']))
-    const old = checkOutPreviousRelease(join(cluster.folder, 'old'), commits[oldVersion])
+    const old = checkOutPreviousRelease(join(cluster.folder, 'old'), previousCommit)
     const backupsOf = (release: Release) => join(cluster.folder, release === old ? 'old-backups' : 'new-backups')
     const serverOf = (release: Release): StartOptions => ({
       program: release.verdict.slice(1),
@@ -99,7 +100,7 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).eac
         await cluster.ready()
         await shop.expectOrders()
       }
-      await expectReplicas(operator, { version: release === old ? oldVersion : version })
+      await expectReplicas(operator, { version: release === old ? previousVersion : version })
       // A server that could not use its store would have joined again under a new id.
       expect(await identities()).toEqual(founded)
     })
@@ -112,9 +113,7 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).eac
       await Promise.all(cluster.members.map((server) => server.kill()))
       for (const server of cluster.members) server.wipe()
       const saved = readdirSync(backupsOf(writer)).filter((name) => /-a-\d+T\d+Z$/.test(name))
-      // 0.5.0 can leave an incomplete backup when it stops, so its last one is not used.
-      const newest = writer === old && oldVersion === '0.5.0' ? -2 : -1
-      const from = join(backupsOf(writer), saved.toSorted().at(newest) ?? 'no backup')
+      const from = join(backupsOf(writer), saved.toSorted().at(-1) ?? 'no backup')
       const target = ['--folder', cluster.member('a').data, '--yes']
       await verdict(reader, {}, 'group', 'restore', 'a', '--from', from, ...target)
       await cluster.start({ ...serverOf(reader), args: [] })
@@ -123,13 +122,13 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits['0.5.0'])).eac
   },
 )
 
-test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits[previousVersion]))(
+test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(previousCommit))(
   `idempotency keys, waiting deferred calls and serializable transactions survive an upgrade from ${previousVersion} and a rollback`,
   options,
   async () => {
     await using end = new AsyncDisposableStack()
     const cluster = end.use(await Cluster.create(['a', 'b', 'c']))
-    const old = checkOutPreviousRelease(join(cluster.folder, 'old'), commits[previousVersion])
+    const old = checkOutPreviousRelease(join(cluster.folder, 'old'), previousCommit)
     const serverOf = (release: Release): StartOptions => ({
       program: release.verdict.slice(1),
       environment: release.env,
@@ -191,15 +190,15 @@ test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(commits[previousVersio
   },
 )
 
-test.skipIf(!hasCommit(commits['0.4.0']) || !testsUpgradeFrom('0.4.0'))(
-  'replicas and services of 0.4.0 are upgraded and rolled back before the format is raised',
+test.skipIf(!hasCommit(previousCommit))(
+  `replicas of ${previousVersion}, and services that are built from parts, are upgraded and rolled back`,
   options,
   async () => {
     await using end = new AsyncDisposableStack()
     const { path } = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-upgrade-')))
     const { url } = end.use(await startNats())
     const [operator, folder, names] = [{ VERDICT_NATS_URL: url }, join(path, 'group'), ['n1', 'n2', 'n3']]
-    const old = checkOutPreviousRelease(join(path, 'old'), commits['0.4.0'])
+    const old = checkOutPreviousRelease(join(path, 'old'), previousCommit)
     await verdict(old, operator, 'group', 'init', '--name', 'main', '--folder', folder, '--replicas', names.join())
     const replicas = new Map<string, Process>()
     async function restart(name: string, release: Release): Promise<void> {
@@ -219,10 +218,10 @@ test.skipIf(!hasCommit(commits['0.4.0']) || !testsUpgradeFrom('0.4.0'))(
         await restart(name, release)
         await shop.expectOrders()
       }
-      await expectReplicas(operator, { version: release === old ? '0.4.0' : version, format: 3 })
+      await expectReplicas(operator, { version: release === old ? previousVersion : version })
     })
     await verdict(currentRelease, operator, 'group', 'upgrade')
-    await expectReplicas(operator, { format: 4 })
+    await expectReplicas(operator, { format: newestFormat })
     await shop.expectOrders()
     await shop.audit()
   },

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test, vi } from 'vitest'
-import { newProject, packAll } from '../../processes/install/new-project.ts'
+import { newProject, packVerdict } from '../../processes/install/new-project.ts'
 import { root } from '../../processes/readme/program.ts'
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 600_000 })
@@ -11,9 +11,9 @@ const bun = `@oven/bun-${process.platform}-${process.arch === 'arm64' ? 'aarch64
 let user: ReturnType<typeof newProject>
 
 beforeAll(async () => {
-  using packed = packAll()
+  using packed = packVerdict()
   user = newProject()
-  const packages = [`${packed.tarballs.get('verdict')}`, `${bun}@1.3.14`]
+  const packages = [packed.tarball, `${bun}@1.3.14`]
   await user.run('npm', 'install', '--no-audit', '--no-fund', '--ignore-scripts', ...packages)
   return () => user[Symbol.dispose]()
 })

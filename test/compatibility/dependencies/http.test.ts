@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type Certificates, makeCertificates } from '../../../infra/servers/nats-keys.ts'
 import manifest from '../../../package.json' with { type: 'json' }
-import { newProject, packAll } from '../../processes/install/new-project.ts'
+import { newProject, packVerdict } from '../../processes/install/new-project.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }) // each installs many packages
 
@@ -22,11 +22,11 @@ let certificates: Certificates
 const install = (...packages: string[]) => user.run('npm', 'install', '--no-audit', '--no-fund', ...packages)
 
 beforeAll(async () => {
-  using packed = packAll()
+  using packed = packVerdict()
   user = newProject()
   for (const file of ['http-services.cjs', 'late-reader.cjs', 'discarded-body.cjs'])
     copyFileSync(join(import.meta.dirname, file), user.path(file))
-  copyFileSync(`${packed.tarballs.get('verdict')}`, user.path('verdict.tgz'))
+  copyFileSync(packed.tarball, user.path('verdict.tgz'))
   certificates = makeCertificates(user.path('.'), 'IP:127.0.0.1')
   await install('./verdict.tgz', 'compression', `${nodePackage}@${oldestNode}`)
 })

@@ -1,7 +1,7 @@
 /** Installs Verdict with older and less common tools. Run `npm test -- --mode versions` before a release. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
-import { addByPnpm, newProject, packAll } from '../../processes/install/new-project.ts'
+import { addByPnpm, newProject, packVerdict } from '../../processes/install/new-project.ts'
 import { statusOfNewReplica } from '../../processes/install/start-replica.ts'
 
 /** The package with the Node binary for this machine, in the oldest version that `verdict` supports. */
@@ -10,10 +10,10 @@ const [oldestNode = ''] = /[\d.]+/.exec(manifest.engines.node) ?? []
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }) // each installs hundreds of packages
 
-let packed: ReturnType<typeof packAll>
+let packed: ReturnType<typeof packVerdict>
 
 beforeAll(() => {
-  packed = packAll()
+  packed = packVerdict()
 })
 
 afterAll(() => packed[Symbol.dispose]())
@@ -28,7 +28,7 @@ test.each([
   ['yarn 4', addBy('@yarnpkg/cli-dist@4.18.0')],
 ])("installed by %s, it runs the README's program, and the command `verdict`", async (_, add) => {
   using user = newProject()
-  await add(user, `verdict@file:${packed.tarballs.get('verdict')}`, 'zod', 'pg', 'undici')
+  await add(user, `verdict@file:${packed.tarball}`, 'zod', 'pg', 'undici')
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
   expect(await user.run('node', 'common.cjs')).toBe('function function function function function\n')
   expect(await user.run('node', 'routes.cjs')).toBe('1 2 3 TransactionAborted 3\n')
@@ -43,7 +43,7 @@ describe('in a project with the oldest Node, and with TypeScript 5', () => {
     user = newProject()
     // undici 8 needs a newer Node.
     const tools = ['zod', 'pg', 'undici@7', '@types/node@24', 'typescript@5.9', `${nodePackage}@${oldestNode}`]
-    await user.run('npm', 'install', '--no-audit', '--no-fund', ...packed.tarballs.values(), ...tools)
+    await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, ...tools)
   })
 
   afterAll(() => user[Symbol.dispose](), 120_000) // thousands of files

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
-import { newProject, packAll } from '../../processes/install/new-project.ts'
+import { newProject, packVerdict } from '../../processes/install/new-project.ts'
 import { order, startServers, writePrograms } from '../../processes/readme/nestjs-guide.ts'
 import { root, startProgram } from '../../processes/readme/program.ts'
 
@@ -21,9 +21,9 @@ const versions = [
   { nest: 12, type: 'module', graphQl: 14, others: ['@nestjs/config@12', 'typeorm@1', ...express5] },
 ]
 
-let packed: ReturnType<typeof packAll>
+let packed: ReturnType<typeof packVerdict>
 beforeAll(() => {
-  packed = packAll()
+  packed = packVerdict()
 })
 afterAll(() => packed[Symbol.dispose]())
 
@@ -40,7 +40,7 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
       ...['graphql', 'apollo'].map((name) => `@nestjs/${name}@${graphQl}`),
       ...['graphql@16', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@24', 'typescript@5.9', ...others],
     ]
-    await user.run('npm', 'install', '--no-audit', '--no-fund', `${packed.tarballs.get('verdict')}`, ...packages)
+    await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, ...packages)
     writePrograms(user.path('guide'))
     cpSync(join(root, 'test/examples/nestjs'), user.path('guide'), { recursive: true })
     cpSync(join(root, 'examples/express-and-nestjs/tsconfig.json'), user.path('guide/tsconfig.json'))

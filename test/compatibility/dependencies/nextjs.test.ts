@@ -9,7 +9,7 @@ import { freePort } from '../../../infra/servers/port.ts'
 import { type PostgresServer, startPostgres } from '../../../infra/servers/postgres.ts'
 import { ended, Guard, lineOf } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { newProject, packAll } from '../../processes/install/new-project.ts'
+import { newProject, packVerdict } from '../../processes/install/new-project.ts'
 import { root, startDev } from '../../processes/readme/program.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
@@ -52,7 +52,7 @@ function write(file: string, code: string): void {
 }
 
 beforeAll(async () => {
-  using packed = packAll()
+  using packed = packVerdict()
   user = resources.use(newProject())
   const packages = [
     'next@16',
@@ -64,7 +64,7 @@ beforeAll(async () => {
     '@types/react@19',
     '@types/pg',
   ]
-  await user.run('npm', 'install', '--no-audit', '--no-fund', `${packed.tarballs.get('verdict')}`, ...packages)
+  await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, ...packages)
   database = resources.use(await startPostgres())
   await query(database, 'create table orders (sku text)')
   const dev = resources.use(await startDev(user.path('.')))

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { optionalPeers } from '../../../packages/entries/optional-peers.ts'
-import { addByPnpm, newProject, packAll } from '../../processes/install/new-project.ts'
+import { addByPnpm, newProject, packVerdict } from '../../processes/install/new-project.ts'
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }) // each installs hundreds of packages
 
@@ -11,11 +11,10 @@ const tsc = join(import.meta.dirname, '../../../infra/node_modules/.bin/tsc')
 
 type Project = ReturnType<typeof newProject>
 
-let packed: ReturnType<typeof packAll>
-const tarball = (): string => `${packed.tarballs.get('verdict')}`
+let packed: ReturnType<typeof packVerdict>
 
 beforeAll(() => {
-  packed = packAll()
+  packed = packVerdict()
 })
 
 afterAll(() => packed[Symbol.dispose]())
@@ -29,7 +28,7 @@ function projectWith(packages: readonly string[]): () => Project {
   beforeAll(async () => {
     user = newProject()
     await install(user, ...packages)
-    await install(user, tarball())
+    await install(user, packed.tarball)
   })
   afterAll(() => user[Symbol.dispose](), 120_000) // thousands of files
   return () => user
@@ -122,14 +121,14 @@ test.each([['@opentelemetry/sdk-node@0.203.0'], ['@nestjs/common@10.4.0']])(
   async (peer) => {
     using user = newProject()
     await install(user, peer)
-    await install(user, tarball())
+    await install(user, packed.tarball)
     expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
   },
 )
 
 test('an older SDK can be installed after Verdict', async () => {
   using user = newProject()
-  await install(user, tarball())
+  await install(user, packed.tarball)
   await install(user, '@opentelemetry/sdk-node@0.203.0')
   await expectTelemetry(user)
 })
@@ -137,7 +136,7 @@ test('an older SDK can be installed after Verdict', async () => {
 test("with pnpm, an SDK that has its own, older copy of the API exports Verdict's spans and metrics", async () => {
   using user = newProject()
   writeFileSync(user.path('pnpm-workspace.yaml'), 'allowBuilds: { protobufjs: false }') // a dependency of the SDK
-  await addByPnpm(user, '@opentelemetry/sdk-node@0.203.0', '@opentelemetry/api@1.8.0', 'mysql2@2.3.3', tarball())
+  await addByPnpm(user, '@opentelemetry/sdk-node@0.203.0', '@opentelemetry/api@1.8.0', 'mysql2@2.3.3', packed.tarball)
   await expectTelemetry(user)
   await expect(user.run('node', '-e', "require('verdict/mysql')")).rejects.toThrow('but version 2.3.3 is installed')
 })
@@ -145,7 +144,7 @@ test("with pnpm, an SDK that has its own, older copy of the API exports Verdict'
 test('a service that is bundled into one file loads without node_modules', async () => {
   using user = newProject()
   using empty = newProject()
-  await install(user, tarball(), 'esbuild', 'pg')
+  await install(user, packed.tarball, 'esbuild', 'pg')
   const sdk = Object.keys(optionalPeers).filter((name) => name.startsWith('@opentelemetry/'))
   const options = ['--bundle', '--platform=node', ...sdk.map((name) => `--external:${name}`)]
   await user.run('npx', 'esbuild', 'bundled.cjs', ...options, `--outfile=${empty.path('all.cjs')}`)

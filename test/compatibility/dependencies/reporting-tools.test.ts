@@ -12,7 +12,7 @@ import { freePort } from '../../../infra/servers/port.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { cleanEnvironment, Guard, lineOf } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
-import { newProject, packAll } from '../../processes/install/new-project.ts'
+import { newProject, packVerdict } from '../../processes/install/new-project.ts'
 import { startDev } from '../../processes/readme/program.ts'
 import { type Reply, startVendorMock, type VendorMock } from './vendor-mock.ts'
 
@@ -67,11 +67,11 @@ let dev: Awaited<ReturnType<typeof startDev>>
 const databaseOf = (service: string) => ({ url: postgres.url.replace(/postgres$/, service) })
 
 async function installProject(): Promise<void> {
-  using packed = packAll()
+  using packed = packVerdict()
   user = shared.use(newProject())
   const packages = ['pg', 'undici', 'express@5', ...new Set(tools.flatMap((tool) => tool.packages))]
   const flags = ['--no-audit', '--no-fund', '--ignore-scripts']
-  await user.run('npm', 'install', ...flags, `${packed.tarballs.get('verdict')}`, ...packages)
+  await user.run('npm', 'install', ...flags, packed.tarball, ...packages)
 }
 
 beforeAll(async () => {

@@ -1,5 +1,5 @@
-// The ways in which applications stop, on the packed releases and on these sources. Run this after any change to the
-// shutdown. The sources must pass every row, and the last column shows that a row can tell the releases apart.
+// The ways in which applications stop, on the packed previous release and on these sources. Run this after any change to
+// the shutdown.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -11,39 +11,39 @@ import { cleanEnvironment, Guard } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { loadingOf, type Version } from '../../processes/differential/releases/packed.ts'
 import { createReplica } from '../../processes/rollouts/group.ts'
-import { versionsWithServers } from '../data/released-sources.ts'
+import { previousVersion } from '../data/released-sources.ts'
 import type { Way } from './application.ts'
 
 type Stream = 'no' | 'endless' | 'finite'
 
-/** The way, the open event stream, the seconds until SIGKILL, and the releases that fail. */
-const table: readonly (readonly [Way, Stream, 10 | 30, readonly Version[]])[] = [
-  ['no listener', 'no', 10, []],
-  ['no listener', 'endless', 10, ['0.5.0', '0.7.0']],
-  ['no listener', 'finite', 10, ['0.6.0']],
-  ['listener that returns', 'no', 10, []],
-  ['listener that returns', 'endless', 10, ['0.5.0', '0.7.0']],
-  ['listener that exits', 'no', 10, []],
-  ['listener that exits', 'endless', 10, ['0.5.0', '0.7.0']],
-  ['listener that never ends', 'no', 30, []],
-  ['listener that never ends', 'endless', 30, []],
-  ['close-with-grace', 'no', 30, []],
-  ['close-with-grace', 'endless', 30, ['0.5.0', '0.7.0']],
-  ['close-with-grace', 'finite', 30, ['0.6.0']],
-  ['terminus', 'no', 10, []],
-  ['terminus', 'endless', 10, ['0.5.0', '0.7.0']],
-  ['NestJS with startService', 'no', 10, []],
-  ['NestJS with startService', 'endless', 10, ['0.5.0', '0.7.0']],
-  ['NestJS with VerdictModule', 'no', 10, []],
-  ['NestJS with VerdictModule', 'endless', 10, []],
-  ['pg-boss worker', 'no', 10, ['0.5.0', '0.6.0']],
-  ['pg-boss worker', 'endless', 10, ['0.5.0', '0.6.0', '0.7.0']],
-  ['loop until closed', 'no', 30, ['0.7.0']],
-  ['loop until closed', 'endless', 30, ['0.5.0', '0.7.0']],
-  ['beforeExit that prints', 'no', 10, ['0.7.0']],
-  ['beforeExit that prints', 'endless', 10, ['0.5.0', '0.7.0']],
-  ['beforeExit that drains', 'no', 10, []],
-  ['beforeExit that commits', 'no', 30, ['0.5.0', '0.6.0']],
+/** The way, the open event stream, and the seconds until SIGKILL. */
+const table: readonly (readonly [Way, Stream, 10 | 30])[] = [
+  ['no listener', 'no', 10],
+  ['no listener', 'endless', 10],
+  ['no listener', 'finite', 10],
+  ['listener that returns', 'no', 10],
+  ['listener that returns', 'endless', 10],
+  ['listener that exits', 'no', 10],
+  ['listener that exits', 'endless', 10],
+  ['listener that never ends', 'no', 30],
+  ['listener that never ends', 'endless', 30],
+  ['close-with-grace', 'no', 30],
+  ['close-with-grace', 'endless', 30],
+  ['close-with-grace', 'finite', 30],
+  ['terminus', 'no', 10],
+  ['terminus', 'endless', 10],
+  ['NestJS with startService', 'no', 10],
+  ['NestJS with startService', 'endless', 10],
+  ['NestJS with VerdictModule', 'no', 10],
+  ['NestJS with VerdictModule', 'endless', 10],
+  ['pg-boss worker', 'no', 10],
+  ['pg-boss worker', 'endless', 10],
+  ['loop until closed', 'no', 30],
+  ['loop until closed', 'endless', 30],
+  ['beforeExit that prints', 'no', 10],
+  ['beforeExit that prints', 'endless', 10],
+  ['beforeExit that drains', 'no', 10],
+  ['beforeExit that commits', 'no', 30],
 ]
 
 const stack = new AsyncDisposableStack()
@@ -51,7 +51,7 @@ afterAll(() => stack.disposeAsync())
 const nats = stack.use(await startNats())
 const postgres = stack.use(await startPostgres())
 await (await createReplica(nats.url, stack)).start()
-const versions: readonly Version[] = [...versionsWithServers, 'sources']
+const versions: readonly Version[] = [previousVersion, 'sources']
 for (const version of versions) await loadingOf(version)
 let services = 0
 
@@ -88,10 +88,9 @@ async function stop(version: Version, way: Way, stream: Stream, graceS: number) 
   return { faults: faults.filter(Boolean), log: await log }
 }
 
-describe.each(table)('%s, %s stream, SIGKILL after %i s', (way, stream, graceS, failing) => {
-  test.concurrent.each(versions)('ends as the table says on %s', async (version) => {
+describe.each(table)('%s, %s stream, SIGKILL after %i s', (way, stream, graceS) => {
+  test.concurrent.each(versions)('ends cleanly on %s', async (version) => {
     const { faults, log } = await stop(version, way, stream, graceS)
-    if (failing.includes(version)) expect(faults).not.toEqual([])
-    else expect(faults, log).toEqual([])
+    expect(faults, log).toEqual([])
   })
 })

@@ -1,11 +1,7 @@
 // The chart under the real API server, scheduler and controllers. CHART names the folder of another chart to test.
 
-import { execFileSync } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { commits, type ReleasedVersion, testsUpgradeFrom } from '../../compatibility/data/released-sources.ts'
-import { chartFolder } from '../files/chart.ts'
+import { chartFolder, previousChart } from '../files/chart.ts'
 import { ControlPlane, missingPrograms, patiently } from './control-plane.ts'
 import { Release } from './release.ts'
 
@@ -16,15 +12,6 @@ const replicas = ['--set', 'nats.url=nats://nats']
 let plane: ControlPlane
 
 const all = (count: number, state: string): string[] => Array.from({ length: count }, () => state)
-
-function releasedChart(version: ReleasedVersion): string {
-  const folder = join(plane.folder, version)
-  const cwd = join(import.meta.dirname, '../../..')
-  const input = execFileSync('git', ['archive', `${commits[version]}:infra/deploy/helm`], { cwd })
-  mkdirSync(folder, { recursive: true })
-  execFileSync('tar', ['-x', '-C', folder], { input })
-  return folder
-}
 
 async function addNode(name: string, taints: readonly object[] = []): Promise<void> {
   const room = { cpu: '8', memory: '32Gi', pods: '110' }
@@ -82,8 +69,6 @@ describe.skipIf(missingPrograms.length > 0)('the chart on a control plane', { ti
   afterAll(() => plane?.[Symbol.asyncDispose]())
 
   describe('with two workers and a tainted control plane', () => {
-    const unschedulable = { conditions: [{ message: expect.stringContaining('topology spread') }] }
-
     test('schedules all three pods', async () => {
       await using release = await Release.prepare(plane)
       await release.helm('install', chart, ...servers, '--set', 'image=old')
@@ -93,17 +78,6 @@ describe.skipIf(missingPrograms.length > 0)('the chart on a control plane', { ti
         expect(decided).toHaveLength(3)
       }, patiently)
       expect(new Set(await nodesOf(release))).toEqual(new Set(['worker1', 'worker2']))
-    })
-
-    test('schedules the pod that 0.5.0 has left pending, before it replaces another', async () => {
-      await using release = await Release.prepare(plane)
-      await release.helm('install', releasedChart('0.5.0'), ...servers, '--set', 'image=old')
-      await vi.waitFor(async () => {
-        expect((await release.states()).toSorted()).toEqual(['old', 'old', 'old down'])
-        expect((await release.servers()).find(({ spec }) => !spec.nodeName)?.status).toMatchObject(unschedulable)
-      }, patiently)
-      await upgrade(release, 'new')
-      await release.reaches(all(3, 'new'))
     })
   })
 
@@ -178,35 +152,36 @@ describe.skipIf(missingPrograms.length > 0)('the chart on a control plane', { ti
       await release.stallsAt('verdict-1', ['verdict-1'])
     })
 
-    test.each((Object.keys(commits) as ReleasedVersion[]).filter(testsUpgradeFrom))(
-      'upgrades a release of %s safely while a pod is down, and can roll back to it',
-      async (version) => {
-        await using release = await install(3, releasedChart(version), version === '0.4.0' ? replicas : servers)
-        await takeDown(release, 0)
-        await upgrade(release, 'new')
-        await expectSafeUpdate(release, 3, 0, 'new')
-        await release.helm('rollback', '1')
-        await release.reaches(all(3, 'old'))
-        await release.helm('rollback', '2')
-        await release.reaches(all(3, 'new'))
-      },
-    )
+    test.each([
+      ['servers', servers],
+      ['replicas', replicas],
+    ])('upgrades %s of the previous release safely while a pod is down, and can roll back', async (_, values) => {
+      using previous = previousChart()
+      await using release = await install(3, previous.path, values)
+      await takeDown(release, 0)
+      await upgrade(release, 'new')
+      await expectSafeUpdate(release, 3, 0, 'new')
+      await release.helm('rollback', '1')
+      await release.reaches(all(3, 'old'))
+      await release.helm('rollback', '2')
+      await release.reaches(all(3, 'new'))
+    })
 
-    test.each(['client', 'server'])('upgrades 0.5.0 safely with helm template and %s-side apply', async (side) => {
+    test.each(['client', 'server'])('adds the updater safely with helm template and %s-side apply', async (side) => {
       await using release = await Release.prepare(plane)
-      const apply = async (folder: string, image: string): Promise<string> => {
-        const objects = await release.helm('template', folder, ...servers, '--set', `image=${image}`)
+      const apply = async (values: string): Promise<string> => {
+        const objects = await release.helm('template', chart, ...servers, '--set', values)
         return release.kubectl(['apply', `--server-side=${side === 'server'}`, '--filename', '-'], objects)
       }
-      await apply(releasedChart('0.5.0'), 'old')
+      await apply('image=old,updater.enabled=false')
       await release.reaches(all(3, 'old'))
       await takeDown(release, 0)
       if (side === 'server') {
-        await expect(apply(chart, 'new')).rejects.toThrow('only allowed for updateStrategy')
+        await expect(apply('image=new')).rejects.toThrow('only allowed for updateStrategy')
         const patch = '{"spec":{"updateStrategy":{"rollingUpdate":null}}}' // as in the chart's README
         await release.kubectl(['patch', 'statefulset', 'verdict', '--patch', patch])
       }
-      await apply(chart, 'new')
+      await apply('image=new')
       await expectSafeUpdate(release, 3, 0, 'new')
     })
 

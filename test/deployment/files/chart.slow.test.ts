@@ -1,4 +1,4 @@
-import { cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -6,8 +6,9 @@ import { stringify } from 'yaml'
 import { readConfiguration } from '../../../packages/server/src/replica/configuration.ts'
 import { answer } from '../../../packages/server/src/replica/health.ts'
 import { findSelf, readPeers } from '../../../packages/server/src/server/peers.ts'
+import { hasCommit, previousCommit } from '../../compatibility/data/released-sources.ts'
 import { valueBehind } from '../../repository/sources.ts'
-import { chart, chartFolder, environmentOf, hasHelm, objectsOf, type Probe } from './chart.ts'
+import { chart, chartFolder, environmentOf, hasHelm, type Probe, previousChart } from './chart.ts'
 import { image, longestStopSeconds } from './files.ts'
 
 const { instructions, environment: ofImage, healthCheck } = image()
@@ -85,43 +86,40 @@ describe.skipIf(!hasHelm)('a chart of servers', () => {
   })
 })
 
-describe.skipIf(!hasHelm)('a release of 0.4.0', () => {
-  const released = objectsOf(readFileSync(join(import.meta.dirname, 'chart-0.4.0.yaml'), 'utf8'))
-
-  const [byNode, byZone] = released.StatefulSet.spec.template.spec.topologySpreadConstraints
-  const withoutUpdater = structuredClone(released)
-  Object.assign(withoutUpdater.StatefulSet.spec.template.spec, {
-    topologySpreadConstraints: [{ ...byNode, nodeTaintsPolicy: 'Honor' }, byZone],
-  })
-  const upgraded = {
-    ...withoutUpdater,
-    StatefulSet: {
-      ...withoutUpdater.StatefulSet,
-      metadata: { ...released.StatefulSet.metadata, annotations: { 'verdict/checksum': expect.any(String) } },
-      spec: { ...withoutUpdater.StatefulSet.spec, updateStrategy: { type: 'OnDelete', rollingUpdate: null } },
+describe.skipIf(!hasHelm)('a release of replicas', () => {
+  test.skipIf(!hasCommit(previousCommit))(
+    'keeps its pods and its service in an upgrade from the previous chart',
+    () => {
+      using previous = previousChart()
+      const { StatefulSet: set, Service: service } = chart(replicas, { folder: previous.path })
+      const upgraded = chart(replicas)
+      expect(upgraded.StatefulSet.spec).toEqual(set.spec)
+      expect(upgraded.Service).toEqual(service)
     },
-    ...Object.fromEntries(
-      ['ServiceAccount', 'Role', 'RoleBinding', 'Deployment'].map((kind) => [kind, expect.anything()]),
-    ),
-  }
+  )
 
-  test('gets only the updater and the policy for taints in an upgrade with its values', () => {
-    expect(chart(replicas)).toEqual(upgraded)
-    expect(chart({ ...replicas, updater: { enabled: false } })).toEqual(withoutUpdater)
+  test('has neither the updater nor its strategy with updater.enabled=false', () => {
+    const objects = chart({ ...replicas, updater: { enabled: false } })
+    expect(Object.keys(objects).toSorted()).toEqual(['PodDisruptionBudget', 'Service', 'StatefulSet'])
+    expect(objects.StatefulSet.spec).toEqual({ ...chart(replicas).StatefulSet.spec, updateStrategy: undefined })
   })
 
-  test('gets the same with --reuse-values, which ignores the defaults of the new chart', () => {
+  test('gets the same objects with --reuse-values, which ignores the defaults of the new chart', () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-chart-'))
     cpSync(chartFolder, folder.path, { recursive: true })
     const defaults = { replicas: 3, storage: { size: '20Gi', className: '' }, env: [], resources: {} }
     writeFileSync(join(folder.path, 'values.yaml'), stringify(defaults))
-    expect(chart(replicas, { folder: folder.path })).toEqual(upgraded)
+    const { StatefulSet: set, Service: service, ...others } = chart(replicas, { folder: folder.path })
+    const usual = chart(replicas)
+    expect([set.spec, service]).toEqual([usual.StatefulSet.spec, usual.Service])
+    expect(others).toHaveProperty('Deployment')
   })
 
   test('keeps its volumes when it moves to servers', () => {
     const { metadata, spec } = chart(servers).StatefulSet
-    expect(metadata).toEqual(upgraded.StatefulSet.metadata)
-    expect({ ...spec, template: undefined }).toEqual({ ...upgraded.StatefulSet.spec, template: undefined })
+    const before = chart(replicas).StatefulSet
+    expect(metadata).toEqual({ ...before.metadata, annotations: { 'verdict/checksum': expect.any(String) } })
+    expect({ ...spec, template: undefined }).toEqual({ ...before.spec, template: undefined })
   })
 
   test('has settings that a replica of the current image can use', () => {

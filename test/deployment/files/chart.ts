@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process'
-import { devNull } from 'node:os'
+import { mkdtempDisposableSync } from 'node:fs'
+import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseAllDocuments } from 'yaml'
 import { kubernetesProgram } from '../../../infra/servers/kubernetes.ts'
+import { previousCommit } from '../../compatibility/data/released-sources.ts'
 import type { Environment } from './files.ts'
 
 const helm = kubernetesProgram('helm')
@@ -61,7 +63,7 @@ export interface Chart {
 }
 
 /** Reads the output of `helm template`. */
-export function objectsOf(text: string): Chart {
+function objectsOf(text: string): Chart {
   const objects = parseAllDocuments(text).map((document) => document.toJS())
   return Object.fromEntries(objects.map((object) => [object.kind, object])) as unknown as Chart
 }
@@ -87,4 +89,13 @@ export function environmentOf({ env }: Container, pod = 'verdict-0', secret = ''
     )
   }
   return Object.fromEntries(found)
+}
+
+/** Takes the chart of the previous release from Git, and writes it into a temporary folder. */
+export function previousChart(): Disposable & { readonly path: string } {
+  const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-chart-'))
+  const cwd = join(import.meta.dirname, '..', '..', '..')
+  const input = execFileSync('git', ['archive', `${previousCommit}:infra/deploy/helm`], { cwd })
+  execFileSync('tar', ['-x', '-C', folder.path], { input })
+  return folder
 }

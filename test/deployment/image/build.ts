@@ -24,11 +24,10 @@ export interface Image {
 }
 
 /**
- * Packs this clone and builds its Dockerfile, as the manual says. Everything but the tarballs is written to `folder`.
+ * Packs this clone and builds its Dockerfile, as the manual says. Everything but the tarball is written to `folder`.
  */
 export async function buildImage(folder: string): Promise<Image> {
-  const tarball = pack(join(clone, 'packed')).get('verdict')
-  if (tarball === undefined) throw new Error('The package verdict was not packed.')
+  const tarball = pack(join(clone, 'packed'))
   const cache = await fillNpmCache(folder, tarball)
   const buildah = new Buildah(folder)
   await addNodeImage(buildah, await npm(folder, 'config', 'get', 'registry'))

@@ -1,4 +1,4 @@
-// `loopback-orders.ts` as a program for 0.4.0, which had no `startService`.
+// `loopback-orders.ts` built from the parts of a service. It also runs on the previous release.
 import type { AddressInfo } from 'node:net'
 import express from 'express'
 import pg from 'pg'

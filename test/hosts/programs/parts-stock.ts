@@ -1,4 +1,4 @@
-// `loopback-stock.ts` as a program for 0.4.0, which had no `startService`.
+// `loopback-stock.ts` built from the parts of a service. It also runs on the previous release.
 import express from 'express'
 import pg from 'pg'
 import { defineParticipant } from 'verdict'
@@ -13,11 +13,7 @@ app.post('/reservations/:id', async (request, response) => {
 })
 
 const resource = postgres(pool, { strict: true })
-const serving = await defineParticipant({
-  name: 'stock',
-  resource,
-  http: { server: app, routes: ['* /*'] },
-  callers: ['orders'],
-}).serve()
+const http = { server: app, routes: ['POST /reservations/:id'] }
+const serving = await defineParticipant({ name: 'stock', resource, http, callers: ['orders'] }).serve()
 process.once('SIGTERM', () => void serving[Symbol.asyncDispose]().then(() => process.exit()))
 console.log('listening')

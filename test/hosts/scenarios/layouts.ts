@@ -1,6 +1,6 @@
 // The main faults and procedures again, on other sites and under other loads.
 
-import { followsLeader, type Layout } from '../layout.ts'
+import type { Layout } from '../layout.ts'
 import type { LoadOptions } from '../load.ts'
 import { restartEachServer, transferRepeatedly } from '../procedures.ts'
 import type { Scenario, Scenarios } from '../scenario.ts'
@@ -22,12 +22,10 @@ function mainScenarios(prefix: string, settings: Partial<Scenario>): Scenarios {
   )
 }
 
-/** If the services do not follow the leader, commits must only resume by themselves after a server has failed. */
 function mixedScenarios(prefix: string, layout: Layout): Scenarios {
   const positions = { leader: 'c', orders: 'c', stock: 'b' } as const
-  const limit = followsLeader(layout) ? {} : { mayPause: 30_000 }
   return {
-    [`${prefix}-leader-down`]: { ...main['leader-down'], layout, positions, ...limit },
+    [`${prefix}-leader-down`]: { ...main['leader-down'], layout, positions },
     [`${prefix}-rolling-restart`]: { ...main['rolling-restart'], layout },
     [`${prefix}-transfers`]: { ...main.transfers, layout },
   }
@@ -41,12 +39,15 @@ const twoInstances: Partial<Scenario> = {
   load: bothKinds,
 }
 
+/** Upgrades the servers one by one, rolls them back, and upgrades them again. */
 const upgrade: Scenario = {
   failsNoOrder: true,
   changesSite: true,
   async begin(site) {
-    for (const server of site.servers) server.launcher = site.launcher
-    await restartEachServer(site)
+    for (const launcher of [site.launcher, site.a.launcher, site.launcher]) {
+      for (const server of site.servers) server.launcher = launcher
+      await restartEachServer(site)
+    }
   },
 }
 
@@ -76,17 +77,14 @@ export const layoutScenarios: Scenarios = {
   ...mixedScenarios('old-services', { hasPreviousServices: true }),
   ...mixedScenarios('old-servers', { previousServers: ['a', 'b', 'c'] }),
   ...mixedScenarios('one-old-server', { previousServers: ['a'] }),
-  ...mixedScenarios('v05-services', { release: '0.5.0', hasPreviousServices: true }),
-  ...mixedScenarios('v05-servers', { release: '0.5.0', previousServers: ['a', 'b', 'c'] }),
-  ...mixedScenarios('one-v05-server', { release: '0.5.0', previousServers: ['a'] }),
   'rolling-upgrade': { ...upgrade, layout: { previousServers: ['a', 'b', 'c'] } },
-  'rolling-upgrade-from-v09': { ...upgrade, layout: { release: '0.9.0', previousServers: ['a', 'b', 'c'] } },
-  'rolling-upgrade-from-v08': { ...upgrade, layout: { release: '0.8.0', previousServers: ['a', 'b', 'c'] } },
-  'rolling-upgrade-from-v07': { ...upgrade, layout: { release: '0.7.0', previousServers: ['a', 'b', 'c'] } },
-  'rolling-upgrade-from-v06': { ...upgrade, layout: { release: '0.6.0', previousServers: ['a', 'b', 'c'] } },
-  // The image of 0.5.0 has another nats-server, so two versions of it form one cluster during the upgrade.
+  'rolling-upgrade-old-services': {
+    ...upgrade,
+    layout: { previousServers: ['a', 'b', 'c'], hasPreviousServices: true },
+  },
+  // An upgrade can bring another series of nats-server, so that two versions of it form one cluster for a while.
   'rolling-upgrade-with-nats': {
     ...upgrade,
-    layout: { release: '0.5.0', previousServers: ['a', 'b', 'c'], previousNats: '2.10.27' },
+    layout: { previousServers: ['a', 'b', 'c'], previousNats: '2.10.27' },
   },
 }

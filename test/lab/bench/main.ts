@@ -4,7 +4,7 @@ import { benchmarks } from './benchmarks.ts'
 import { isUsageError, UsageError } from './common/options.ts'
 
 const [name] = argv[2]?.startsWith('-') ? [] : argv.splice(2, 1) // the benchmark reads the other arguments
-const benchmark = benchmarks.get(name === 'rest' ? 'idle' : (name ?? 'transfer')) // `rest` is its name up to 0.6.0
+const benchmark = benchmarks.get(name ?? 'transfer')
 try {
   if (benchmark === undefined) {
     throw new UsageError(`There is no benchmark ${name}: expected one of ${[...benchmarks.keys()].join(', ')}.`)

@@ -75,7 +75,7 @@ export type BankOptions = Pick<ServiceOptions, 'name' | 'servers' | 'settings' |
 export function startBank(options: BankOptions, connectionString: string, witness: Witness) {
   return startService({
     ...options,
-    database: postgres({ connectionString, strict: true }),
+    database: postgres({ connectionString }),
     outbox,
     operations: {
       hang,
@@ -124,7 +124,7 @@ export function startBank(options: BankOptions, connectionString: string, witnes
 export function startMysqlBank(options: BankOptions, uri: string, witness: Witness) {
   return startService({
     ...options,
-    database: mysql({ uri, strict: true }),
+    database: mysql({ uri }),
     operations: {
       move: {
         input: move,

@@ -9,7 +9,7 @@ if (NAME === undefined || DATABASE_URL === undefined || NATS_URL === undefined)
 const service = await startService({
   name: NAME,
   servers: NATS_URL,
-  database: postgres({ connectionString: DATABASE_URL, strict: true }),
+  database: postgres({ connectionString: DATABASE_URL }),
   settings: { idleMs: 1_000 }, // so that a paused writer keeps no rows locked
   operations: {
     store: async (members: readonly string[], { sql }) => {

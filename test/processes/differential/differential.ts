@@ -3,20 +3,19 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { parseArgs } from 'node:util'
-import { testsUpgradeFrom } from '../../compatibility/data/released-sources.ts'
+import { previousVersion } from '../../compatibility/data/released-sources.ts'
 import { runCampaign } from './campaign.ts'
 import { isAvailable, type ServerName, serverNames, startServer } from './database.ts'
 import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
-import { compareWithReleases, starts } from './releases/comparison.ts'
-import { type Release, releases } from './releases/packed.ts'
+import { compareWithRelease } from './releases/comparison.ts'
 import { Runner } from './releases/runner.ts'
 import type { Mode } from './subject.ts'
 
 const libraryNames = [...new Set(serverNames.flatMap((name) => Object.keys(librariesOf(name))))]
 
 const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--mode strict|default] [--layers] [--program P] [--examples 2] [--verbose]
-                        [--against R] [--candidate R]
+                        [--previous]
 
 Runs generated programs in a branch and on a plain pool, and compares the results. It prints counts for each pair of server and library,
 and exits with 1 if a program failed. Each server has its own process.
@@ -30,9 +29,7 @@ and exits with 1 if a program failed. Each server has its own process.
 --program   runs this program instead of seeds, in the notation in which failures are printed. It can be repeated
 --examples  how many failures of each kind are shrunk and printed for each pair
 --verbose   prints every program with its finding
---against   ${releases.join(', ')} or all. Fails only for programs that were right on such a packed release. It can be repeated.
-            The seeds then choose the layers. --mode is service (startService), strict or default (the parts). Default: all three
---candidate with --against, tests this packed release instead of the sources
+--previous  compares with the packed release ${previousVersion}, and fails for programs that were right on it. The seeds then choose the layers
 `
 
 const { values } = parseArgs({
@@ -42,8 +39,7 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
     mode: { type: 'string' },
-    against: { type: 'string', multiple: true },
-    candidate: { type: 'string' },
+    previous: { type: 'boolean', default: false },
     layers: { type: 'boolean', default: false },
     program: { type: 'string', multiple: true },
     examples: { type: 'string', default: '2' },
@@ -66,10 +62,6 @@ function chosenLibraries(server: ServerName): string[] {
   return values.layers ? names.filter((name) => layersFor(name).length > 0) : names
 }
 
-function releaseNamed(name: string): Release {
-  return releases.find((release) => release === name) ?? fail(`There is no packed release ${name}.`)
-}
-
 /** Runs a campaign, prints its report, and returns whether all programs passed. */
 async function report(
   title: string,
@@ -87,25 +79,20 @@ async function report(
 
 /** Returns whether no program has regressed. */
 async function compareOnServer(name: ServerName): Promise<boolean> {
-  await using runners = new AsyncDisposableStack()
-  const versions = {
-    candidate: runners.use(new Runner(candidate, name)),
-    releases: against.map((release) => runners.use(new Runner(release, name))),
-  }
+  await using candidate = new Runner('sources', name)
+  await using release = new Runner(previousVersion, name)
   let hasPassed = true
   for (const library of chosenLibraries(name)) {
-    for (const start of chosenStarts) {
-      const options = { ...versions, ...range, library, start }
-      const title = `${name}, ${library}, ${start}`
-      if (!(await report(title, (onProgram) => compareWithReleases({ ...options, onProgram })))) hasPassed = false
-    }
+    const options = { candidate, release, ...range, library }
+    if (!(await report(`${name}, ${library}`, (onProgram) => compareWithRelease({ ...options, onProgram }))))
+      hasPassed = false
   }
   return hasPassed
 }
 
 /** Returns whether all programs passed. */
 async function testServer(name: ServerName): Promise<boolean> {
-  if (against.length > 0) return compareOnServer(name)
+  if (values.previous) return compareOnServer(name)
   const server = await startServer(name)
   console.warn = () => undefined // Sequelize logs each rollback that fails in a refused branch
   let hasPassed = true
@@ -129,14 +116,6 @@ if (values.help) {
   console.log(usage)
   process.exit(0)
 }
-const against = (values.against ?? []).flatMap((name) =>
-  name === 'all' ? releases.filter(testsUpgradeFrom) : [releaseNamed(name)],
-)
-const candidate = values.candidate === undefined ? 'sources' : releaseNamed(values.candidate)
-const chosenStarts = starts.filter((start) => start === (values.mode ?? start))
-if (chosenStarts.length === 0) fail('--mode must be strict, default or service.')
-if (against.length === 0 && (values.mode === 'service' || candidate !== 'sources'))
-  fail('--mode service and --candidate require --against.')
 const mode: Mode = values.mode === 'default' ? 'default' : 'strict'
 const range = {
   hasLayers: values.layers,

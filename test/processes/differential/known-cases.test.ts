@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isCausedByWrapper, mayCommitWrongly } from './known-cases.ts'
+import { mayCommitWrongly } from './known-cases.ts'
 import { parse } from './notation.ts'
 
 test('under startService, a wrong commit needs both the shape and the warning of a known case', () => {
@@ -15,13 +15,4 @@ test('without startService, a wrong commit needs a warning', () => {
   const program = parse('local, pool at read-committed: add0')
   expect(mayCommitWrongly(program, ['A query waited too long'], false)).toBe(true)
   expect(mayCommitWrongly(program, [], false)).toBe(false)
-})
-
-test('an old read view is a known regression only with a wrapper that logs, and with its message', () => {
-  const code = 'survey transaction(guard.function withdraw.debitFirst)'
-  const known = parse(`local, pool at repeatable-read, unawaited-log: ${code}`)
-  const message = 'At REPEATABLE READ it gets the read view from the first read of the branch'
-  expect(isCausedByWrapper(known, [message])).toBe(true)
-  expect(isCausedByWrapper(known, [])).toBe(false)
-  expect(isCausedByWrapper(parse(`local, pool at repeatable-read, ping: ${code}`), [message])).toBe(false)
 })

@@ -1,7 +1,7 @@
 // The documented cases in which Verdict does worse than a pool or an earlier release. Each needs both its shape and its
 // message, so that a new case fails the test. Add one only together with its row in the manual.
 
-import { contains, everyStep, levelsIn, type Program } from './programs.ts'
+import { contains, everyStep, type Program } from './programs.ts'
 
 interface KnownCase {
   readonly hasShape: (program: Program) => boolean
@@ -31,31 +31,6 @@ const onlyWarned: Readonly<Record<string, KnownCase>> = {
   },
 }
 
-const logsBesideTransaction = ({ setup, strands }: Program): boolean =>
-  setup.layers.includes('unawaited-log') && contains(strands.flat(), ['transaction', 'manual', 'own'])
-
-/** The hook that sets the tenant runs before all wrappers of a checkout. */
-function setsBeforeReset({ setup: { layers }, hasHooks }: Program): boolean {
-  const at = layers.indexOf('reset-all')
-  return at >= 0 && (hasHooks || layers.slice(0, at).some((one) => one === 'one-set' || one === 'two-sets'))
-}
-
-/** Up to 0.5.0, a branch skipped the wrappers of its pool: docs/operate/upgrading.md#compatibility. */
-const causedByWrappers: Readonly<Record<string, KnownCase>> = {
-  'on MySQL, a log entry keeps an old read view alive': {
-    hasShape: (program) => logsBesideTransaction(program) && levelsIn(program).includes('repeatable read'),
-    message: /it gets the read view from the first read of the branch/,
-  },
-  'on MySQL, a log entry fixes the isolation level before the code changes it': {
-    hasShape: (program) => logsBesideTransaction(program) && new Set(levelsIn(program)).size > 1,
-    message: /Code asks for the isolation/,
-  },
-  "on PostgreSQL, a checkout's RESET ALL cannot undo its SET while another client is in use": {
-    hasShape: (program) => setsBeforeReset(program) && contains(program.strands.flat(), ['pool']),
-    message: /^TransactionAborted: .*Code used the pool while another client had changed settings/,
-  },
-}
-
 function matches(cases: Readonly<Record<string, KnownCase>>, program: Program, messages: readonly string[]): boolean {
   return Object.values(cases).some(
     ({ hasShape, message }) => hasShape(program) && messages.some((one) => message.test(one)),
@@ -68,9 +43,4 @@ function matches(cases: Readonly<Record<string, KnownCase>>, program: Program, m
  */
 export function mayCommitWrongly(program: Program, warnings: readonly string[], isOfService: boolean): boolean {
   return isOfService ? matches(onlyWarned, program, warnings) : warnings.length > 0
-}
-
-/** Whether a wrapper's statement explains this refusal, or one of these warnings. */
-export function isCausedByWrapper(program: Program, messages: readonly string[]): boolean {
-  return matches(causedByWrappers, program, messages)
 }

@@ -5,7 +5,7 @@ import { checkWithinLimit } from './campaign.ts'
 import { checkProgram, checkResultOnly, type Finding, inexcusable } from './check.ts'
 import { parse } from './notation.ts'
 import type { Traits } from './programs.ts'
-import { compareWithReleases } from './releases/comparison.ts'
+import { compareWithRelease } from './releases/comparison.ts'
 import type { Runner } from './releases/runner.ts'
 import type { BranchRun, Mode, RaceRun, Subject } from './subject.ts'
 
@@ -183,7 +183,7 @@ test('a check that never ends is a hang, and one that throws is an unexpected er
   expect(throwing.checkResult.finding).toBe('unexpected error')
 })
 
-describe('the comparison with releases', () => {
+describe('the comparison with the previous release', () => {
   /** Each finding is returned once, and the last one from then on. */
   function runnerOf(version: string, ...findings: Finding[]): Runner {
     const check: Runner['check'] = async ({ program }) => {
@@ -194,13 +194,12 @@ describe('the comparison with releases', () => {
     return { version, server: 'postgres', check } as Runner
   }
 
-  function compare(before: Finding, ...now: Finding[]): ReturnType<typeof compareWithReleases> {
-    const versions = { candidate: runnerOf('sources', ...now), releases: [runnerOf('0.8.0', before)] }
+  function compare(before: Finding, ...now: Finding[]): ReturnType<typeof compareWithRelease> {
+    const versions = { candidate: runnerOf('sources', ...now), release: runnerOf('previous', before) }
     const programs = ['local, pool at read-committed: note add0']
-    return compareWithReleases({
+    return compareWithRelease({
       ...versions,
       library: 'pg',
-      start: 'default',
       from: 1,
       seeds: 0,
       programs,
@@ -217,8 +216,11 @@ describe('the comparison with releases', () => {
     expect((await compare('equal', 'refused', now, 'equal')).counts).toEqual({ broken: 1 })
   })
 
-  test('passes a refusal, or a wrong value with a warning, if the release was no better', async () => {
-    for (const now of ['refused', 'wrong result'] as const)
-      expect(await compare('wrong result', now)).toEqual({ counts: { 'never right': 1 }, failures: [] })
+  test('passes a refusal if the release was no better', async () => {
+    expect(await compare('wrong result', 'refused')).toEqual({ counts: { 'never right': 1 }, failures: [] })
+  })
+
+  test('fails a wrong value that is no known case, even if the release had it too', async () => {
+    expect((await compare('wrong result', 'wrong result')).counts).toEqual({ broken: 1 })
   })
 })

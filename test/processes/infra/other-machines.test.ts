@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempDisposableSync, readlinkSync, symlinkSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { describeTarballs, withoutMissingFiles } from '../../../infra/release/pack.ts'
+import { describeTarball, withoutMissingFiles } from '../../../infra/release/pack.ts'
 import { linkLibraries } from '../../../infra/servers/postgres.ts'
 import { debianProgram } from '../../../infra/servers/programs.ts'
 
@@ -32,9 +32,7 @@ test('without apt, a missing program is not reported as a failed download', () =
 })
 
 test('packing names the file to install, in quotes because its path may contain spaces', () => {
-  const tarballs = new Map([
-    ['verdict', '/my clone/verdict.tgz'],
-    ['@verdict/cli', '/my clone/verdict-cli.tgz'],
+  expect(describeTarball('/my clone/verdict.tgz').match(/npm install.*/g)).toEqual([
+    'npm install "/my clone/verdict.tgz"',
   ])
-  expect(describeTarballs(tarballs).match(/npm install.*/g)).toEqual(['npm install "/my clone/verdict.tgz"'])
 })

@@ -4,19 +4,19 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
 import { ended, lineOf } from '../../../infra/servers/process.ts'
-import { addByPnpm, newProject, packAll } from './new-project.ts'
+import { addByPnpm, newProject, packVerdict } from './new-project.ts'
 import { statusOfNewReplica } from './start-replica.ts'
 
 // Other installers, the oldest Node and TypeScript 5 are in test/compatibility/dependencies.
 
 const install = ['install', '--no-audit', '--no-fund']
-let packed: ReturnType<typeof packAll>
+let packed: ReturnType<typeof packVerdict>
 let user: ReturnType<typeof newProject>
 
 beforeAll(async () => {
-  packed = packAll()
+  packed = packVerdict()
   user = newProject()
-  await user.run('npm', ...install, `${packed.tarballs.get('verdict')}`, 'zod')
+  await user.run('npm', ...install, packed.tarball, 'zod')
 })
 
 afterAll(() => {
@@ -34,7 +34,7 @@ test('no package that npm installs with Verdict has an install script', () => {
 
 test('`pnpm add` succeeds without any setting or approval, and the first program runs', async () => {
   using other = newProject()
-  await addByPnpm(other, `${packed.tarballs.get('verdict')}`, 'zod')
+  await addByPnpm(other, packed.tarball, 'zod')
   expect(await other.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
 })
 
@@ -163,11 +163,10 @@ test.each(['verdict', 'verdict/client', 'verdict/participant'])(
 )
 
 test('with the tools of a usual project, programs run, types are right, and tests in Vitest and Jest pass, those of NestJS, too', async () => {
-  await user.run('npm', ...install, ...packed.tarballs.values(), 'pg')
+  await user.run('npm', ...install, packed.tarball, 'pg')
   await user.addTools()
   const tsc = (...args: string[]) => user.run('node', 'node_modules/typescript/bin/tsc', '--singleThreaded', ...args)
   expect(await user.run('node', 'common.cjs')).toBe('function function function function function\n')
-  expect(await user.run('node', 'old-names.mts')).toBe('true true object\n')
   expect(await user.run('node', 'service.cjs')).toBe('http postgres\n')
   expect(await user.run('node', 'routes.cjs')).toBe('1 2 3 TransactionAborted 3\n')
   await user.run(

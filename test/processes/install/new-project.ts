@@ -8,10 +8,10 @@ import { pack } from '../../../infra/release/pack.ts'
 const run = promisify(execFile)
 const root = join(import.meta.dirname, '..', '..', '..')
 
-/** The packages of this repository as they are published: a tarball for each name, until they are disposed of. */
-export function packAll() {
+/** The tarball that would be published. It is removed when the result is disposed. */
+export function packVerdict() {
   const folder = mkdtempDisposableSync(join(tmpdir(), 'verdict-packed-'))
-  return { tarballs: pack(folder.path), [Symbol.dispose]: () => folder.remove() }
+  return { tarball: pack(folder.path), [Symbol.dispose]: () => folder.remove() }
 }
 
 /** A user's project outside of this repository, with the programs of `project/` and the README's first one. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import manifest from 'verdict/package.json' with { type: 'json' }
 import { expect, test } from 'vitest'
-import { newProject, packAll } from './new-project.ts'
+import { newProject, packVerdict } from './new-project.ts'
 import { statusOfNewReplica } from './start-replica.ts'
 
 /** Returns the packages that an entry point's declarations import, and that are not installed with Verdict. */
@@ -30,11 +30,11 @@ const optionalTypes: Readonly<Record<string, readonly string[]>> = {
 
 // install.slow.test.ts tries other installers, test runners and missing packages.
 test('the packed file installs with npm, loads little, commits a transaction and starts a replica', async () => {
-  using packed = packAll()
+  using packed = packVerdict()
   using user = newProject()
-  await user.run('npm', 'install', '--no-audit', '--no-fund', `${packed.tarballs.get('verdict')}`, 'zod')
+  await user.run('npm', 'install', '--no-audit', '--no-fund', packed.tarball, 'zod')
   for (const [entry, target] of Object.entries(manifest.exports)) {
-    if (typeof target === 'string' || /\/(bin|internal)$/.test(entry)) continue
+    if (typeof target === 'string' || entry === './bin') continue
     const missing = missingTypes(user.path(join('node_modules/verdict', target.default)))
     expect(missing, `the types of ${entry}`).toEqual(optionalTypes[entry] ?? [])
   }

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { advice, block } from '../recipes/harness/manual.ts'
-import { addByPnpm, newProject, packAll } from './new-project.ts'
+import { addByPnpm, newProject, packVerdict } from './new-project.ts'
 
 const libraries = [
   'express@5',
@@ -24,9 +24,9 @@ let user: ReturnType<typeof newProject>
 beforeAll(async () => {
   vi.stubEnv('DATABASE_URL', cleanup.use(await startPostgres()).url)
   user = cleanup.use(newProject())
-  using packed = packAll()
+  using packed = packVerdict()
   const tools = aliases.map((alias) => `${alias}@npm:${alias.replace('-', '@')}`)
-  await addByPnpm(user, '--ignore-scripts', `${packed.tarballs.get('verdict')}`, ...libraries, ...tools)
+  await addByPnpm(user, '--ignore-scripts', packed.tarball, ...libraries, ...tools)
   symlinkSync(join(import.meta.dirname, '../../node_modules/vitest'), user.path('node_modules/vitest'), 'dir')
 }, 600_000)
 

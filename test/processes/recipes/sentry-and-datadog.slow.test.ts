@@ -8,7 +8,7 @@ import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { Process } from '../../../infra/servers/process.ts'
 import { query } from '../../../infra/servers/query.ts'
 import { startVendorMock } from '../../compatibility/dependencies/vendor-mock.ts'
-import { newProject, packAll } from '../install/new-project.ts'
+import { newProject, packVerdict } from '../install/new-project.ts'
 import { block, file } from './harness/manual.ts'
 import { concurrentOrders, ordersProgram, stockProgram } from './vendor-programs.ts'
 
@@ -23,11 +23,11 @@ const shared = new AsyncDisposableStack()
 let project: ReturnType<typeof newProject>
 
 beforeAll(async () => {
-  using packed = packAll()
+  using packed = packVerdict()
   project = shared.use(newProject())
   const packages = ['pg', 'undici', 'express@5', '@sentry/node@11', 'dd-trace@5', '@msgpack/msgpack@3']
   const flags = ['--no-audit', '--ignore-scripts']
-  await project.run('npm', 'install', ...flags, `${packed.tarballs.get('verdict')}`, ...packages)
+  await project.run('npm', 'install', ...flags, packed.tarball, ...packages)
 })
 
 afterAll(() => shared.disposeAsync())

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { Cluster, canRunServers } from '../../../infra/servers/cluster.ts'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
 import { nodeCommand, Process } from '../../../infra/servers/process.ts'
-import { commits } from '../../compatibility/data/released-sources.ts'
+import { hasCommit, previousCommit } from '../../compatibility/data/released-sources.ts'
 import { checkOutPreviousRelease } from '../../hosts/release.ts'
 
 interface Peer {
@@ -20,15 +20,20 @@ const program = `
   import pg from 'pg'
   import { startService } from 'verdict'
   const database = new pg.Pool({ connectionString: process.env.DATABASE_URL })
-  const operations = { note: (text) => console.log('ran', text) }
-  await startService({ name: 'old', database, operations, callers: ['shop', 'middle'] })
+  async function note(text) {
+    const { rows } = await database.query('show transaction_isolation')
+    console.log('ran', text, 'at', rows[0].transaction_isolation)
+  }
+  await startService({ name: 'old', database, operations: { note }, callers: ['shop', 'middle'] })
   console.log('ready')`
 
-test.skipIf(!canRunServers())('R40: a service of 0.9.0 refuses a serializable call, and runs none of it', async () => {
+const cannotRun = !canRunServers() || !hasCommit(previousCommit)
+
+test.skipIf(cannotRun)('R40: a service of the previous release runs serializable calls at that level', async () => {
   await using end = new AsyncDisposableStack()
   const cluster = end.use(await Cluster.create(['a']))
   const root = join(cluster.folder, 'old')
-  const { env } = checkOutPreviousRelease(root, commits['0.9.0'])
+  const { env } = checkOutPreviousRelease(root, previousCommit)
   writeFileSync(join(root, 'old.mjs'), program)
   const { url } = end.use(await startPostgres())
   await cluster.start()
@@ -44,14 +49,17 @@ test.skipIf(!canRunServers())('R40: a service of 0.9.0 refuses a serializable ca
   const shop = end.use(await startService(await access('shop')))
   await shop.transaction((tx) => tx.on<Peer>('middle').pass('plain'), { retry: 'retryable', budgetMs: 60_000 })
 
-  const option = { isolationLevel: 'serializable' } as const
-  const advice = 'An instance of old runs a release before Verdict 0.10'
-  await expect(shop.transaction((tx) => tx.on<Peer>('old').note('direct'), option)).rejects.toThrow(advice)
-  await expect(shop.transaction((tx) => tx.on<Peer>('middle').pass('chained'), option)).rejects.toThrow(advice)
-  await expect(shop.submit([shop.call<Peer>('old').note('alone')], option)).rejects.toThrow(advice)
+  const option = { isolationLevel: 'serializable', budgetMs: 60_000 } as const
+  await shop.transaction((tx) => tx.on<Peer>('old').note('direct'), option)
+  await shop.submit([shop.call<Peer>('old').note('alone')], option)
   const both = [shop.call<Peer>('old').note('submitted'), shop.call<Peer>('old').note('again')]
-  await expect(shop.submit(both, { ...option, id: shop.newId() })).rejects.toThrow(advice)
+  await shop.submit(both, { ...option, id: shop.newId() })
+  await shop.transaction((tx) => tx.on<Peer>('middle').pass('chained'), option)
   await shop.transaction((tx) => tx.after<Peer>('old').note('deferred'), option)
-  await old.line(/^ran deferred$/)
-  expect(old.lines.filter((line) => line.startsWith('ran'))).toEqual(['ran plain', 'ran deferred'])
+  await old.line(/^ran deferred/)
+  expect(old.lines.filter((line) => line.startsWith('ran'))).toEqual([
+    'ran plain at read committed',
+    ...['direct', 'alone', 'submitted', 'again', 'chained'].map((text) => `ran ${text} at serializable`),
+    'ran deferred at read committed',
+  ])
 })

@@ -5,11 +5,10 @@ import { expect, test } from 'vitest'
 import { Cluster } from '../../../infra/servers/cluster.ts'
 import { startBroker, whyNoNatsServer } from '../../../infra/servers/nats.ts'
 import { cleanEnvironment, ended, Guard, lineOf, startOptions } from '../../../infra/servers/process.ts'
-import { checkOutSources, hasCommit } from '../../compatibility/data/released-sources.ts'
+import { checkOutSources, commits, hasCommit } from '../../compatibility/data/released-sources.ts'
 import { Ledgers } from './ledgers.ts'
 
-/** The commit of 0.4.0. */
-const release = 'd049d837'
+const release = commits['0.4.0']
 
 test.skipIf(whyNoNatsServer() !== undefined || !hasCommit(release))(
   'the replicas of 0.4.0 move to verdict server on their folders, and keep their decisions',

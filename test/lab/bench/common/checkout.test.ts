@@ -1,20 +1,9 @@
-import { existsSync, globSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { existsSync, globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { programIn, root } from './checkout.ts'
+import { root } from './checkout.ts'
 
 const generator = 'test/lab/bench/transfer/generator.ts'
-
-test.each([generator, 'test/lab/bench/generator.ts', 'test/bench/generator.ts'])(
-  '--before finds the load generator of a checkout at %s',
-  (path) => {
-    using checkout = mkdtempDisposableSync(join(tmpdir(), 'verdict-checkout-'))
-    mkdirSync(dirname(join(checkout.path, path)), { recursive: true })
-    writeFileSync(join(checkout.path, path), '')
-    expect(programIn(checkout.path, generator)).toBe(path)
-  },
-)
 
 test('every program that the lab starts by its path from the root exists', () => {
   const paths = globSync('test/lab/**/*.ts', { cwd: root })

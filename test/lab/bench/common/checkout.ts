@@ -1,20 +1,9 @@
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Estimate, estimate, formatEstimate } from './confidence.ts'
 import { type Spread, spreadOf } from './median.ts'
 
 /** The checkout that this file belongs to. */
 export const root: string = join(import.meta.dirname, '..', '..', '..', '..')
-
-/**
- * Finds the path of a program in a checkout. Up to 0.8.0, most benchmarks had no folder. In 0.1.0, the contents of
- * `lab` and `processes` were directly in `test`.
- */
-export function programIn(checkout: string, path: string): string {
-  const flat = path.replace(/\/bench\/\w+\//, '/bench/')
-  const oldest = flat.replace(/(?<=^test\/)(lab|processes)\//, '')
-  return [path, flat, oldest].find((candidate) => existsSync(join(checkout, candidate))) ?? path
-}
 
 /** What ratios are called in JSON, by what they refer to. */
 const fields = {

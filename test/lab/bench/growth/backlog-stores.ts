@@ -40,7 +40,7 @@ async function startPostgresStore(): Promise<BacklogStore> {
   }
   return {
     create: (database) => query(server.url, `create database ${database}`),
-    resource: (database) => postgres({ connectionString: urlOf(database), durability: 'weak', strict: true }),
+    resource: (database) => postgres({ connectionString: urlOf(database), durability: 'weak' }),
     analyze: (database) => query(urlOf(database), 'vacuum analyze verdict.call'),
     [Symbol.asyncDispose]: () => server.stop(),
   }
@@ -56,7 +56,7 @@ async function startMysqlStore(programs: MysqlPrograms | undefined): Promise<Bac
   }
   return {
     create: (database) => query(`create database ${database}`),
-    resource: (database) => mysql({ uri: `${server.url}/${database}`, strict: true }),
+    resource: (database) => mysql({ uri: `${server.url}/${database}` }),
     analyze: (database) => query(`analyze table ${database}.verdict_call`),
     [Symbol.asyncDispose]: () => server.stop(),
   }

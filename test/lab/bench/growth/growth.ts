@@ -148,7 +148,7 @@ async function againstDatabases(rows: number): Promise<readonly Curve[]> {
 function startStore(options: Pick<ServiceOptions, 'name' | 'world'>, connectionString: string) {
   return startService({
     ...options,
-    database: postgres({ connectionString, strict: true }),
+    database: postgres({ connectionString }),
     operations: {
       store: {
         input: z.string(),

@@ -49,7 +49,7 @@ export function chooseRows(
   if (before === undefined && named?.includes('before')) throw new UsageError('The row before needs --before FOLDER.')
   if (before !== undefined && !existsSync(join(before, shopStore.program)))
     throw new UsageError(
-      `${resolve(before)} has no ${shopStore.program}: expected a checkout of release 0.5.0 or later.`,
+      `${resolve(before)} has no ${shopStore.program}: expected a checkout of the previous release or later.`,
     )
   const chosen = offered.filter((row) => (row === 'before' ? before !== undefined : (named ?? usual).includes(row)))
   if (!chosen.some(hasServers) || whyNoNatsServer() === undefined) return chosen

@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import type { ConsensusName } from '../../../../packages/raft/src/core/log/entry.ts'
-import { programIn, reportRatios, root } from '../common/checkout.ts'
+import { reportRatios, root } from '../common/checkout.ts'
 import { Etcd, etcdProgram } from '../common/etcd.ts'
 import { type EtcdClient, etcdClients } from '../common/etcd-client.ts'
 import { Generator } from '../common/generator-process.ts'
@@ -106,7 +106,7 @@ async function startGroup(
   if (profile !== undefined) mkdirSync(profile, { recursive: true })
   const options = profile === undefined || name === 'before' ? '' : `--cpu-prof --cpu-prof-dir=${profile}`
   const { Group } = (await import(
-    pathToFileURL(join(checkout, programIn(checkout, 'test/processes/raft/group.ts'))).href
+    pathToFileURL(join(checkout, 'test/processes/raft/group.ts')).href
   )) as typeof import('../../../processes/raft/group.ts')
   const others = new Set(childrenOf(process.pid, 'nats-server'))
   const consensus = name === 'paxos' ? { consensus: name } : {}
@@ -116,7 +116,7 @@ async function startGroup(
   return {
     name,
     servers: [...group.pids, ...childrenOf(process.pid, 'nats-server').filter((pid) => !others.has(pid))],
-    generator: await Generator.start(join(checkout, programIn(checkout, generator)), {
+    generator: await Generator.start(join(checkout, generator), {
       SYSTEM: 'raft',
       NATS_URL: group.nats.url,
     }),

@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util'
 import { startNats } from '../../../../infra/servers/nats.ts'
 import { freePort } from '../../../../infra/servers/port.ts'
 import { type Environment, Process } from '../../../../infra/servers/process.ts'
-import { newProject, packAll } from '../../../processes/install/new-project.ts'
+import { newProject, packVerdict } from '../../../processes/install/new-project.ts'
 import { estimate, formatEstimate } from '../common/confidence.ts'
 import { startMeasured } from '../common/coordinators.ts'
 import { median } from '../common/median.ts'
@@ -47,7 +47,7 @@ for (const option of ['packed', 'before'] as const) {
 
 await using stack = new AsyncDisposableStack()
 const folder = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-start-')))
-const project = await install(values.packed ?? `${stack.use(packAll()).tarballs.get('verdict')}`)
+const project = await install(values.packed ?? stack.use(packVerdict()).tarball)
 const earlierProject = values.before === undefined ? undefined : await install(values.before)
 const nats = stack.use(await startNats())
 const database = stack.adopt(await shopStore.start(), (server) => server.stop())

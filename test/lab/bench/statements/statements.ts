@@ -39,7 +39,7 @@ async function measure(count: number): Promise<void> {
   const runs = []
   for (const variant of variants) {
     const { statementSavepoints } = variant
-    const resource = postgres({ connectionString: server.url, strict: true, statementSavepoints, db: (pool) => pool })
+    const resource = postgres({ connectionString: server.url, statementSavepoints, db: (pool) => pool })
     await resource.start({ participant: participantName(`service${runs.length}`) })
     end.defer(() => resource.stop())
     runs.push({ ...variant, resource, inBranch: [] as number[], onClient: [] as number[] })

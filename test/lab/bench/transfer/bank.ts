@@ -34,7 +34,7 @@ export function startBank(
   return startService({
     name,
     servers,
-    database: postgres({ connectionString, capacity, idleSessionMs, strict: true }),
+    database: postgres({ connectionString, capacity, idleSessionMs }),
     signals: [],
     operations: {
       balance: {

@@ -19,7 +19,7 @@ export function startMysqlBank(name: BankName, uri: string, servers: string) {
   return startService({
     name,
     servers,
-    database: mysql({ uri, capacity, idleSessionMs, strict: true }),
+    database: mysql({ uri, capacity, idleSessionMs }),
     signals: [],
     operations: {
       balance: {

@@ -2,7 +2,7 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Leader } from '../../../../infra/servers/cluster.ts'
 import { nodeCommand, Process } from '../../../../infra/servers/process.ts'
-import { programIn, root } from '../common/checkout.ts'
+import { root } from '../common/checkout.ts'
 import { type Coordinators, type NatsAddress, startMeasured } from '../common/coordinators.ts'
 import { dbosVersion } from '../common/dbos-version.ts'
 import { Generator, type Measured, type Round } from '../common/generator-process.ts'
@@ -123,7 +123,7 @@ export class System {
       banks.map(async (bank, index) => {
         const service = new Process({
           name: bank,
-          command: nodeCommand(join(checkout, programIn(checkout, store.program))),
+          command: nodeCommand(join(checkout, store.program)),
           environment: { ...(await environmentOf(store.services?.[index] ?? bank, index)), BANK: bank },
           logFolder: folder,
         })
@@ -132,7 +132,7 @@ export class System {
       }),
     )
     const home = hasOwnGenerator ? root : checkout
-    const program = join(home, programIn(home, 'test/lab/bench/transfer/generator.ts'))
+    const program = join(home, 'test/lab/bench/transfer/generator.ts')
     const generator = await Generator.start(program, await environmentOf('bench', 0))
     return new System(coordinators, databases, services, generator, beside)
   }

@@ -33,7 +33,7 @@ their latencies, how long commits were held, and the attempts per snapshot. It e
 --http measures only the README's example, with Express, pg and fetch, and Verdict's default options. Its rows are floor (without a transaction), saga,
 verdict (three replicas on one NATS server), single (one replica), server and servers (one and three processes of verdict server, with TLS and tokens; they need
 nats-server). --rows chooses some of them. Two run at a time: each row beside the saga, or else beside the first row.
---before adds the row before, which is the row verdict of a checkout of release 0.5.0 or later.
+--before adds the row before, which is the row verdict of a checkout of the previous release or later.
 The row baseline has Verdict's SQL, messages and flushes without any safety, and the optional row control is a second copy of verdict.
 Its defaults are --rows saga,server,servers --starts 1 --rounds 24 --seconds 0.5 --warm-up 14000. With --contended 1, all orders are for one item.
 --http --counts prints the NATS messages of an order with one in flight: those between replicas, and the others by their kind of subject. It takes

@@ -2,7 +2,7 @@ import type { CheckResult } from '../check.ts'
 import { shrink } from '../generator.ts'
 import { contains, everyStep, isRace, type Program, type Step } from '../programs.ts'
 
-/** One version of Verdict, with a library and a way to start the service. */
+/** One version of Verdict, with a library. */
 export interface Checker {
   readonly version: string
   check(program: Program): Promise<CheckResult>
@@ -15,7 +15,7 @@ export interface Regression extends CheckResult {
 }
 
 /** The diagnoses that pass. `unsteady` means that the difference depends on timing, or on the outcome. */
-export const diagnoses = ['right', 'never right', 'unsteady', 'documented'] as const
+export const diagnoses = ['right', 'never right', 'unsteady'] as const
 export type Diagnosis = (typeof diagnoses)[number]
 
 const grades = { wrong: 0, conflict: 1, right: 2 }
@@ -35,30 +35,25 @@ function gradeOf({ finding }: CheckResult, { aborts }: Program): number {
   return finding === 'conflict' ? grades.conflict : grades.wrong
 }
 
-/** Runs a program on the candidate. Unless it is right there, looks for a release on which it steadily did better. */
+/** Runs a program on the candidate. Unless it is right there, checks whether the release steadily did better. */
 export async function diagnose(
   program: Program,
   candidate: Checker,
-  releases: readonly Checker[],
+  release: Checker,
 ): Promise<Diagnosis | Regression> {
   const result = await candidate.check(program)
   const grade = gradeOf(result, program)
   if (grade === grades.right) return 'right'
-  let diagnosis: Diagnosis = 'never right'
-  for (const release of releases) {
-    const wasBetter = async (variant: Program): Promise<boolean> =>
-      gradeOf(await release.check(variant), variant) > grade
-    if (!(await wasBetter(program))) continue
-    diagnosis = 'unsteady'
-    if (!(await holdsForAll(timingsOf(program), wasBetter))) continue
-    // A statement that misses the branch looks right as long as its transaction commits.
-    if (!isRace(program) && !(await wasBetter({ ...program, aborts: true }))) continue
-    const failsAgain = async (): Promise<boolean> => gradeOf(await candidate.check(program), program) <= grade
-    // A busy machine can cause a timeout, but never wrong data.
-    const mayBeTimeout = result.finding === 'refused' || result.finding === 'conflict' || result.finding === 'hang'
-    if (!mayBeTimeout || (await holdsForAll(repeated(program), failsAgain))) return { ...result, program, release }
-  }
-  return diagnosis
+  const wasBetter = async (variant: Program): Promise<boolean> => gradeOf(await release.check(variant), variant) > grade
+  if (!(await wasBetter(program))) return 'never right'
+  if (!(await holdsForAll(timingsOf(program), wasBetter))) return 'unsteady'
+  // A statement that misses the branch looks right as long as its transaction commits.
+  if (!isRace(program) && !(await wasBetter({ ...program, aborts: true }))) return 'unsteady'
+  const failsAgain = async (): Promise<boolean> => gradeOf(await candidate.check(program), program) <= grade
+  // A busy machine can cause a timeout, but never wrong data.
+  const mayBeTimeout = result.finding === 'refused' || result.finding === 'conflict' || result.finding === 'hang'
+  if (mayBeTimeout && !(await holdsForAll(repeated(program), failsAgain))) return 'unsteady'
+  return { ...result, program, release }
 }
 
 /**
@@ -75,7 +70,7 @@ export async function shrinkRegression(regression: Regression, candidate: Checke
   let attempts = 0
   await shrink(regression.program, async (simpler) => {
     if (++attempts > maxShrinkAttempts) return false
-    const found = await diagnose(simpler, candidate, [regression.release])
+    const found = await diagnose(simpler, candidate, regression.release)
     if (typeof found === 'string' || kindOf(found) !== kindOf(regression)) return false
     smallest = found
     return true

@@ -6,11 +6,10 @@ import { type CheckResult, checkResultOnly } from '../check.ts'
 import { type ServerName, startServer } from '../database.ts'
 import { librariesOf } from '../libraries.ts'
 import type { Program, Traits } from '../programs.ts'
-import { openSubject, type Start, type Subject } from '../subject.ts'
+import { openSubject, type Subject } from '../subject.ts'
 
 export interface Request {
   readonly library: string
-  readonly start: Start
   readonly program: Program
 }
 
@@ -33,14 +32,16 @@ async function check(request: Request): Promise<Reply> {
   return hasTimedOut ? checkOnce(request, longLockWaitMs) : reply
 }
 
-async function checkOnce({ library, start, program }: Request, lockWaitMs?: number): Promise<Reply> {
-  const key = [library, start, program.setup, lockWaitMs]
+async function checkOnce({ library, program }: Request, lockWaitMs?: number): Promise<Reply> {
+  const key = [library, program.setup, lockWaitMs]
   if (current === undefined || !isDeepStrictEqual(key, current.key)) {
     await current?.subject.close()
     const open = librariesOf(server.name)[library]
     if (open === undefined) throw new Error(`There is no library ${library} for ${server.name}.`)
-    const mode = start === 'service' ? 'strict' : start
-    current = { key, subject: await openSubject(server, open, mode, program.setup, { start, lockWaitMs }) }
+    current = {
+      key,
+      subject: await openSubject(server, open, 'strict', program.setup, { start: 'service', lockWaitMs }),
+    }
   }
   const { subject } = current
   const { checkResult, isUsable } = await checkWithinLimit(() => checkResultOnly(subject, program))

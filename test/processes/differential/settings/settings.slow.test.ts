@@ -2,14 +2,13 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { beforeAll, expect, test } from 'vitest'
-import { commits, hasCommit } from '../../../compatibility/data/released-sources.ts'
-import { loadingOf, releases, type Version } from '../releases/packed.ts'
+import { hasCommit, previousCommit, previousVersion } from '../../../compatibility/data/released-sources.ts'
+import { loadingOf, type Version } from '../releases/packed.ts'
 import { isWorse, passes } from './check.ts'
 import { generate } from './generator.ts'
 import type { Result } from './worker.ts'
 
 const { SETTINGS_FROM: from = '1', SETTINGS_SEEDS: seeds = '100' } = process.env
-const [last] = releases
 /** Includes the time to pack the release. */
 const timeoutMs = 600_000 + 1_000 * Number(seeds)
 
@@ -39,13 +38,17 @@ test('each program is atomic, and no client uses the settings of another one wit
   expect(failures.map(withProgram)).toEqual([])
 })
 
-test.skipIf(!hasCommit(commits[last]))(`no program does worse than on ${last}`, { timeout: timeoutMs }, async () => {
-  const before = await runOn(last)
-  const worse: Result[] = []
-  // A busy machine can cause a timeout on either version, so a difference must repeat.
-  for (const { seed } of results.filter((result, at) => isWorse(result.finding, before[at]?.finding))) {
-    const [[now], [old]] = [await runOn('sources', seed, 1), await runOn(last, seed, 1)]
-    if (now && isWorse(now.finding, old?.finding)) worse.push(now)
-  }
-  expect(worse.map(withProgram)).toEqual([])
-})
+test.skipIf(!hasCommit(previousCommit))(
+  `no program does worse than on ${previousVersion}`,
+  { timeout: timeoutMs },
+  async () => {
+    const before = await runOn(previousVersion)
+    const worse: Result[] = []
+    // A busy machine can cause a timeout on either version, so a difference must repeat.
+    for (const { seed } of results.filter((result, at) => isWorse(result.finding, before[at]?.finding))) {
+      const [[now], [old]] = [await runOn('sources', seed, 1), await runOn(previousVersion, seed, 1)]
+      if (now && isWorse(now.finding, old?.finding)) worse.push(now)
+    }
+    expect(worse.map(withProgram)).toEqual([])
+  },
+)
