@@ -14,6 +14,6 @@ export const essentialOptions: Readonly<Record<string, readonly string[]>> = {
     'totalCallsAtOnce',
     'callBudgetMs',
   ],
-  PostgresOptions: ['db', 'pool', 'connectionString', 'capacity', 'strict'],
-  MysqlOptions: ['db', 'pool', 'uri', 'capacity', 'strict'],
+  PostgresOptions: ['db', 'pool', 'connectionString', 'capacity'],
+  MysqlOptions: ['db', 'pool', 'uri', 'capacity'],
 }

@@ -21,22 +21,22 @@ export const followMutants: readonly Mutant[] = [
   {
     fault: 'follow accepts a connection parameter that the branch lacks',
     package: 'postgres',
-    code: 'if (parameters.length > 0) reportDifference',
-    replacement: 'if (false) reportDifference',
+    code: 'if (parameters.length > 0) refuseDifference',
+    replacement: 'if (false) refuseDifference',
     caughtBy: [options('with "sets search_path"')],
   },
   {
     fault: 'follow accepts clients of Prisma with different options',
     package: 'postgres',
-    code: '    checkPrismaOptions(db, strictness)\n',
+    code: '    checkPrismaOptions(db)\n',
     replacement: '',
     caughtBy: [options('with "differ in schema"')],
   },
   {
     fault: 'follow accepts settings of the adapter of Prisma that the branch lacks',
     package: 'postgres',
-    code: 'if (lacksSettings) reportDifference',
-    replacement: 'if (false) reportDifference',
+    code: 'if (lacksSettings) refuseDifference',
+    replacement: 'if (false) refuseDifference',
     caughtBy: [options('with "sets options"')],
   },
 ]

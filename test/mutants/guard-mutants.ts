@@ -13,7 +13,7 @@ export const guardMutants: readonly Mutant[] = [
     package: 'participant',
     code: 'scope.isLate = true',
     replacement: '',
-    caughtBy: everywhere('with strict > a late write runs after a commit, in: route'),
+    caughtBy: everywhere('with knex > a late write runs after a commit, in: route'),
   },
   {
     fault: 'guard: a late write of Drizzle behind follow is dropped beside the commit',

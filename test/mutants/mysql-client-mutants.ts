@@ -5,6 +5,11 @@ function mutant(fault: string, code: string, replacement: string, title: string)
   return { fault, package: 'mysql', code, replacement, caughtBy }
 }
 
+function atStart(fault: string, code: string, replacement: string, title: string): Mutant {
+  const caughtBy = [test('mysql/branches', `on MariaDB > at REPEATABLE READ > ${title}`)]
+  return { fault, package: 'mysql', code, replacement, caughtBy }
+}
+
 function repeated(when: string, code: string, replacement: string, title: string): Mutant {
   const caughtBy = [test('mysql/lock-retries', title)]
   return { fault: `a MySQL statement is repeated ${when}`, package: 'mysql', code, replacement, caughtBy }
@@ -39,16 +44,29 @@ export const mysqlClientMutants: readonly Mutant[] = [
     caughtBy: [test('mysql/branches', 'on MariaDB > a branch whose result is not read ends with its budget')],
   },
   mutant(
-    'strict ignores an inner READ COMMITTED on MySQL',
-    'if (lowers) ',
-    'if (false) ',
-    'the option strict alone gives READ COMMITTED to the first transaction',
+    'a MySQL branch ignores the READ COMMITTED of its first inner transaction',
+    'const mayChange = !this.#isFixed',
+    'const mayChange = !this.#isFixed && rank(level) > rank(this.#level)',
+    'the first transaction gets READ COMMITTED, also for a subquery after a lock',
   ),
-  mutant(
-    'a lowered MySQL branch reads without locks',
-    'this.#isLowered && transaction?.keepsView',
-    'false',
-    'the option strict alone locks what a later REPEATABLE READ transaction reads',
+  {
+    fault: 'a write in a read-only MySQL database counts as a mistake of the code, and is not retried',
+    package: 'mysql',
+    code: 'this.#host.connection.defaults.isReadOnly ? {',
+    replacement: 'false ? {',
+    caughtBy: [test('mysql/branches', 'the server refuses select * from entry for update, and it may be retried')],
+  },
+  atStart(
+    'a MySQL resource starts at REPEATABLE READ',
+    'if (!allowRepeatableRead && !isRecoveryOnly)',
+    'if (false)',
+    'the start fails however the database is given, and only allowRepeatableRead prevents that',
+  ),
+  atStart(
+    'the recovery of a MySQL service is refused at REPEATABLE READ',
+    '!allowRepeatableRead && !isRecoveryOnly',
+    '!allowRepeatableRead',
+    'a pool that chooses READ COMMITTED starts, and so does recovery',
   ),
   skipped(
     'the code that the service has put above its pool',
@@ -118,87 +136,64 @@ export const mysqlClientMutants: readonly Mutant[] = [
   ),
   mutant(
     'a later MySQL transaction changes the level of its branch',
-    '!this.#isFixed && ',
-    '',
-    'strict mode refuses a lower level in a later transaction',
-  ),
-  mutant(
-    'the default mode lowers the level of a MySQL branch',
-    'this.#host.shared.isOfService || rank(level)',
-    'true || rank(level)',
-    'the default mode never lowers the level',
+    'const mayChange = !this.#isFixed',
+    'const mayChange = true',
+    'are refused for a lower level in a later transaction',
   ),
   mutant(
     'the restart of a MySQL branch drops a shared lock',
     ')) this.#canRestart = false',
     ')) void 0',
-    'strict mode refuses a lower level after a shared lock',
+    'are refused for a lower level after a shared lock',
   ),
   mutant(
     'MySQL is not asked for the level that a procedure has set',
     'this.#mayHaveNewDefaults ||= mayChangeSession(statement)',
     '',
-    'strict mode refuses a level that a procedure has set',
+    'are refused for a level that a procedure has set',
   ),
   mutant(
     'a single MySQL statement runs below its level',
     'if (!isAlike) this.#reportLevel(modes.level)',
     '',
-    'strict mode refuses a single statement below its level',
+    'are refused for a single statement below its level',
   ),
   mutant(
     'a read-only MySQL transaction writes',
     'if ((await before) !== (await after) && !this.#waitFailure)',
     'if (false)',
-    'strict mode refuses a write in a read-only transaction',
+    'are refused for a write in a read-only transaction',
   ),
-  mutant(
-    'MySQL drops AND CHAIN from a COMMIT',
-    'if (hasUnknownMode || ',
-    'if (',
-    'strict mode refuses COMMIT AND CHAIN',
-  ),
+  mutant('MySQL drops AND CHAIN from a COMMIT', 'if (hasUnknownMode || ', 'if (', 'are refused for COMMIT AND CHAIN'),
   mutant(
     'MySQL drops the statement behind a COMMIT',
     "if (rest.includes(';'))",
     'if (false)',
-    'the default mode refuses a statement behind COMMIT',
+    'a statement behind COMMIT is refused',
   ),
   mutant(
     'a MySQL read after a lock uses an older view',
     'transaction.isAheadOfView = true',
     '',
-    'strict mode refuses a read without a key after an upsert',
+    'are refused for a read without a key after an upsert',
   ),
   mutant(
     'MySQL code for READ COMMITTED locks, and then reads from the view of a report',
     'isAhead ? oldView : this.#singleAheadOfView',
     'isAhead ? oldView : undefined',
-    'strict mode refuses a lock and a read after a report',
-  ),
-  mutant(
-    'the option strict lets a MySQL scan after a row lock use an older view',
-    'transaction.hasLocked = true',
-    '',
-    'the option strict alone refuses a scan of another table after select v from cell where id = 1 for update',
-  ),
-  mutant(
-    'a READ COMMITTED transaction in a MySQL branch scans without a lock',
-    'if (mayScan) return true',
-    '',
-    'the option strict alone gives current rows to a READ COMMITTED transaction that has locked',
+    'are refused for a lock and a read after a report',
   ),
   mutant(
     'a MySQL read by a key is sent without its lock',
     'return { ...call, options: { ...call.options, sql } }',
     'return call',
-    'strict mode commits if a read by a key after a lock is current',
+    'commit if a read by a key after a lock is current',
   ),
   mutant(
     'GET_LOCK in a MySQL routine goes unnoticed',
     'this.#add(String(routine.definition))',
     'void 0',
-    'strict mode refuses GET_LOCK in a function of a procedure',
+    'are refused for GET_LOCK in a function of a procedure',
   ),
   mutant(
     'the settings of a destroyed MySQL client stay unnoticed',
@@ -211,9 +206,7 @@ export const mysqlClientMutants: readonly Mutant[] = [
     package: 'mysql',
     code: 'this.#connection.hasSentCommands = true',
     replacement: 'void 0',
-    caughtBy: [
-      test('mysql/branches', 'a procedure that hides the errors of "rollback", with strict false, is refused'),
-    ],
+    caughtBy: [test('mysql/branches', 'a procedure that hides the errors of "rollback" is refused')],
   },
   mutant(
     'a paused MySQL client gets rows',

@@ -87,19 +87,19 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a lowered branch loses an update after a sum',
     'if (!isLocked && rows[0]',
     'if (false && rows[0]',
-    'the option strict, on a pool at REPEATABLE READ > loses no update after a read that cannot lock: select sum(cents) from account',
+    'no update is lost after a read that cannot lock: select sum(cents) from account',
   ),
   rule(
-    'strict ignores an inner READ COMMITTED',
-    ' || lowers || ',
-    ' || ',
-    'gives READ COMMITTED to the first inner transaction',
+    'a branch ignores the READ COMMITTED of its first inner transaction',
+    'const canChange = this.#outer.isFresh()',
+    'const canChange = this.#outer.isFresh() && rankOf(requested) > rankOf(level)',
+    'the first inner transaction gets READ COMMITTED',
   ),
   rule(
     'a guest replaces the level that an open transaction has named',
     'canChange ? this.#namedLevelOtherThan(requested) : undefined',
     'undefined as string | undefined',
-    'protects both, with a warning: strict, serializable, begin',
+    'protects both, with a warning: default, serializable, begin',
   ),
   rule(
     'a guest takes REPEATABLE READ away, and nothing replaces it',
@@ -110,21 +110,21 @@ export const postgresSessionMutants: readonly Mutant[] = [
   {
     fault: "a listener's statement gives up before the transaction that follows it",
     package: 'sql',
-    code: ' || call !== undefined) && this.isStrict',
-    replacement: ') && this.isStrict',
+    code: ' || call !== undefined) && !this.#refusal',
+    replacement: ') && !this.#refusal',
     caughtBy: [test('postgres/listener-turn.timed', 'waits for its turn beyond the lock timeout')],
   },
   rule(
     'a lowered branch reads without locks',
     'return this.#withoutView.has(transaction)',
     'return false',
-    'locks the rows that are read after a later begin',
+    'the rows that are read after a later begin are locked',
   ),
   rule(
     'a single read of a lowered branch takes no locks',
     'return this.#isLowered && this.#state.defaultLevel',
     'return false && this.#state.defaultLevel',
-    'locks the rows that a later single statement reads',
+    'the rows that a later single statement reads are locked',
   ),
   layerRule(
     'a client inherits a tenant despite its reset',
@@ -166,25 +166,25 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'an inner transaction runs at a higher isolation level than it asks for',
     'else this.#shared.check(otherIsolation(requested, level))',
     '',
-    'the isolation level > strict refuses a request for a lower level',
+    'the isolation level > is refused after a request for a lower level',
   ),
   rule(
     'an inner transaction without a level runs at that of an earlier one',
     'if (modes.level === undefined) this.#request(defaultLevel)',
     '',
-    "the isolation level > strict refuses a request for the pool's level, which is lower",
+    "the isolation level > is refused after a request for the pool's level, which is lower",
   ),
   rule(
     'a single statement ignores the isolation level of its session',
     'transaction === undefined && defaultLevel !== level',
     'false',
-    'the isolation level > strict refuses a request for a higher level for the session',
+    'the isolation level > is refused after a request for a higher level for the session',
   ),
   rule(
     'a function changes the modes of the session unnoticed',
     '(source ? this.#read() : undefined)',
     'undefined',
-    'the isolation level > strict refuses a request for the same in a function',
+    'the isolation level > is refused after a request for the same in a function',
   ),
   rule(
     'a read-only session writes',
@@ -196,7 +196,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     "a client writes beside another client's read-only session",
     'this.#state.checkAccess(turnOf, text)',
     '',
-    "the access mode > of one client makes strict refuse another client's write, whose failure the code could take for its own",
+    "the access mode > of one client refuses another client's write, whose failure the code could take for its own",
   ),
   {
     fault: 'a branch that has raised its isolation level reads the floor in its own read view',
@@ -227,7 +227,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a local setting of unknown name outlasts its inner transaction unnoticed',
     "if (plain === '' || !list) isComplete = false",
     "if (plain === '' || !list) continue",
-    "a local setting > whose name is computed is refused by strict once another statement follows: select enter_any('is_admin')",
+    "a local setting > whose name is computed is refused once another statement follows: select enter_any('is_admin')",
   ),
   rule(
     'a deferred trigger does not see the settings of its inner transaction',
@@ -251,13 +251,13 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a read under an advisory lock uses an older read view',
     '!isChecked && !this.isSnapshot',
     'false',
-    'an advisory lock of the session > is refused by strict at REPEATABLE READ: select take(1)',
+    'an advisory lock of the session > is refused at REPEATABLE READ: select take(1)',
   ),
   rule(
     'a read under an advisory lock of the transaction uses an older read view',
     'facts?.takesTransactionLock',
     'false',
-    'an advisory lock of the session > is refused by strict at REPEATABLE READ: select hold(1)',
+    'an advisory lock of the session > is refused at REPEATABLE READ: select hold(1)',
   ),
   rule(
     'the level that one operation has chosen applies to the next',
@@ -275,7 +275,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a function releases its advisory lock before the outcome',
     'if (facts.releasesSessionLock) this.#shared.check(unlockInFunction)',
     'void unlockInFunction',
-    'an advisory lock of the session > that one function takes and releases is refused by strict',
+    'an advisory lock of the session > that one function takes and releases is refused',
   ),
   rule(
     'a statement that its savepoint has rolled back counts as successful',
@@ -287,7 +287,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'the settings of a destroyed client reach later statements',
     'if (error) this.#shared.discard(client)',
     '',
-    'a client that is destroyed > after set search_path to nowhere, public makes strict refuse the next statement',
+    'a client that is destroyed > after set search_path to nowhere, public refuses the next statement',
   ),
   {
     ...layerRule(

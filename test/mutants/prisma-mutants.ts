@@ -48,8 +48,8 @@ export const prismaMutants: readonly Mutant[] = [
   {
     fault: "a service may pass a pool in Prisma's place",
     package: 'postgres',
-    code: 'watchForPrisma(source, isOfService(this))',
-    replacement: 'watchForPrisma(source, false)',
+    code: '        watchForPrisma(source)\n',
+    replacement: '',
     caughtBy: [prisma('is refused at the start if Prisma is connected')],
   },
   {

@@ -29,7 +29,7 @@ export const readReplicaMutants: readonly Mutant[] = [
   {
     fault: 'a separate pool for a replica causes no warning',
     package: 'sql',
-    code: 'if (!mayRead(query) || isInTolerantCheckout()) return false',
+    code: 'if (!mayRead(query)) return false',
     replacement: 'return false',
     caughtBy: [replicas('of pg causes one warning in production')],
   },

@@ -73,7 +73,7 @@ export const sessionMutants: readonly Mutant[] = [
   {
     fault: 'a parallel client replaces the tenant that a function has set',
     package: 'postgres',
-    code: 'this.#shared.keepSettings(client, this.#shared.isOfService ? setConfig : hiddenSetter)',
+    code: 'this.#shared.keepSettings(client, setConfig)',
     replacement: 'void 0',
     caughtBy: [test('postgres/session-state', "beside a client whose function has changed the session's tenant")],
   },
@@ -102,14 +102,14 @@ export const sessionMutants: readonly Mutant[] = [
     package: 'sql',
     code: '(hasWorked || isInTransaction)',
     replacement: 'isInTransaction',
-    caughtBy: shared('MariaDB', 'a write through the pool inside a transaction: aborts in strict mode'),
+    caughtBy: shared('MariaDB', 'a write through the pool inside a transaction aborts the transaction'),
   },
   {
     fault: 'an independent transaction inside another one goes unnoticed',
     package: 'sql',
     code: '(hasWorked || isInTransaction)',
     replacement: 'hasWorked',
-    caughtBy: shared('PostgreSQL', 'an independent transaction inside another one: aborts in strict mode'),
+    caughtBy: shared('PostgreSQL', 'an independent transaction inside another one aborts the transaction'),
   },
   {
     fault: 'a lasting setting of a function counts as contained in its transaction',
@@ -151,7 +151,7 @@ export const sessionMutants: readonly Mutant[] = [
     package: 'sql',
     code: 'onStall: () => this.report(differences.stall)',
     replacement: 'onStall: () => undefined',
-    caughtBy: shared('PostgreSQL', 'a query of unknown origin while a transaction pauses: aborts in strict mode'),
+    caughtBy: shared('PostgreSQL', 'a query of unknown origin while a transaction pauses aborts the transaction'),
   },
   {
     fault: 'every stall of a loop takes the whole lock timeout',
@@ -169,7 +169,7 @@ export const sessionMutants: readonly Mutant[] = [
     replacement: 'void 0',
     caughtBy: shared(
       'PostgreSQL',
-      'a call to another service in a transaction that is rolled back: aborts in strict mode',
+      'a call to another service in a transaction that is rolled back aborts the transaction',
     ),
   },
   {
@@ -204,7 +204,10 @@ export const sessionMutants: readonly Mutant[] = [
     package: 'mysql',
     code: '(await hasTriedToWrite(this.#connection)) || this.#ended',
     replacement: 'this.#ended',
-    caughtBy: shared('MariaDB', 'with mysql2 > a write behind a view is not lost when a later transaction locks a row'),
+    caughtBy: shared(
+      'MariaDB',
+      'with mysql2 > a write behind a view is not dropped to give a later transaction a new read view',
+    ),
   },
   {
     fault: 'statements overtake one that waits for a new read view',
@@ -227,7 +230,9 @@ export const sessionMutants: readonly Mutant[] = [
     package: 'context',
     code: ' && savepoint.calls.some(([isInside]) => isInside() === true)',
     replacement: '',
-    caughtBy: routes('with pg in strict mode > a route waits for a transaction of the owner that does not wait for it'),
+    caughtBy: routes(
+      'with pg and a longer lock timeout > a route waits for a transaction of the owner that does not wait for it',
+    ),
   },
   {
     fault: "a route's transaction that has made a request lets its parallel transactions in",
@@ -235,7 +240,7 @@ export const sessionMutants: readonly Mutant[] = [
     code: 'callbacks !== this && ',
     replacement: '',
     caughtBy: routes(
-      'with pg in strict mode > the parallel transactions of a route take turns, although one has made a request',
+      'with pg and a longer lock timeout > the parallel transactions of a route take turns, although one has made a request',
     ),
   },
   {
@@ -244,7 +249,7 @@ export const sessionMutants: readonly Mutant[] = [
     code: 'isInChain && callbacks',
     replacement: 'callbacks',
     caughtBy: routes(
-      "with pg in strict mode > a direct call in the owner's branch waits for a transaction of the owner that has called another service",
+      "with pg and a longer lock timeout > a direct call in the owner's branch waits for a transaction of the owner that has called another service",
     ),
   },
   {
@@ -271,7 +276,7 @@ export const sessionMutants: readonly Mutant[] = [
     code: 'this.noteError(new NoSessionError(message))',
     replacement: '',
     caughtBy: routes(
-      'with pg in strict mode > a route that uses the database of another participant fails with that cause',
+      'with pg and a longer lock timeout > a route that uses the database of another participant fails with that cause',
     ),
   },
   {
@@ -351,7 +356,7 @@ export const sessionMutants: readonly Mutant[] = [
     code: 'isRead && !hasConflict()',
     replacement: 'isRead',
     caughtBy: routes(
-      'with pg in strict mode > a lock conflict that a GET route turns into 409 keeps its reason, and one that it handles does not abort',
+      'with pg and a longer lock timeout > a lock conflict that a GET route turns into 409 keeps its reason, and one that it handles does not abort',
     ),
   },
 ]

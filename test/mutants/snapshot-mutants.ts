@@ -146,10 +146,10 @@ export const snapshotMutants: readonly Mutant[] = [
   ),
   mutant(
     'sql',
-    "a replica's pool bypasses a strict snapshot",
-    'isOfService(resource) && (work.transaction',
-    'false && (work.transaction',
-    otherRead('with strict, a read of another database ends the snapshot, unless it is made in outside'),
+    "a replica's pool bypasses a snapshot",
+    '({ resource }) => work.transaction || resource === work.resource',
+    '() => false',
+    otherRead('a read of another database ends the snapshot, unless it is made in outside'),
   ),
   mutant(
     'context',

@@ -11,7 +11,7 @@ import { makeNote } from '../../participant/test/make-note.ts'
 import { Wire } from '../../postgres/test/wire.ts'
 import { hasTriedToWrite } from '../src/branch/hidden-writes.ts'
 import type { BranchSession } from '../src/branch/session.ts'
-import { type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
+import { type MysqlJoinOptions, type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
 import { describeClients } from './client-rules.ts'
 import { describeGroups } from './group-rules.ts'
@@ -38,7 +38,7 @@ class Started implements TestDatabase {
 
   private constructor(pool: Pool, options: MysqlOptions) {
     this.pool = pool
-    this.resource = mysql({ pool, ...options })
+    this.resource = mysql({ pool, allowRepeatableRead: true, ...options })
   }
 
   static async on(options: PoolOptions = {}, own: MysqlOptions = {}, prepare = ''): Promise<Started> {
@@ -198,7 +198,11 @@ describe.each([
   test('a branch whose result is not read ends with its budget', async () => {
     await using own = await Started.on()
     await using wire = await Wire.to(server.port)
-    const resource = mysql({ pool: own.pool, uri: `mysql://root@127.0.0.1:${new URL(wire.url).port}/own_${databases}` })
+    const resource = mysql({
+      pool: own.pool,
+      uri: `mysql://root@127.0.0.1:${new URL(wire.url).port}/own_${databases}`,
+      allowRepeatableRead: true,
+    })
     await resource.start(payments)
     const branch = await resource.open({ lockTimeoutMs, budgetMs: 1_000 })
     await branch.session.sql.query(insert)
@@ -219,7 +223,11 @@ describe.each([
   test('a reader ends without the slow counters, and leaves no lock on its tables', async () => {
     await using own = await Started.on()
     await using wire = await Wire.to(Number(new URL(server.url).port))
-    const resource = mysql({ pool: own.pool, uri: `mysql://root@127.0.0.1:${new URL(wire.url).port}/own_${databases}` })
+    const resource = mysql({
+      pool: own.pool,
+      uri: `mysql://root@127.0.0.1:${new URL(wire.url).port}/own_${databases}`,
+      allowRepeatableRead: true,
+    })
     await resource.start(payments)
     const branch = await resource.open({ lockTimeoutMs })
     await branch.session.sql.query('select * from entry')
@@ -239,14 +247,13 @@ describe.each([
   })
 
   test.each([
-    ['rollback', false, 'refused', 0],
-    ['commit', false, 'committed', 1],
-    ['start transaction', false, 'committed', 1],
-    ['commit', true, 'refused', 0],
-    ['savepoint a; rollback to savepoint a', true, 'committed', 0],
-  ])('a procedure that hides the errors of %j, with strict %s, is %s', async (command, strict, outcome, warnings) => {
+    ['rollback', 'refused'],
+    ['commit', 'refused'],
+    ['start transaction', 'refused'],
+    ['savepoint a; rollback to savepoint a', 'committed'],
+  ])('a procedure that hides the errors of %j is %s', async (command, outcome) => {
     const prepare = `create procedure work() begin declare continue handler for sqlexception begin end; ${insert}; ${command}; end`
-    await using own = await Started.on({}, { strict }, prepare)
+    await using own = await Started.on({}, {}, prepare)
     const warned: unknown[] = []
     const note = (difference: unknown): void => void warned.push(difference)
     subscribe('verdict:pool-difference', note)
@@ -255,11 +262,60 @@ describe.each([
     await branch.session.sql.query('call work()')
     expect((await branch.commit({ ...makeNote(), rowAlways: false })).kind).toBe(outcome)
     expect(await own.value('a')).toBe(outcome === 'committed' ? 'once' : undefined)
-    expect(warned).toHaveLength(warnings)
+    expect(warned).toEqual([])
   })
 
+  describe('at REPEATABLE READ', () => {
+    async function start(resource: Resource<object>, isRecoveryOnly = false): Promise<void> {
+      await resource.start({ ...payments, isRecoveryOnly })
+      await resource.stop()
+    }
+
+    test('the start fails however the database is given, and only allowRepeatableRead prevents that', async () => {
+      await using own = await Started.on()
+      const [{ pool }, uri] = [own, `${server.url}/own_${databases}`]
+      const forms = [
+        (options: MysqlJoinOptions) => mysql({ uri, ...options }),
+        (options: MysqlJoinOptions) => mysql({ pool, ...options }),
+        (options: MysqlJoinOptions) => mysql(pool, options),
+      ]
+      for (const make of forms) {
+        for (const options of [{}, { capacity: 2 }, { strict: true }, { allowRepeatableRead: false }] as const)
+          await expect(start(make(options))).rejects.toThrow(/needs READ COMMITTED.*allowRepeatableRead: true/)
+        await start(make({ allowRepeatableRead: true }))
+      }
+    })
+
+    test('a pool that chooses READ COMMITTED starts, and so does recovery', async () => {
+      await using _own = await Started.on()
+      const uri = `${server.url}/own_${databases}`
+      const pool = createPool(uri)
+      onTestFinished(() => pool.end())
+      pool.on('connection', (one) => void one.query('set session transaction isolation level read committed'))
+      await expect(start(mysql(pool, { capacity: 2 }))).resolves.toBeUndefined()
+      await expect(start(mysql({ uri }), true)).resolves.toBeUndefined()
+    })
+  })
+
+  test.each([insert, 'select * from entry for update'])(
+    'in a session that is read-only from the start, the server refuses %s, and it may be retried',
+    async (text) => {
+      await using own = await Started.on()
+      const pool = createPool(`${server.url}/own_${databases}`)
+      pool.on('connection', (one) => void one.query('set session transaction read only'))
+      const resource = mysql({ pool, allowRepeatableRead: true })
+      await resource.start(payments)
+      onTestFinished(() => resource.stop().then(() => pool.end()))
+      const branch = await resource.open({ lockTimeoutMs })
+      const failure = await branch.session.sql.query(text).catch((error: unknown) => resource.explain(error))
+      await branch.rollback()
+      expect(failure).toMatchObject({ retryable: true, message: expect.stringContaining('database is read-only') })
+      expect(await own.value('a')).toBeUndefined()
+    },
+  )
+
   test('a COMMIT of a listener of the pool is not attributed to a procedure of the branch', async () => {
-    await using own = await Started.on({}, { strict: true }, `create procedure work() ${insert}`)
+    await using own = await Started.on({}, {}, `create procedure work() ${insert}`)
     own.pool.on('connection', (connection) => void connection.query('commit'))
     const branch = await own.resource.open({ lockTimeoutMs })
     await branch.session.sql.query('call work()')
@@ -277,7 +333,7 @@ describe.each([
         set global init_connect = 'set time_zone = "+09:00", @tenant = "anna", @level = 7, @rate = 1.5e0, @key = 0xff00'`
       await using own = await Started.on({}, {}, prepare)
       const pool = createPool({ uri: `${server.url.replace('root@', `${user}@`)}/own_${databases}`, charset })
-      const resource = mysql({ pool, capacity: 1 })
+      const resource = mysql({ pool, capacity: 1, allowRepeatableRead: true })
       try {
         await resource.start(payments)
         const state = `select @@time_zone, @@collation_connection, @@sql_mode, current_role(), @tenant, collation(@tenant), @level, @rate, @key, hex('é')`
@@ -334,7 +390,7 @@ describe.each([
     databases += 1
     await using own = await Started.on()
     own.pool.on('connection', (connection) => void connection.query(`set time_zone = '+05:00', @tenant = 'anna'`))
-    const resource = mysql({ pool: own.pool, capacity: 1 })
+    const resource = mysql({ pool: own.pool, capacity: 1, allowRepeatableRead: true })
     await resource.start(payments)
     for (const change of [`set time_zone = '+01:00'`, 'use mysql', 'select 1']) {
       const branch = await resource.open({ lockTimeoutMs })
@@ -344,7 +400,7 @@ describe.each([
       await branch.rollback()
     }
     own.pool.on('connection', (connection) => void connection.query('select none'))
-    await expect(mysql({ pool: own.pool }).start(payments)).resolves.toBeDefined()
+    await expect(mysql({ pool: own.pool, allowRepeatableRead: true }).start(payments)).resolves.toBeDefined()
     await resource.stop()
   })
 
@@ -354,7 +410,11 @@ describe.each([
       await using own = await Started.on()
       await own.pool.query('create user if not exists clerk')
       await own.pool.query(`grant all on own_${databases}.* to clerk`)
-      const starting = mysql({ pool: own.pool, uri: `${server.url.replace('root@', 'clerk@')}/own_${databases}` })
+      const starting = mysql({
+        pool: own.pool,
+        uri: `${server.url.replace('root@', 'clerk@')}/own_${databases}`,
+        allowRepeatableRead: true,
+      })
       await expect(starting.start(payments)).rejects.toThrow(`GRANT XA_RECOVER_ADMIN ON *.* TO 'clerk'@'%'`)
     },
   )
@@ -441,7 +501,10 @@ describe.each([
       const grants = `create user if not exists clerk@localhost; grant all on \`own%\`.* to clerk@localhost;
         ${kind === 'MySQL' ? 'grant xa_recover_admin on *.* to clerk@localhost' : 'do 0'}`
       await using own = await Started.on({}, {}, grants)
-      const resource = mysql({ uri: `${server.url.replace('root@', 'clerk@')}/own_${databases}` })
+      const resource = mysql({
+        uri: `${server.url.replace('root@', 'clerk@')}/own_${databases}`,
+        allowRepeatableRead: true,
+      })
       const admin = await createConnection({ uri: server.url })
       onTestFinished(async () => {
         await admin.query(`set global ${name} = OFF`)
@@ -498,7 +561,7 @@ describe.each([
 
   test('another instance ends a branch whose session lives, and the first one has room again', async () => {
     await using own = await Started.on({}, { capacity: 1 })
-    const other = mysql({ pool: own.pool })
+    const other = mysql({ pool: own.pool, allowRepeatableRead: true })
     await other.start(payments)
     for (const ending of ['committed', 'aborted', 'discarded'] as const) {
       const note = makeNote()
@@ -537,7 +600,10 @@ describe.each([
     const admin = await createConnection({ uri: server.url, multipleStatements: true })
     await admin.query(`create database own_${databases}; use own_${databases}; create user limited`)
     const starting = (): Promise<unknown> => resource.start(payments)
-    const resource = mysql({ uri: `${server.url.replace('root@', 'limited@')}/own_${databases}` })
+    const resource = mysql({
+      uri: `${server.url.replace('root@', 'limited@')}/own_${databases}`,
+      allowRepeatableRead: true,
+    })
     if (kind === 'MySQL') await admin.query('grant xa_recover_admin on *.* to limited')
     await admin.query(
       'create table entry (name varchar(99) primary key, value text); grant select, insert on entry to limited',
@@ -565,7 +631,11 @@ describe.each([
   test('a one-phase commit whose last command fails is refused only if it can never be committed', async () => {
     await using own = await Started.on()
     await using wire = await Wire.to(Number(new URL(server.url).port))
-    const resource = mysql({ pool: own.pool, uri: `mysql://root@127.0.0.1:${new URL(wire.url).port}/own_${databases}` })
+    const resource = mysql({
+      pool: own.pool,
+      uri: `mysql://root@127.0.0.1:${new URL(wire.url).port}/own_${databases}`,
+      allowRepeatableRead: true,
+    })
     await resource.start(payments)
     const note = makeNote()
     const branch = await resource.open({ lockTimeoutMs })
@@ -697,7 +767,7 @@ describe.each([
         grant all on ${user}.* to ${user}@'127.0.0.1'`)
       if (kind === 'MySQL') await admin.query(`grant xa_recover_admin on *.* to ${user}@'127.0.0.1'`)
       const pool = stack.adopt(createPool(`mysql://${user}@127.0.0.1:${server.port}/${user}`), (one) => one.end())
-      const resource = stack.adopt(mysql({ pool }), (one) => one.stop())
+      const resource = stack.adopt(mysql({ pool, allowRepeatableRead: true }), (one) => one.stop())
       await resource.start(payments)
       const open = async ({ budgetMs = 60_000 } = {}) =>
         stack.adopt(await resource.open({ lockTimeoutMs, budgetMs }), (one) => one.rollback())

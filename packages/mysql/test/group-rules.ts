@@ -53,7 +53,7 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
       const stream = options.compress || options.socketPath ? undefined : () => sockets.connect(port)
       const pool = createPool({ host: '127.0.0.1', port, user: 'grouped', database: 'grouped', stream, ...options })
       pool.pool.on('connection', setUp)
-      const resource = mysql({ pool, capacity: 1 })
+      const resource = mysql({ pool, capacity: 1, allowRepeatableRead: true })
       onTestFinished(async () => {
         await resource.stop()
         await pool.end()

@@ -51,7 +51,7 @@ export function describeKeys(
 ): void {
   async function startInstance(pool: Pool, user = 'root'): Promise<Store> {
     const [[row]] = await pool.query<RowDataPacket[]>('select database() as name')
-    const store = mysql({ uri: `${server().url.replace('root', user)}/${row?.['name']}` })
+    const store = mysql({ uri: `${server().url.replace('root', user)}/${row?.['name']}`, allowRepeatableRead: true })
     await store.start({ participant: participantName('payments') })
     onTestFinished(() => store.stop())
     return store

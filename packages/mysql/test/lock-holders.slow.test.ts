@@ -73,7 +73,7 @@ describe.each([
       grant all on shop.* to app@'%'; grant all on shop.* to app@localhost`)
     if (kind === 'MySQL') await admin.query(`grant xa_recover_admin on *.* to app@'%', app@localhost`)
     await admin.end()
-    resource = mysql({ uri: `${server.url}/shop` })
+    resource = mysql({ uri: `${server.url}/shop`, allowRepeatableRead: true })
     waits = await start(resource)
   })
   afterAll(async () => {
@@ -187,7 +187,7 @@ describe.each([
   })
 
   test('two instances that read lock waits without a pause still see a change of the holder', async () => {
-    const second = mysql({ uri: `${server.url}/shop` })
+    const second = mysql({ uri: `${server.url}/shop`, allowRepeatableRead: true })
     const ofSecond = await start(second)
     const [holder, here, there] = [await patient(), await patient(), await patient(second)]
     await holder.run(update('a'))
@@ -230,7 +230,7 @@ describe.each([
   })
 
   test('a user without the privileges sees no lock waits, and asks for them only once', async () => {
-    const ordinary = mysql({ uri: `${server.url.replace('root', 'app')}/shop` })
+    const ordinary = mysql({ uri: `${server.url.replace('root', 'app')}/shop`, allowRepeatableRead: true })
     const source = await start(ordinary)
     const [holder, waiter] = [await patient(), await patient(ordinary)]
     await holder.run(update('a'))
@@ -248,7 +248,7 @@ describe.each([
     const holder = await open({ id })
     await change(resource, holder.session, 'a')
     const reasonForUser = async (): Promise<Reason | undefined> => {
-      const ordinary = mysql({ uri: `${server.url.replace('root', 'app')}/shop` })
+      const ordinary = mysql({ uri: `${server.url.replace('root', 'app')}/shop`, allowRepeatableRead: true })
       await ordinary.start({ participant: participantName('orders') })
       const waiter = await ordinary.open({ lockTimeoutMs })
       const reason = await change(ordinary, waiter.session, 'a')

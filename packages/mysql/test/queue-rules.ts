@@ -267,7 +267,11 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       await using own = await start()
       const key = await keepOne(own)
       const uri = await uriOf(own)
-      const others = [mysql({ uri }), mysql({ uri }), mysql({ uri })]
+      const others = [
+        mysql({ uri, allowRepeatableRead: true }),
+        mysql({ uri, allowRepeatableRead: true }),
+        mysql({ uri, allowRepeatableRead: true }),
+      ]
       onTestFinished(async () => void (await Promise.all(others.map((other) => other.stop()))))
       const calls = await upgrade(own, () => Promise.all(others.map((other) => other.start(payments))))
       expect(await hasIndex(own)).toBe(true)
@@ -319,7 +323,7 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       const warnings: string[] = []
       const onWarning = ({ message }: Error): void => void warnings.push(message)
       process.on('warning', onWarning)
-      const resource = mysql({ uri: uri.replace('root@', 'unprivileged@') })
+      const resource = mysql({ uri: uri.replace('root@', 'unprivileged@'), allowRepeatableRead: true })
       onTestFinished(async () => {
         process.off('warning', onWarning)
         await resource.stop()

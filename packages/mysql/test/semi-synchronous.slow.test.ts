@@ -25,7 +25,9 @@ test.for([
     if (kind === 'MySQL') await pool.query(`install plugin ${prefix} soname 'semisync_source.so'`)
     await pool.query(`set global ${prefix}_timeout = 600000, global ${prefix}_wait_point = ${point}`)
     await pool.query('create database shop')
-    const store = stack.adopt(mysql({ uri: `${server.url}/shop` }), (started) => started.stop())
+    const store = stack.adopt(mysql({ uri: `${server.url}/shop`, allowRepeatableRead: true }), (started) =>
+      started.stop(),
+    )
     await store.start({ participant: participantName('payments') })
 
     async function withoutReplica<T>(step: () => Promise<T>): Promise<readonly ['waits' | 'returns', T]> {

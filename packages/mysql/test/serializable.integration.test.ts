@@ -27,7 +27,10 @@ describe.each([
     const other = stack.adopt(await createConnection(url), (connection) => connection.end())
     await other.query('create table account (id int primary key, cents int)')
     await other.query('insert into account values (1, 50), (2, 50)')
-    const resource = stack.adopt(mysql({ uri: url, db: (pool) => pool.promise() }), (started) => started.stop())
+    const resource = stack.adopt(
+      mysql({ uri: url, db: (pool) => pool.promise(), allowRepeatableRead: true }),
+      (started) => started.stop(),
+    )
     await resource.start({ participant: participantName('bank') })
     const branch = await resource.open({ lockTimeoutMs: 1_000, serializable: 'shared' })
     stack.defer(() => branch.rollback())
@@ -68,7 +71,10 @@ describe.each([
     await other.query(
       'create function opened() returns int deterministic begin insert into account values (1); return 1; end',
     )
-    const resource = stack.adopt(mysql({ uri: url, db: (pool) => pool.promise() }), (started) => started.stop())
+    const resource = stack.adopt(
+      mysql({ uri: url, db: (pool) => pool.promise(), allowRepeatableRead: true }),
+      (started) => started.stop(),
+    )
     await resource.start({ participant: participantName('bank') })
     const changes = []
     for (const statement of ['select * from account', 'select opened()', 'select * from account']) {

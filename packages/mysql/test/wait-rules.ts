@@ -29,7 +29,7 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
     beforeAll(async () => {
       admin = await createConnection({ uri: serverUrl(), multipleStatements: true })
       await admin.query(schema)
-      resource = mysql({ uri: `${serverUrl()}/waits`, db: (pool) => pool.promise() })
+      resource = mysql({ uri: `${serverUrl()}/waits`, db: (pool) => pool.promise(), allowRepeatableRead: true })
       await resource.start({ participant: participantName('waits') })
       return () => Promise.all([resource.stop(), admin.end()])
     })
@@ -183,7 +183,7 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
     })
 
     test('the list takes one query for branches of this instance, and includes those of others', async () => {
-      const other = mysql({ uri: `${serverUrl()}/waits` })
+      const other = mysql({ uri: `${serverUrl()}/waits`, allowRepeatableRead: true })
       await other.start({ participant: participantName('waits') })
       onTestFinished(() => other.stop())
       const prepareAt = async (instance: Resource<MysqlSession>, row: number) => {

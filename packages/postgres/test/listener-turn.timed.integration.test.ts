@@ -10,12 +10,12 @@ beforeAll(async () => {
   return () => testDb[Symbol.asyncDispose]()
 })
 
-describe('with strict, the statement of a listener at a checkout', () => {
+describe('the statement of a listener at a checkout', () => {
   /** Opens an inner transaction that is idle. The budget includes the 2 seconds by which a `prepare` may be late. */
   async function holding(budgetMs: number) {
     const own = new pg.Pool({ connectionString: testDb.server.url })
     own.on('acquire', (client) => void client.query('select 1').catch(() => undefined))
-    const resource = postgres({ pool: own, strict: true, db: (pool) => pool })
+    const resource = postgres({ pool: own, db: (pool) => pool })
     await resource.start({ participant: payments })
     const branch = await resource.open({ lockTimeoutMs: 1, budgetMs })
     onTestFinished(async () => {

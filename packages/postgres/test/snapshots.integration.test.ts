@@ -383,7 +383,7 @@ test('a changed table ends the snapshot even if the error is caught and its save
   expect(await sql.refusal()).toMatchObject({ message: expect.stringContaining('entry was truncated') })
 })
 
-test('a trigger without the gate refuses snapshots until its owner replaces it, and 0.3.0 leaves the new one', async () => {
+test('a trigger without the gate refuses snapshots until its owner replaces it', async () => {
   const refused = {
     reason: { retryable: false, message: expect.stringContaining('postgres schema --from 3 --role clerk') },
   }
@@ -392,10 +392,6 @@ test('a trigger without the gate refuses snapshots until its owner replaces it, 
   await expect(joined()).rejects.toMatchObject(refused)
   await (await testDb.start()).stop()
   await joined()
-  // The test by which 0.3.0 finds a function that it replaces.
-  expect(await finds(`select from pg_proc where proname = 'check_floor' and prosrc not like '%current_query()%'`)).toBe(
-    false,
-  )
   await admin.query('alter table verdict.branch disable trigger check_floor')
   await expect(joined()).rejects.toMatchObject(refused)
   await admin.query('alter table verdict.branch enable always trigger check_floor')

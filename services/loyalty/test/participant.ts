@@ -6,7 +6,7 @@ import { earn, earningSchema } from '../src/loyalty.ts'
 export function defineLoyalty(uri: string) {
   return defineParticipant({
     name: 'loyalty',
-    resource: mysql({ uri }),
+    resource: mysql({ uri, allowRepeatableRead: true }),
     operations: {
       earn: { input: earningSchema, run: (input, { sql }) => earn(sql, input) },
     },

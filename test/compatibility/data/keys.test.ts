@@ -51,7 +51,7 @@ describe.each(Recording.all().filter((each) => each.has('keys.json')))('idempote
     const { url: uri } = end.adopt(await startMysqlDatabase(programs, 'orders'), (each) => each.stop())
     const connection = end.adopt(await createConnection({ uri, multipleStatements: true }), (each) => each.end())
     await connection.query(recording.readText('mysql-keys.sql'))
-    await expectReplays(mysql({ uri }), ids.MariaDB)
+    await expectReplays(mysql({ uri, allowRepeatableRead: true }), ids.MariaDB)
   })
 
   test('are replayed from LMDB', async () => {

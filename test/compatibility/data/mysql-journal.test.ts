@@ -31,7 +31,7 @@ describe.skipIf(programs === undefined).each(recordings)('a MySQL journal of $ve
   test('opens with its rows, calls and schedule, commits its prepared branch, accepts new branches, and gets the queue index', async () => {
     const journal = recording.readJson<RecordedRows & RecordedMysqlJournal>('mysql-journal.json')
     const uri = await restored(recording, journal)
-    const resource = mysql({ uri })
+    const resource = mysql({ uri, allowRepeatableRead: true })
     const facts = await resource.start({ participant: payments })
     for (const [number, row] of Object.entries(journal.rows)) {
       expect(await resource.look(noteOf(Number(number), payments).id)).toMatchObject(row)

@@ -35,7 +35,7 @@ async function recordMariaDb(recording: Recording): Promise<RequestIds> {
   if (programs === undefined) throw new Error('Recording needs MariaDB, which was not found. Install it.')
   await using end = new AsyncDisposableStack()
   const { url: uri } = end.adopt(await startMysqlDatabase(programs, 'orders'), (each) => each.stop())
-  const ids = await commitRequests(mysql({ uri }))
+  const ids = await commitRequests(mysql({ uri, allowRepeatableRead: true }))
   const connection = end.adopt(await createConnection({ uri, dateStrings: true }), (each) => each.end())
   const table = 'verdict_idempotency_key'
   const [[created]] = await connection.query<RowDataPacket[]>(`show create table ${table}`)

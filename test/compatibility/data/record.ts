@@ -184,7 +184,7 @@ async function recordMysqlJournal(): Promise<void> {
   try {
     const connection = await createConnection({ uri: database.url, dateStrings: true })
     await connection.query('create table account (id integer primary key, cents integer)')
-    const resource = mysql({ uri: database.url })
+    const resource = mysql({ uri: database.url, allowRepeatableRead: true })
     const facts = await resource.start({ participant: payments })
     const rows = await writeRows(resource, facts, payments, async ({ session }, number) => {
       await session.sql.query('insert into account values (?, 100)', [number])

@@ -67,7 +67,7 @@ test('MariaDB remembers a relayed call by the hash that 0.10.0 stores', async ({
   await using end = new AsyncDisposableStack()
   const programs = mariaDbPrograms() ?? skip('MariaDB is not available.')
   const { url } = end.adopt(await startMysqlDatabase(programs, 'mailer'), (each) => each.stop())
-  const call = await relayOneCall(mysql({ uri: url }))
+  const call = await relayOneCall(mysql({ uri: url, allowRepeatableRead: true }))
   const connection = end.adopt(await createConnection(url), (each) => each.end())
   const columns = 'participant, call_key as `key`, state, begun, called, group_id'
   const [rows] = await connection.query(`select ${columns} from verdict_call`)

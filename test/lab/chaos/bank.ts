@@ -124,7 +124,7 @@ export function startBank(options: BankOptions, connectionString: string, witnes
 export function startMysqlBank(options: BankOptions, uri: string, witness: Witness) {
   return startService({
     ...options,
-    database: mysql({ uri }),
+    database: mysql({ uri, allowRepeatableRead: true }),
     operations: {
       move: {
         input: move,

@@ -72,7 +72,11 @@ async function startPrimary(programs: MysqlPrograms): Promise<MysqlServer> {
 function defineStock({ url }: MysqlServer) {
   const add = async (id: number, session: MysqlSession): Promise<void> =>
     void (await session.sql.query('insert into entry (id) values (?)', [id]))
-  return defineParticipant({ name: 'stock', resource: mysql({ uri: `${url}/stock` }), operations: { add } })
+  return defineParticipant({
+    name: 'stock',
+    resource: mysql({ uri: `${url}/stock`, allowRepeatableRead: true }),
+    operations: { add },
+  })
 }
 
 /** Keeps four orders in flight. Payments refuses the odd ones, while stock prepares them. */

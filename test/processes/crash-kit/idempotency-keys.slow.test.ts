@@ -27,7 +27,8 @@ async function openSql(name: ServerName, stack: AsyncDisposableStack): Promise<S
   const database = stack.adopt(await server.createDatabase(), (created) => created.close())
   const { url } = database
   return {
-    resource: () => (name === 'postgres' ? postgres({ connectionString: url }) : mysql({ uri: url })),
+    resource: () =>
+      name === 'postgres' ? postgres({ connectionString: url }) : mysql({ uri: url, allowRepeatableRead: true }),
     add: ({ sql }: PostgresSession, number) => sql.query(`insert into note values (${number})`), // as on MySQL
     has: async (_, number) =>
       Object(await outside(() => database.execute(`select step from note where step = ${number}`))).length > 0,

@@ -73,7 +73,7 @@ export interface Library {
 }
 
 interface JoinOptions {
-  readonly strict: boolean
+  readonly strict?: true
   readonly capacity: number
   readonly statementSavepoints?: true
 }
@@ -128,7 +128,9 @@ async function* oneByOne(rows: AsyncIterable<unknown>): AsyncGenerator<Rows> {
 function joining(db: object, { isPostgres }: Target): Library['join'] {
   // The types of `postgres` and `mysql` list the libraries one by one.
   return (options) =>
-    isPostgres ? postgres(db as pg.Pool, options) : mysql(db as ReturnType<typeof createPool>, options)
+    isPostgres
+      ? postgres(db as pg.Pool, options)
+      : mysql(db as ReturnType<typeof createPool>, { ...options, allowRepeatableRead: true })
 }
 
 function postgresPool({ url, hooks, layers = noLayers }: Target): pg.Pool {

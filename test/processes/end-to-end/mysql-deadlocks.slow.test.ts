@@ -63,7 +63,7 @@ type Bank = ReturnType<typeof bank>
 
 function mysqlBank(name: string, uri: string) {
   const run = (text: string) => (session: MysqlSession) => session.sql.query(text)
-  return bank(name, mysql({ uri }), run(addCent), run('do sleep(0.5)'))
+  return bank(name, mysql({ uri, allowRepeatableRead: true }), run(addCent), run('do sleep(0.5)'))
 }
 
 /**

@@ -31,7 +31,7 @@ describe.each(programs)('on $kind', (found) => {
       create table item (id int primary key, sold int, buyer int); insert into item values (1, 0, 0), (2, 0, 0); ${moreSql}`)
     const stock = defineParticipant({
       name,
-      resource: mysql({ uri: `${url.replace('root', user)}/${name}` }),
+      resource: mysql({ uri: `${url.replace('root', user)}/${name}`, allowRepeatableRead: true }),
       operations: {
         async take({ id, buyer }: { id: number; buyer: number }, { sql }) {
           await sql.query('update item set sold = sold + 1, buyer = ? where id = ?', [buyer, id])

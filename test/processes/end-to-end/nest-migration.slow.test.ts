@@ -23,7 +23,9 @@ class AddName1700000000000 {
 const definePayments = (source: DataSource) =>
   defineParticipant({
     name: 'payments',
-    resource: (source.options.type === 'postgres' ? postgres(source) : mysql(source)) as ReturnType<typeof postgres>,
+    resource: (source.options.type === 'postgres'
+      ? postgres(source)
+      : mysql(source, { allowRepeatableRead: true })) as ReturnType<typeof postgres>,
     operations: {
       charge: async (cents: number) => void (await source.query(`update account set cents = cents - ${cents}`)),
     },

@@ -10,7 +10,6 @@ import { Sequelize } from 'sequelize'
 import { DataSource } from 'typeorm'
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
-import { collectDifferences } from './pool-differences.ts'
 
 // Verdict joins the pool below a library, so that the library's hooks and subclasses run for each checkout.
 
@@ -48,10 +47,7 @@ async function chooseTenant(client: unknown): Promise<void> {
 }
 
 /** A service that takes each connection through `checkOut`, which gets the library's own way to a connection. */
-type MakeService = (
-  checkOut: (original: () => Promise<pg.PoolClient>) => Promise<pg.PoolClient>,
-  strict?: boolean,
-) => Promise<{
+type MakeService = (checkOut: (original: () => Promise<pg.PoolClient>) => Promise<pg.PoolClient>) => Promise<{
   readonly resource: Resource<PostgresSession>
   readonly query: (text: string) => PromiseLike<unknown>
   /** Closes the library's pool, and lets the library create a new one. */
@@ -59,7 +55,7 @@ type MakeService = (
 }>
 
 const services: Readonly<Record<string, MakeService>> = {
-  async Knex(checkOut, strict = false) {
+  async Knex(checkOut) {
     class Client extends KnexPostgres {
       override acquireConnection(): Promise<pg.PoolClient> {
         return checkOut(() => super.acquireConnection())
@@ -68,19 +64,19 @@ const services: Readonly<Record<string, MakeService>> = {
     const knex = createKnex({ client: Client, connection: url })
     onTestFinished(() => knex.destroy())
     return {
-      resource: postgres(knex, { capacity, strict }),
+      resource: postgres(knex, { capacity }),
       query: async (text) => knex.raw(text),
       reconnect: () => knex.destroy().then(() => knex.initialize()),
     }
   },
-  async Sequelize(checkOut, strict = false) {
+  async Sequelize(checkOut) {
     const sequelize = new Sequelize(url, { logging: false })
     const manager = sequelize.connectionManager
     const getConnection = manager.getConnection.bind(manager)
     manager.getConnection = (options) => checkOut(() => getConnection(options) as Promise<pg.PoolClient>)
     onTestFinished(() => sequelize.close())
     return {
-      resource: postgres(sequelize, { capacity, strict }),
+      resource: postgres(sequelize, { capacity }),
       query: (text) => sequelize.query(text),
       async reconnect() {
         await (Reflect.get(manager, 'pool') as { destroyAllNow(): Promise<void> }).destroyAllNow()
@@ -88,7 +84,7 @@ const services: Readonly<Record<string, MakeService>> = {
       },
     }
   },
-  async TypeORM(checkOut, strict = false) {
+  async TypeORM(checkOut) {
     const source = await new DataSource({ type: 'postgres', url }).initialize()
     const obtain = source.driver.obtainMasterConnection.bind(source.driver)
     source.driver.obtainMasterConnection = async () => {
@@ -97,7 +93,7 @@ const services: Readonly<Record<string, MakeService>> = {
     }
     onTestFinished(() => source.destroy())
     return {
-      resource: postgres(source, { capacity, strict }),
+      resource: postgres(source, { capacity }),
       query: (text) => source.query(text),
       reconnect: () => source.destroy().then(() => source.initialize()),
     }
@@ -123,12 +119,6 @@ async function otherConnection(): Promise<pg.PoolClient> {
   return client as pg.PoolClient
 }
 
-async function connectionOfTenant(): Promise<pg.PoolClient> {
-  const client = await otherConnection()
-  await chooseTenant(client)
-  return client
-}
-
 describe.each(Object.entries(services))('%s', (library, make) => {
   test('runs custom code for each checkout in a transaction, also after its pool was created again', async () => {
     const { resource, query, reconnect } = await make(async (original) => {
@@ -144,58 +134,24 @@ describe.each(Object.entries(services))('%s', (library, make) => {
     expect(await notes()).toEqual([{ text: 'ann' }, { text: 'bob' }])
   })
 
-  test('is refused at startup in strict mode if it takes connections without its pool', async () => {
-    const { resource } = await make(otherConnection, true)
+  test('is refused at startup if it takes connections without its pool', async () => {
+    const { resource } = await make(otherConnection)
     await expect(serve(resource)).rejects.toThrow(`${library} took a connection without using its pool`)
   })
 
-  test('aborts a transaction in strict mode if it takes a connection without its pool', async () => {
-    const { resource, query } = await make((original) => (tenant.getStore() ? otherConnection() : original()), true)
+  test('aborts a transaction if it takes a connection without its pool', async () => {
+    const { resource, query } = await make((original) => (tenant.getStore() ? otherConnection() : original()))
     await serve(resource)
     const running = tenant.run('ann', () => client.transaction(() => query(addTenant).then(null, () => {})))
     await expect(running).rejects.toThrow(`${library} took a connection without using its pool`)
     expect(await notes()).toEqual([])
   })
-
-  test.each([
-    ['always', 0],
-    ['for some tenants', 2],
-  ])('gets the client of the branch, with a warning, if it bypasses its pool %s', async (when, customCheckouts) => {
-    let checkouts = 0
-    const { resource, query } = await make((original) => {
-      if (tenant.getStore()) checkouts += 1
-      return when === 'always' || tenant.getStore() ? connectionOfTenant() : original()
-    })
-    await serve(resource)
-    const differences = collectDifferences()
-    await tenant.run('ann', () => client.transaction(() => query("insert into note values ('kept')")))
-    await tenant.run('ann', () => aborting(() => query("insert into note values ('undone')")))
-    expect(await notes()).toEqual([{ text: 'kept' }])
-    expect(checkouts).toBe(customCheckouts)
-    expect(differences).toEqual(Array(2).fill(expect.stringContaining(`${library} took a connection without`)))
-  })
-})
-
-test('custom code that releases connections does not get a client that it has not lent', async () => {
-  const released: unknown[] = []
-  class Client extends KnexPostgres {
-    override acquireConnection = otherConnection
-    override releaseConnection = async (connection: unknown) => void released.push(connection)
-  }
-  const knex = createKnex({ client: Client, connection: url })
-  onTestFinished(() => knex.destroy())
-  await serve(postgres(knex, { capacity }))
-  const atStartup = released.length
-  await client.transaction(() => knex.transaction((inner) => inner('note').insert({ text: 'a' })))
-  expect(await notes()).toEqual([{ text: 'a' }])
-  expect(released).toHaveLength(atStartup)
 })
 
 test('a DataSource starts although its custom checkout fails outside of a request', async () => {
   const make = services['TypeORM'] as MakeService
-  const { resource, query } = await make(
-    (original) => (tenant.getStore() ? original() : Promise.reject(new Error('no tenant'))),
-    true,
+  const { resource, query } = await make((original) =>
+    tenant.getStore() ? original() : Promise.reject(new Error('no tenant')),
   )
   await serve(resource)
   await tenant.run('ann', () => client.transaction(() => query("insert into note values ('a')")))

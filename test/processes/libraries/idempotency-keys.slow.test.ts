@@ -28,7 +28,7 @@ const objection: Library = async (url) => {
     declare text: string
   }
   return {
-    resource: isMysql ? mysql(knex) : postgres(knex),
+    resource: isMysql ? mysql(knex, { allowRepeatableRead: true }) : postgres(knex),
     transaction: (work) => Note.transaction(knex, (inner) => work((text) => Note.query(inner).insert({ text }))),
     end: () => knex.destroy(),
   }
@@ -71,7 +71,7 @@ const onMysql: Readonly<Record<string, Library>> = {
   async mysql2(url) {
     const pool = createPool(url)
     return {
-      resource: mysql(pool),
+      resource: mysql(pool, { allowRepeatableRead: true }),
       async transaction(work) {
         const connection = await pool.getConnection()
         await connection.beginTransaction()

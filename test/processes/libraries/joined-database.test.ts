@@ -91,7 +91,7 @@ const aborted = (message: RegExp) => ({
   reason: { message: expect.stringMatching(message) },
 })
 
-test('a strict pool runs code that a read-only branch has left running only after a commit', async () => {
+test('a pool runs code that a read-only branch has left running only after a commit', async () => {
   const pool = poolTo(urlOf('reports'))
   let ended = Promise.withResolvers<void>()
   let late: Promise<unknown> | undefined
@@ -99,7 +99,7 @@ test('a strict pool runs code that a read-only branch has left running only afte
     await pool.query('select 1')
     late = ended.promise.then(() => pool.query("insert into note values ('late')"))
   }
-  const reader = defineParticipant({ name: 'reader', resource: postgres(pool, { strict: true }), operations: { read } })
+  const reader = defineParticipant({ name: 'reader', resource: postgres(pool), operations: { read } })
   await using _serving = await reader.serve({ world: verdict.world })
   const readAndSave = () =>
     client.transaction(async (tx) => {

@@ -109,7 +109,10 @@ describe.skipIf(programs === undefined)('on a server', () => {
       const service = await make(url)
       const count = async (): Promise<number> => (await service.list()).length
       const shop = defineParticipant({ name: 'shop', resource: service.resource, operations: { count } })
-      const orders = defineParticipant({ name: 'orders', resource: mysql({ uri: `${server.url}/orders` }) })
+      const orders = defineParticipant({
+        name: 'orders',
+        resource: mysql({ uri: `${server.url}/orders`, allowRepeatableRead: true }),
+      })
       return { service, count, shop, orders, group: await startInProcess({ participants: { shop, orders } }) }
     }
     let started: Awaited<ReturnType<typeof start>>
@@ -185,7 +188,7 @@ describe.skipIf(programs === undefined)('on a server', () => {
     })
   })
 
-  test('strict mode lets TypeORM read saved rows back after an earlier read and write', async () => {
+  test('TypeORM reads saved rows back after an earlier read and write', async () => {
     await other.query(
       'create table visit (id int auto_increment primary key, count int not null, changed timestamp(6) default now(6))',
     )
@@ -198,7 +201,7 @@ describe.skipIf(programs === undefined)('on a server', () => {
       },
     })
     const source = await new DataSource({ type: 'mysql', url, entities: [Visit] }).initialize()
-    const participant = defineParticipant({ name: 'visits', resource: mysql(source, { strict: true }) })
+    const participant = defineParticipant({ name: 'visits', resource: mysql(source, { allowRepeatableRead: true }) })
     const serving = await participant.serve({ world: verdict.world, onEvent() {} })
     const visits = source.getRepository(Visit)
     const { value: saved } = await client.transaction(async () => {
@@ -219,7 +222,8 @@ describe.skipIf(programs === undefined)('on a server', () => {
     const knex = createKnex({ client: 'mysql2', connection: async () => ({ ...server, user }) })
     const sequelize = new Sequelize({ ...server, dialect: 'mysql', logging: false })
     sequelize.addHook('beforeConnect', (config) => void Object.assign(config, { username: user }))
-    const resource: Resource<MysqlSession> = name === 'Knex' ? mysql(knex) : mysql(sequelize)
+    const resource: Resource<MysqlSession> =
+      name === 'Knex' ? mysql(knex, { allowRepeatableRead: true }) : mysql(sequelize, { allowRepeatableRead: true })
     const participant = defineParticipant({ name: `changing-${name.toLowerCase()}`, resource })
     const serving = await participant.serve({ world: verdict.world, onEvent() {} })
     await other.query(`drop user '${name}-old'`)

@@ -41,7 +41,7 @@ function create(options?: PoolOptions): Pool {
 }
 
 async function start(pool: Pool | PromisePool): Promise<void> {
-  const participant = defineParticipant({ name: `shop${++services}`, resource: mysql(pool, { strict: true }) })
+  const participant = defineParticipant({ name: `shop${++services}`, resource: mysql(pool) })
   const serving = await participant.serve({ world: verdict.world, onEvent() {} })
   cleanups.push(() => serving.stop())
 }

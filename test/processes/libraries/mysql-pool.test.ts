@@ -87,7 +87,7 @@ describe.each([
     verdict = await startInProcess()
     client = await connect({ world: verdict.world, owner: 'test' })
     mysql(pool) // a first resource, which is not served: a reload of the module defines another one
-    const participant = defineParticipant({ name: 'shop', resource: mysql(pool) })
+    const participant = defineParticipant({ name: 'shop', resource: mysql(pool, { allowRepeatableRead: true }) })
     shop = participant
     serving = await participant.serve({ world: verdict.world, onEvent() {} })
   })

@@ -30,7 +30,7 @@ async function useTypeOrm(
     columns: { id: { type: Number, primary: true, generated: true }, text: { type: String } },
   })
   const source = new DataSource({ type: 'mysql', ...address, entities: [Note] })
-  const resource = mysql(source, { capacity }) // as in a module that others import, before anything is connected
+  const resource = mysql(source, { capacity, allowRepeatableRead: true }) // as in a module that others import, before anything is connected
   await source.initialize()
   return {
     resource,
@@ -51,7 +51,7 @@ export const mysqlServices: Readonly<Record<string, (url: string) => Promise<Ser
       (text) =>
         on.insert(note).values({ text })
     return {
-      resource: mysql(db, { capacity }),
+      resource: mysql(db, { capacity, allowRepeatableRead: true }),
       add: addOn(db),
       list: () => db.select().from(note),
       transaction: (work) => db.transaction((transaction) => work(addOn(transaction))),
@@ -67,7 +67,7 @@ export const mysqlServices: Readonly<Record<string, (url: string) => Promise<Ser
       (text) =>
         on.insertInto('note').values({ text }).execute()
     return {
-      resource: mysql(pool, { capacity }),
+      resource: mysql(pool, { capacity, allowRepeatableRead: true }),
       add: addOn(db),
       list: () => db.selectFrom('note').selectAll().execute(),
       transaction: (work) => db.transaction().execute((transaction) => work(addOn(transaction))),
@@ -82,7 +82,7 @@ export const mysqlServices: Readonly<Record<string, (url: string) => Promise<Ser
       (text) =>
         on('note').insert({ text })
     return {
-      resource: mysql(knex, { capacity }),
+      resource: mysql(knex, { capacity, allowRepeatableRead: true }),
       add: addOn(knex),
       list: () => knex('note').select(),
       transaction: (work) => knex.transaction((transaction) => work(addOn(transaction))),
@@ -98,7 +98,7 @@ export const mysqlServices: Readonly<Record<string, (url: string) => Promise<Ser
     const options = { freezeTableName: true, timestamps: false }
     const Note = sequelize.define('note', { text: DataTypes.STRING }, options)
     return {
-      resource: mysql(sequelize, { capacity }),
+      resource: mysql(sequelize, { capacity, allowRepeatableRead: true }),
       add: (text) => Note.create({ text }),
       list: () => Note.findAll(),
       transaction: (work) =>

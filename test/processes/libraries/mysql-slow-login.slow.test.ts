@@ -40,20 +40,20 @@ describe.skipIf(programs === undefined).concurrent('credentials that take six se
       ssl: { rejectUnauthorized: false },
       authPlugins: { sha256_password: login },
     })
-    expect(await start('plugin', mysql(pool))).toBe('full')
+    expect(await start('plugin', mysql(pool, { allowRepeatableRead: true }))).toBe('full')
     await pool.end()
   })
 
   test('the connection function of Knex is awaited', async () => {
     const knex = createKnex({ client: 'mysql2', connection: () => pause(slowMs, { ...address(), user: 'root' }) })
-    expect(await start('knex', mysql(knex))).toBe('full')
+    expect(await start('knex', mysql(knex, { allowRepeatableRead: true }))).toBe('full')
     await knex.destroy()
   })
 
   test('the hook beforeConnect of Sequelize is awaited', async () => {
     const hooks = { beforeConnect: () => pause(slowMs) }
     const sequelize = new Sequelize({ ...address(), username: 'root', dialect: 'mysql', logging: false, hooks })
-    expect(await start('sequelize', mysql(sequelize))).toBe('full')
+    expect(await start('sequelize', mysql(sequelize, { allowRepeatableRead: true }))).toBe('full')
     await sequelize.close()
   })
 })

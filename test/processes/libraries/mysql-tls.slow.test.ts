@@ -139,7 +139,11 @@ describe.skipIf(programs === undefined)('TLS to MySQL', () => {
     mkdirSync(join(folder, 'foreign'))
     ours = makeCertificates(folder, 'IP:127.0.0.1')
     foreign = makeCertificates(join(folder, 'foreign'), 'DNS:localhost')
-    if (programs) server = await startMysql(programs)
+    if (programs)
+      server = await startMysql({
+        ...programs,
+        settings: [...programs.settings, '--transaction-isolation=READ-COMMITTED'],
+      })
     const admin = await createConnection({ uri: server.url, multipleStatements: true })
     await admin.query(`create database shop; create user tls require ssl; create user signed require x509;
       grant all on *.* to tls, signed`)

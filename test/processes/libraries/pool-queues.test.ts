@@ -66,17 +66,17 @@ const drivers: Readonly<Record<string, () => Subject>> = {
     return {
       pool,
       rowsOf: (answer) => (answer as pg.QueryResult).rows,
-      resource: () => postgres(pool, { strict: true }),
+      resource: () => postgres(pool),
     }
   },
   'mysql2/promise'() {
     const pool = corePool().promise()
-    return { pool, rowsOf: (answer) => (answer as [Rows])[0], resource: () => mysql(pool, { strict: true }) }
+    return { pool, rowsOf: (answer) => (answer as [Rows])[0], resource: () => mysql(pool) }
   },
   'a promisified mysql2'() {
     const pool = corePool()
     wrap(pool, 'query', (query) => promisify(query) as Method)
-    return { pool, rowsOf: (answer) => answer as Rows, resource: () => mysql(pool, { strict: true }) }
+    return { pool, rowsOf: (answer) => answer as Rows, resource: () => mysql(pool) }
   },
 }
 

@@ -267,7 +267,7 @@ test.each(Object.entries(orms))('the URL of %s gets the TLS that it asks for', a
 
 describe('postgres.js with follow(database)', () => {
   const resourceAt = (query: string) =>
-    postgres({ connectionString: url(query, 'localhost'), strict: true, db: postgresJs(createSql) })
+    postgres({ connectionString: url(query, 'localhost'), db: postgresJs(createSql) })
 
   test.each([
     ['sslmode=require', 'encrypted'],

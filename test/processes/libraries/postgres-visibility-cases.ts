@@ -138,7 +138,7 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
       beforeAll(async () => {
         library = await open({ url: testDb.server.url, isPostgres: true, hooks: new TenantHooks(true) })
         pool = library.pool
-        shop = defineService('shop', library.join({ strict: true, capacity: 4 }))
+        shop = defineService('shop', library.join({ capacity: 4 }))
         const serving = await serve(shop, lockTimeoutMs)
         return () => serving.stop().then(() => library.end())
       })

@@ -155,7 +155,7 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
   afterAll(() => stack.disposeAsync())
   beforeEach(async () => void (await database.takeChanges()))
 
-  function serveWith(libraryName: string, { strict = false, lockTimeoutMs = 1_500 } = {}): void {
+  function serveWith(libraryName: string, lockTimeoutMs = 1_500): void {
     beforeAll(async () => {
       const isPostgres = name === 'postgres'
       const opened = await librariesOf(name)[libraryName]?.({
@@ -165,7 +165,7 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
       })
       library = opened ?? expect.fail(`There is no library ${libraryName}.`)
       pool = library.pool
-      const serving = await serveShop(library.join({ strict, capacity: 4 }), lockTimeoutMs)
+      const serving = await serveShop(library.join({ capacity: 4 }), lockTimeoutMs)
       return () => serving.stop().then(() => library.end())
     })
   }
@@ -265,20 +265,19 @@ describe.each(servers.filter(({ name }) => isAvailable(name)))('on $name', ({ na
         pool.transaction(async (outer) => {
           await add(outer)
           expect(await back(() => cell())).toBe(2)
-          expect(differences).toEqual([])
-          await back(() => undone(() => undefined).then(() => pool.transaction(add)))
-          expect(await cell(outer)).toBe(3)
         }),
       )
-      expect(await database.takeChanges()).toEqual(['cell 0 = 3'])
-      expect(new Set(differences)).toEqual(new Set([expect.stringContaining('Code wrote or locked rows')]))
+      expect([await database.takeChanges(), differences]).toEqual([['cell 0 = 2'], []])
+      const write = (): Promise<unknown> =>
+        pool.transaction((outer) => add(outer).then(() => back(() => pool.transaction(add)).then()))
+      expect(await reasonOf(write)).toMatchObject(saying('while a transaction of the database library was open'))
       expect(await reasonOf(() => undone(() => back(() => pool.transaction(add))))).not.toBe('committed')
       expect(await database.takeChanges()).toEqual([])
     })
   })
 
-  describe(`with ${driver} in strict mode`, () => {
-    serveWith(driver, { strict: true, lockTimeoutMs: 5_000 })
+  describe(`with ${driver} and a longer lock timeout`, () => {
+    serveWith(driver, 5_000)
 
     test('an error that rolls back a savepoint with a call stays the reason', async () => {
       const declined = refuse('declined', 'The card was declined.')

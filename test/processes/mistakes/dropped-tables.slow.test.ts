@@ -57,7 +57,7 @@ const onMysql = (programs: ReturnType<typeof mysqlPrograms>) =>
         await connection.end()
       }
     },
-    resource: (uri: string): Resource<Session> => mysql({ uri }),
+    resource: (uri: string): Resource<Session> => mysql({ uri, allowRepeatableRead: true }),
     prefix: 'verdict_',
     identity: 'store',
     schema: mysqlSchemaSql(),

@@ -33,7 +33,7 @@ if (programs) {
   await running.adopt(createPool(server.url), (admin) => admin.end()).query('create database shop')
   drivers.set('mysql2', () => {
     const pool = createPool(new URL('/shop', server.url).href)
-    return [pool, () => mysql(pool)]
+    return [pool, () => mysql(pool, { allowRepeatableRead: true })]
   })
 }
 

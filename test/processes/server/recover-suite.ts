@@ -26,7 +26,8 @@ interface Server extends AsyncDisposable {
 type Database = Resource<{ readonly sql: { query(text: string): Promise<unknown> } }>
 
 const isMysql = (url: string): boolean => url.startsWith('mysql')
-const resourceAt = (url: string): Database => (isMysql(url) ? mysql({ uri: url }) : postgres({ connectionString: url }))
+const resourceAt = (url: string): Database =>
+  isMysql(url) ? mysql({ uri: url, allowRepeatableRead: true }) : postgres({ connectionString: url })
 const urlOf = (server: Server, database: string): string => new URL(`/${database}`, server.url).href
 const asUser = (url: string, username: string): string => Object.assign(new URL(url), { username }).href
 

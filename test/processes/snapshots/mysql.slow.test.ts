@@ -128,8 +128,18 @@ describe.each([
     stack.defer(() => other.stop())
     await query(other, 'create table account as select 100 as cents')
     const { world } = stack.use(await startInProcess())
-    stack.use(await bank('north', mysql({ uri: await createBank('north') }), onMysql).serve({ world }))
-    stack.use(await bank('south', withLatePin(mysql({ uri: await createBank('south') })), onMysql).serve({ world }))
+    stack.use(
+      await bank('north', mysql({ uri: await createBank('north'), allowRepeatableRead: true }), onMysql).serve({
+        world,
+      }),
+    )
+    stack.use(
+      await bank(
+        'south',
+        withLatePin(mysql({ uri: await createBank('south'), allowRepeatableRead: true })),
+        onMysql,
+      ).serve({ world }),
+    )
     stack.use(await bank('west', postgres({ connectionString: other.url }), onPostgres).serve({ world }))
     const verdict = stack.use(await connect({ world, owner: 'reports' }))
     const names = ['north', 'south', 'west']
@@ -153,8 +163,18 @@ describe.each([
   test('a late pin does not show a one-phase commit without the one before it', async () => {
     await using stack = new AsyncDisposableStack()
     const { world } = stack.use(await startInProcess())
-    stack.use(await bank('cause', mysql({ uri: await createBank('cause') }), onMysql).serve({ world }))
-    stack.use(await bank('effect', withLatePin(mysql({ uri: await createBank('effect') })), onMysql).serve({ world }))
+    stack.use(
+      await bank('cause', mysql({ uri: await createBank('cause'), allowRepeatableRead: true }), onMysql).serve({
+        world,
+      }),
+    )
+    stack.use(
+      await bank(
+        'effect',
+        withLatePin(mysql({ uri: await createBank('effect'), allowRepeatableRead: true })),
+        onMysql,
+      ).serve({ world }),
+    )
     const verdict = stack.use(await connect({ world, owner: 'reports' }))
     const names = ['cause', 'effect']
     const writeInTurn = async (): Promise<void> => {
@@ -182,7 +202,7 @@ describe.each([
       create function held() returns int reads sql data return (${total} lock in share mode);
       create view behind as select held() as cents`,
     )
-    const session = await openSnapshot(await started(stack, mysql({ uri })))
+    const session = await openSnapshot(await started(stack, mysql({ uri, allowRepeatableRead: true })))
     await administer('update hidden.account set cents = 0')
     for (const [text, why] of [
       [`${total} /*!50000 lock in share mode */`, 'takes no row locks'],
@@ -205,7 +225,7 @@ describe.each([
       partition by range (id) (partition low values less than (5), partition high values less than (9));
       create table other (id int primary key) partition by hash (id) partitions 2`,
     )
-    const { branch, steps, closed } = await closeGate(await started(stack, mysql({ uri })))
+    const { branch, steps, closed } = await closeGate(await started(stack, mysql({ uri, allowRepeatableRead: true })))
     await closed
     await steps.pin()
     await steps.reopen()
@@ -223,7 +243,9 @@ describe.each([
       `create view opaque as ${total}; create user app; grant select on account to app; grant select on opaque to app;
       ${kind === 'MySQL' ? 'grant xa_recover_admin on *.* to app;' : ''} ${schemaSql({ user: 'app' })}`,
     )
-    const session = await openSnapshot(await started(stack, mysql({ uri: uri.replace('root', 'app') })))
+    const session = await openSnapshot(
+      await started(stack, mysql({ uri: uri.replace('root', 'app'), allowRepeatableRead: true })),
+    )
     expect(await onMysql(session, total)).toBe(100)
     await expect(onMysql(session, 'select cents from opaque')).rejects.toThrow('may not read')
   })
@@ -234,7 +256,7 @@ describe.each([
     const pool = createPool({ uri: await createBank(database) })
     stack.defer(() => pool.end())
     pool.pool.on('connection', (one) => one.query(`set session transaction isolation level ${level}`))
-    const session = await openSnapshot(await started(stack, mysql({ pool })))
+    const session = await openSnapshot(await started(stack, mysql({ pool, allowRepeatableRead: true })))
     await administer(`update ${database}.account set cents = 0`)
     await session.sql.query(`set transaction isolation level ${level}`)
     expect(await onMysql(session, total)).toBe(100)
@@ -242,7 +264,7 @@ describe.each([
 
   test('the server opens the gate of a process that hangs, and the waiting commit outlasts its lock timeout', async () => {
     await using stack = new AsyncDisposableStack()
-    const resource = await started(stack, mysql({ uri: await createBank('frozen') }))
+    const resource = await started(stack, mysql({ uri: await createBank('frozen'), allowRepeatableRead: true }))
     const writer = await resource.open({ lockTimeoutMs: 1 })
     await writer.session.sql.query('update account set cents = 0')
     const { branch, steps, closed } = await closeGate(resource, 1_500)
@@ -257,7 +279,7 @@ describe.each([
 
   test.runIf(kind === 'MariaDB')('the gate does not close while a one-phase commit is left prepared', async () => {
     await using stack = new AsyncDisposableStack()
-    const resource = await started(stack, mysql({ uri: await createBank('interrupted') }))
+    const resource = await started(stack, mysql({ uri: await createBank('interrupted'), allowRepeatableRead: true }))
     const { id, digest, token } = makeNote()
     const xa = `'verdict_payments_0'`
     await administer(`xa start ${xa}; insert into interrupted.verdict_branch (id, participant, state, mode, digest, token, xa)

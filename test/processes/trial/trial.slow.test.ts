@@ -202,7 +202,7 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
         const result = await send.call(this, options, values)
         if (options.sql?.includes('information_schema.tables')) {
           spy.mockRestore()
-          const service = mysql({ uri, capacity: 1 })
+          const service = mysql({ uri, capacity: 1, allowRepeatableRead: true })
           await service.start({ participant: participantName('orders') })
           await service.stop()
         }
@@ -220,7 +220,9 @@ for (const kind of ['PostgreSQL', 'MySQL', 'MariaDB'] as const) {
       const url = urlOf('clerk', 'vacant')
       const trial = startTrial(url, '--in-place')
       await vi.waitFor(expectPrepared, polling)
-      const service = programs ? mysql({ uri: url, capacity: 1 }) : postgres({ connectionString: url, capacity: 1 })
+      const service = programs
+        ? mysql({ uri: url, capacity: 1, allowRepeatableRead: true })
+        : postgres({ connectionString: url, capacity: 1 })
       await service.start({ participant: participantName('orders') })
       await service.stop()
       trial.child.kill('SIGTERM')

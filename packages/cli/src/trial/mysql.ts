@@ -131,7 +131,9 @@ export class MysqlScratch implements Scratch<MysqlSession> {
   }
 
   instance(): Resource<MysqlSession> {
-    return mysql({ uri: this.#scratchUrl, capacity, durability: this.#options.durability ?? 'full' })
+    const durability = this.#options.durability ?? 'full'
+    // The service's pool may choose another level than the server's default.
+    return mysql({ uri: this.#scratchUrl, capacity, durability, allowRepeatableRead: true })
   }
 
   readonly #select = `select value from ${this.#name} where name = ?`

@@ -5,7 +5,7 @@ import type { FunctionFacts } from './functions.ts'
 import { type SettingChanges, settingChangesIn } from './setting-changes.ts'
 
 // On a pool, a local setting outside of a transaction ends with its statement. In a branch it lasts until the outcome.
-// Released programs choose their tenant in this way, so even `startService` only warns.
+// Correct code may choose the tenant of a whole operation in this way, so Verdict only warns.
 
 const selectChanged = `
   select key from jsonb_each_text($1) where coalesce(current_setting(key, true), '') <> coalesce(value, '')`

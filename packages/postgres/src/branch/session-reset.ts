@@ -61,13 +61,13 @@ export class SessionReset {
   /**
    * Reports a statement that uses tables under another client's setting, although its own client has asked for a reset.
    * The reset is not repeated, because that would also remove those of the client's settings whose names are unknown.
-   * @throws BranchMisuseError in strict mode
+   * @throws BranchMisuseError if the reset had settings to remove
    */
   checkInherited(client: object, text: string, shared: SharedSession): void {
     const request = this.#requests.get(client)
     if (request === undefined || [...this.#present].every((name) => this.#own.get(client)?.has(name))) return
     if (!writesOrLocks(text) && !/\bfrom\b/i.test(text)) return
-    // The setting may be harmless, and 0.6.0 accepted a reset that came before all settings.
+    // A reset that came before all settings is what a checkout always sends, and the later setting may be harmless.
     if (request.wasNeeded) shared.check(inheritedAfterReset)
     else shared.warn(inheritedAfterReset)
   }

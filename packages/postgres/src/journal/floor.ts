@@ -40,8 +40,7 @@ export function checkFloorInView(participant: ParticipantName, id: TransactionId
  * The floor is read by a separate statement, whose plan the session keeps. PostgreSQL before 18 would plan a call of
  * `verdict.is_expired` again in each transaction, for a fifth of a branch's total cost.
  *
- * One-phase commits pass the gate of snapshots here, so that those of earlier releases do, too. Release 0.3.0 replaces
- * a function that does not call `current_query()`.
+ * One-phase commits pass the gate of snapshots here, which needs no statement of its own.
  */
 export const checkFloor: string = `create or replace function verdict.check_floor() returns trigger language plpgsql volatile as $body$
     begin

@@ -41,8 +41,8 @@ const insertReceived = `
 
 /**
  * The value of `tries` that marks a key as withdrawn. It is the largest integer, so `insertReceived` fails when it
- * adds 1. An instance of 0.4.0 runs the same statement, and therefore refuses the call too. It would take any other
- * mark for a call that it has received, and the sender would delete the only copy.
+ * adds 1. That statement would take any other mark for a call that it has received, and the sender would delete the
+ * only copy.
  */
 const withdrawnTries = 2 ** 31 - 1
 

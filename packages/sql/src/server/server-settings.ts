@@ -34,7 +34,7 @@ export function durabilityDespite(
   const resource = product === 'PostgreSQL' ? 'postgres' : 'mysql'
   throw unfitServer(
     product,
-    `${weaknesses.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak' of ${resource}(). With startService, pass database: ${resource}(pool, { strict: true, durability: 'weak' }).`,
+    `${weaknesses.map(describeFault).join(' ')} To accept this risk, set the option durability: 'weak' of ${resource}(). With startService, pass database: ${resource}(pool, { durability: 'weak' }).`,
   )
 }
 

@@ -67,7 +67,7 @@ const harness: Omit<ResourceHarness<MysqlSession>, 'lacks'> = {
     const url = `mysql://root@127.0.0.1:${new URL(wire.url).port}/${database}`
     const instances: Resource<MysqlSession>[] = []
     const instance = (): Resource<MysqlSession> => {
-      const resource = mysql({ uri: url, capacity: 16 })
+      const resource = mysql({ uri: url, capacity: 16, allowRepeatableRead: true })
       instances.push(resource)
       return resource
     }

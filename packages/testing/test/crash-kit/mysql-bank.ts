@@ -32,7 +32,7 @@ export function describeCrashKit(name: string, urlOf: () => string): void {
         define: () =>
           defineParticipant({
             name: 'bank',
-            resource: mysql({ uri: `${urlOf()}/bank` }),
+            resource: mysql({ uri: `${urlOf()}/bank`, allowRepeatableRead: true }),
             operations: { debit: { input: z.number(), run: (cents, { sql }) => debit(cents, { sql }) } },
           }),
         call: { operation: 'debit', input: 30 },

@@ -56,7 +56,7 @@ async function startMysqlStore(programs: MysqlPrograms | undefined): Promise<Bac
   }
   return {
     create: (database) => query(`create database ${database}`),
-    resource: (database) => mysql({ uri: `${server.url}/${database}` }),
+    resource: (database) => mysql({ uri: `${server.url}/${database}`, allowRepeatableRead: true }),
     analyze: (database) => query(`analyze table ${database}.verdict_call`),
     [Symbol.asyncDispose]: () => server.stop(),
   }

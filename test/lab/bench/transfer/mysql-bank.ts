@@ -19,7 +19,7 @@ export function startMysqlBank(name: BankName, uri: string, servers: string) {
   return startService({
     name,
     servers,
-    database: mysql({ uri, capacity, idleSessionMs }),
+    database: mysql({ uri, capacity, idleSessionMs, allowRepeatableRead: true }),
     signals: [],
     operations: {
       balance: {

@@ -9,7 +9,6 @@ import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
 import { postgres } from 'verdict/postgres'
 import { rehearse } from 'verdict/testing'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { collectWarnings } from '../../../../infra/test-runner/warnings.ts'
 import { clientOn, create, declined, installed, type Prisma, useBank } from './bank.ts'
 import { testHazards } from './hazards.ts'
 import { testStart } from './start.ts'
@@ -145,11 +144,10 @@ test('a connected PrismaService of NestJS joins, even in a transaction of onModu
   expect(await bank.ids()).toBe('c')
 })
 
-test("without startService, a pool in Prisma's place only causes a warning", async () => {
-  const warn = collectWarnings()
+test("serve refuses a pool in Prisma's place too", async () => {
   const pool = new installed.Pool({ connectionString: bank.url() })
-  onTestFinished(() => pool.end().finally(() => warn.mockRestore()))
-  await using _serving = await defineParticipant({ name: 'parts', resource: postgres(pool, { strict: true }) }).serve()
+  onTestFinished(() => pool.end())
   await create(clientOn(installed, pool), 'a')
-  expect(JSON.stringify(warn.mock.calls)).toContain('Pass the Prisma client instead of the pool')
+  const serving = defineParticipant({ name: 'parts', resource: postgres(pool) }).serve()
+  await expect(serving).rejects.toThrow('Pass the Prisma client instead of the pool')
 })

@@ -9,7 +9,7 @@ interface Account {
 }
 
 const connectionString = process.env['DATABASE_URL'] ?? ''
-const database = postgres({ connectionString, strict: true, db: postgresJs(createSql) })
+const database = postgres({ connectionString, db: postgresJs(createSql) })
 const sql = follow(database)
 
 export const payments = defineParticipant({

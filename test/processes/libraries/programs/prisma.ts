@@ -7,7 +7,6 @@ import { PrismaClient } from './generated/prisma/client.ts'
 const connectionString = process.env['DATABASE_URL']
 const database = postgres({
   connectionString,
-  strict: true,
   db: (pool) => new PrismaClient({ adapter: new PrismaPg(pool) }),
 })
 const prisma = follow(database)

@@ -32,7 +32,11 @@ async function joinMysql() {
   const { mysql } = await import('@verdict/mysql')
   const pool = (await import('mysql2/promise')).createPool({ uri: url })
   pool.pool.on('connection', (client) => void client.query("set time_zone = '+00:00'"))
-  return { pool, resource: mysql(pool), checkOut: (): Promise<Client> => pool.getConnection() }
+  return {
+    pool,
+    resource: mysql(pool, { allowRepeatableRead: true }),
+    checkOut: (): Promise<Client> => pool.getConnection(),
+  }
 }
 
 const joined = await (url.startsWith('mysql') ? joinMysql() : joinPostgres())
