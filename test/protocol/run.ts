@@ -70,10 +70,10 @@ export interface Plan {
    */
   readonly relays?: true | 'first results lost'
   /**
-   * Whether it asks for the votes itself, and lets the branches report to it (rules R35, R36). A leader of 0.5 ignores
+   * Whether it asks for the votes itself, and lets the branches report to it (rules R35, R36). A leader may ignore
    * both in its request.
    */
-  readonly shortPath?: true | 'with a leader of 0.5'
+  readonly shortPath?: true | 'ignored by the leader'
 }
 
 /** The final result that the caller gets. */

@@ -209,8 +209,8 @@ export const shortPaths: readonly Scenario[] = [
   {
     ...plain,
     name: 'asked, old leader',
-    shows: 'a leader of 0.5 asks for the votes as well',
-    runs: [{ ...interactive, shortPath: 'with a leader of 0.5' }],
+    shows: 'a leader that ignores the short path asks for the votes as well',
+    runs: [{ ...interactive, shortPath: 'ignored by the leader' }],
     mustEnd: 'without its clients',
   },
 ]

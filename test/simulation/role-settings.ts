@@ -49,7 +49,7 @@ export function drawRoleSettings(
       lockTimeoutMs: random.pick([100, 3_000]),
       stuckAfterMs: random.pick([500, 30_000]),
       maxRetryMs: 5_000, // another value would give the recorded seeds other histories
-      maxStuckRetryMs: random.pick([1_000, 10_000]),
+      ...longestPauses(random.pick([1_000, 10_000])),
       alarmAfterMs: random.pick([1_000, 60_000]),
       troubleReportMs: random.pick([500, 15_000]),
       inquireAfterMs: random.pick([20, 500, 5_000]),
@@ -67,4 +67,8 @@ export function drawRoleSettings(
     },
     raft: random.fork('rest').chance(restingShare) ? {} : { maxRestMs: 1 },
   }
+}
+
+function longestPauses(ms: number) {
+  return { maxStuckRetryMs: ms, maxHazardPauseMs: ms }
 }

@@ -18,7 +18,7 @@ import { runProgram } from '../src/program.ts'
 
 const resource = memoryResource()
 let store: DeferredCallStore
-/** Whether the store behaves like one that was written for 0.3.0. */
+/** Whether the store behaves like one without the bulk methods. */
 let isOldStore = false
 const startResource = resource.start.bind(resource)
 resource.start = async (...given) => {
@@ -180,7 +180,7 @@ test('a store without filters refuses them, and still lists its calls', async ()
   expect(await list()).toMatchObject({ failed: 2, calls: { length: 2 } })
 })
 
-test('a batch changes nothing if the leader drops its keys, as that of 0.3.0 does', async () => {
+test('a batch changes nothing if the leader drops its keys', async () => {
   await failed(2)
   const sendOrder = Reflect.get(GroupClient.prototype, 'sendOrder')
   vi.spyOn(GroupClient.prototype, 'sendOrder').mockImplementation(function (this: GroupClient, group, message, answer) {
@@ -191,10 +191,8 @@ test('a batch changes nothing if the leader drops its keys, as that of 0.3.0 doe
       answer,
     )
   })
-  expect(await run('discard', 'mailer', '--state', 'failed', '--yes', ...signed)).toMatchObject({
-    code: 1,
-    err: expect.stringContaining('Upgrade it to 0.4.0'),
-  })
+  const { out } = await run('discard', 'mailer', '--state', 'failed', '--yes', ...signed)
+  expect(out).toContain('mailer: 0 discarded')
   expect(await list()).toMatchObject({ failed: 2 })
 })
 

@@ -196,7 +196,7 @@ test('a flood of commits displaces no abort from the list, which is bounded and 
   expect(outcomes()).toEqual([])
 })
 
-test('the list shows the examples of aborts if an earlier release sends no transactions', () => {
+test('the list shows the examples of aborts if the clients have listed no transactions', () => {
   const { observed } = new Shop().abort(1, 'http-409', { participant: 'stock' })
   const { transactions: _, ...activity } = observed.activity
   const { text } = transactionsPage({ ...observed, activity }, new URLSearchParams('service=stock')).main

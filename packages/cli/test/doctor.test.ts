@@ -271,7 +271,7 @@ test('a clock difference is not reported if the reply took as long as the differ
   expect(examine(group({}, { n2: { clock: { aheadMs: 1_900, uncertainMs: 950 } } })).findings).toEqual([])
 })
 
-test('checks are skipped for data that replicas of earlier releases do not report', () => {
+test('checks are skipped for data that the replicas do not report', () => {
   const replicas = situations.well.replicas
   expect(examine({ atMs: nowMs, replicas })).toEqual({
     findings: [],
@@ -346,20 +346,6 @@ describe('verdict doctor', () => {
     expect(code).toBe(0)
     expect(out).toContain('- database connection of orders: encrypted and verified\n')
     expect(out).toContain('- database connection of payments: not encrypted\n')
-  })
-
-  test('with a leader of release 0.3, waits for fresh reports from all services, and ignores services that have stopped', async () => {
-    const sick = { condition: broken(1) }
-    const instances = (round: number): readonly RunningInstance[] => [
-      instance('orders', '0.3.0', round < 30 ? { ageMs: 4_000, ...sick } : { condition: { findings: [] } }),
-      instance('payments', '0.3.0', { ageMs: 4_000 + 110 * round, ...sick }),
-    ]
-    const services = (round: number) => ({ instances: instances(round) })
-    const { code, out } = await new FakeGroup({ leader: 'n1', reports: all(), services }).run('doctor')
-    expect({ code, out }).toEqual({
-      code: 0,
-      out: expect.stringMatching(/^! .*unknown.*\n.*\n✓ .*databases, orphans, waiting\n/),
-    })
   })
 
   test('recommends a trial for a MySQL URL, instead of connecting to it as PostgreSQL', async () => {

@@ -41,7 +41,7 @@ export const manifest: Manifest = makeManifest('main', names, new SeededRandom(1
 export const group: GroupId = groupIdOf(manifest)
 const sees = subjects(namespace())
 
-/** A leader of release 0.3 reports only the instances, and an earlier one nothing. */
+/** What a leader reports of the services. */
 export interface ReportedServices {
   readonly instances?: readonly RunningInstance[]
   readonly survey?: ServiceSurvey

@@ -18,7 +18,7 @@ interface Day {
   readonly dead?: string
   /** The default is c. An empty name means that no server leads. */
   readonly leader?: string
-  /** The servers and services that run 0.5.0. */
+  /** The servers and services that do not report their links. */
   readonly old?: readonly string[]
   readonly isIdle?: true
   readonly silentMs?: number
@@ -198,20 +198,28 @@ test.each<[string, Day, readonly string[]]>([
       `act: The server a is cut off from c, d and e. The server b is cut off from c, d and e. ${fine} If c, d or e ${stops}`,
     ],
   ],
-  ['a link to a server of 0.5.0 is named from its other end', { faults: ['a-b'], old: ['b'] }, [expected['a-b'] ?? '']],
   [
-    'commits are not called unaffected while a service runs 0.5.0',
+    'a link to a server without a report is named from its other end',
+    { faults: ['a-b'], old: ['b'] },
+    [expected['a-b'] ?? ''],
+  ],
+  [
+    'commits are not called unaffected while a service does not follow the leader',
     { faults: ['a-b'], old: ['payments'] },
     [
-      `wait: The servers a and b cannot reach each other. Transactions with payments may fail, because only services with a token and release 0.6 or later avoid a broken link. If c ${stops}`,
+      `wait: The servers a and b cannot reach each other. Transactions with payments may fail, because only services with a token avoid a broken link. If c ${stops}`,
     ],
   ],
   [
-    'servers of 0.5.0 still show a replica that the leader does not hear',
+    'servers without a report still show a replica that the leader does not hear',
     { faults: ['a-c'], old: ['a', 'b', 'c', 'orders', 'payments'] },
     [`act: ${idOf('c')} receives no messages from a, although that replica is running. The group works without it.`],
   ],
-  ['servers of 0.5.0 still show a dead server', { dead: 'b', old: ['a', 'b', 'c', 'orders', 'payments'] }, [down('b')]],
+  [
+    'servers without a report still show a dead server',
+    { dead: 'b', old: ['a', 'b', 'c', 'orders', 'payments'] },
+    [down('b')],
+  ],
 ])('%s', (_, day, lines) => {
   expect(linesOf(observe(day))).toEqual(lines)
 })

@@ -180,14 +180,6 @@ describe('verdict group', () => {
     expect(err.match(/No leader/g)).toHaveLength(2) // reported while it waits, and at the end
   })
 
-  test('a leader of 0.1.0 gets no request that it does not know', async () => {
-    const group = new FakeGroup({ leader: 'n1' })
-    const { code, err } = await group.run('group', 'transfer', 'n2')
-    expect({ code, changes: group.changes }).toEqual({ code: 5, changes: [] })
-    expect(err).toContain('n1, the leader of main_')
-    expect(err).toContain('runs release 0.1.0')
-  })
-
   test('add takes the name of a replica that is replaced, not its id', async () => {
     const { code, err } = await groupWith().run('group', 'add', joined, '--folder', '/nowhere')
     expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('pass only the name: n2.') })

@@ -8,7 +8,7 @@ interface Servers {
   readonly voters?: readonly string[]
   readonly peers?: readonly string[]
   readonly dead?: readonly string[]
-  /** The servers that run 0.5.0. */
+  /** The servers that report neither links nor backups. */
   readonly old?: readonly string[]
   readonly backups?: Readonly<Record<string, Omit<BackupReport, 'everyMs'>>>
 }
@@ -51,7 +51,7 @@ describe('the failures that a group survives', () => {
       `${fewer} If n3 is gone permanently, run \`verdict group remove n3\`.`,
     ],
     [
-      'such a replacement among servers of 0.5.0',
+      'such a replacement among servers without a report',
       { ...replaced, old: replaced.peers },
       `${fewer} Bring n3 back. Remove a replica that has been replaced with \`verdict group remove ID\`.`,
     ],
@@ -94,10 +94,20 @@ describe('scheduled backups', () => {
   test.each<[string, Servers, readonly string[], readonly number[]]>([
     ['no server makes any', {}, [], [0, 0]],
     ['the first is being made', { backups: { n1: {} } }, [], [0, 0]],
-    ['a follower makes them, beside servers of 0.5.0', { backups: { n2: good }, old: ['n1', 'n3'] }, [], [0, 0]],
+    [
+      'a follower makes them, beside servers without a report',
+      { backups: { n2: good }, old: ['n1', 'n3'] },
+      [],
+      [0, 0],
+    ],
     ['one server fails, and another does not', { backups: { n1: good, n2: failed } }, ['wait backups n2'], [0, 1]],
     ['one fails, and another has none yet', { backups: { n1: {}, n2: failed } }, ['act backups n2'], [1, 1]],
-    ['one fails, and the others run 0.5.0', { backups: { n2: failed }, old: ['n1', 'n3'] }, ['act backups n2'], [1, 1]],
+    [
+      'one fails, and the others have no report',
+      { backups: { n2: failed }, old: ['n1', 'n3'] },
+      ['act backups n2'],
+      [1, 1],
+    ],
     ['all fail or are overdue', { backups: { n1: overdue, n2: failed } }, ['act backups n1', 'act backups n2'], [1, 1]],
   ])('have the right findings and exit codes if %s', async (_, servers, expected, codes) => {
     const group = groupOf(servers)
@@ -118,7 +128,7 @@ describe('scheduled backups', () => {
       'n2: failed, no good backup yet',
       'n3: overdue, last good backup 3 h ago',
       'n4: none, because --backups is not set',
-      'n5: unknown, because its release does not report them',
+      'n5: unknown, because the server is still starting',
     ])
     expect(JSON.parse((await group.run(command, '--json')).out).backups[0]).toEqual({
       server: 'n1',

@@ -191,15 +191,14 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
   'a call that keeps failing': [retried(8), 'unhealthy', 'act retried call payments'],
   'a failed call': [running({ calls: { failed: 1, dueForMs: 0 } }), 'unhealthy', 'act calls payments'],
   'an overdue call': [running({ calls: { failed: 0, dueForMs: 3_600_000 } }), 'unhealthy', 'act late calls payments'],
-  'an instance of release 0.3': [service([earlier]), 'unknown', 'wait unchecked payments'],
+  'an instance that does not count its branches': [service([earlier]), 'unknown', 'wait unchecked payments'],
   'instances that were not listed': [service([instance()], { reporting: 2 }), 'unknown', 'wait unchecked payments'],
   'services that were not listed': [
     { ...noServices, survey: { ...noServices.survey, known: 1 } },
     undefined,
     'wait services',
   ],
-  'a leader of release 0.3': [{ instances: [earlier] }, undefined, 'wait services'],
-  'a leader of release 0.2': [{}, undefined, 'wait services'],
+  'a leader that has not listed the services': [{}, undefined, 'wait services'],
 }
 
 const groupWith = (reported: ReportedServices, more: FakeGroupOptions = {}): FakeGroup =>
@@ -232,7 +231,7 @@ test.each([
   [running({ ...unexamined, branches: failures(50) }), 'database payments Fix it.'],
   [running({ calls: { failed: 1, dueForMs: 0 } }), 'failed calls payments'],
   [running({ calls: { failed: 0, dueForMs: 3_600_000 } }), 'late calls payments'],
-])('verdict doctor lists a problem that a check finds only under its key of 0.3.0 (%#)', async (reported, key) => {
+])('verdict doctor lists a problem that a check finds only under the key of that check (%#)', async (reported, key) => {
   const { out } = await groupWith(reported).run('doctor', '--json')
   expect((JSON.parse(out) as DoctorReport).findings).toMatchObject([{ key, level: 'act' }])
 })
@@ -385,7 +384,7 @@ describe('verdict service retire and restore', () => {
 
   test.each([
     ['a service that the group does not know', noServices, 3],
-    ['a leader of release 0.3', { instances: [] }, 4],
+    ['a leader that has not listed the services', {}, 4],
   ])('retire changes nothing for %s', async (__, reported, code) => {
     const group = groupWith(reported)
     expect(await group.run(...retire, '--yes')).toMatchObject({ code, out: '' })

@@ -79,7 +79,7 @@ test('verdict txn show --picture draws a real transaction by the notes of its le
   expect(unknown.err).toContain('the leader has no notes on this transaction')
 })
 
-test('a picture shows where another leader resumed, missing replies, and replies of earlier versions', () => {
+test('a picture shows where another leader resumed, missing replies, and replies without times', () => {
   const orders = participantName('orders')
   const old = participantName('old')
   const notes = [

@@ -81,11 +81,8 @@ test('txn search reads the record of an id in an error message', async () => {
   expect(JSON.parse(out)).toMatchObject({ transactions: [{ id: recorded.id, outcome: 'aborted', source: 'record' }] })
 })
 
-test('txn search rejects an empty text, and explains a leader of an earlier release', async () => {
-  const message = 'A message cannot be used: at type stands "search". Invalid input'
-  const search = (): Answer => ({ type: 'failure', code: 'malformed-message', message })
-  expect((await new FakeGroup({ leader: 'n1', search }).run('txn', 'search', '""')).code).toBe(2)
-  expect((await new FakeGroup({ leader: 'n1', search }).run('txn', 'search', 'x')).err).toContain('before 0.4')
+test('txn search rejects an empty text', async () => {
+  expect((await new FakeGroup({ leader: 'n1' }).run('txn', 'search', '""')).code).toBe(2)
 })
 
 test('the console links matches, opens a pasted id, and shows the report of a transaction without a record', async () => {

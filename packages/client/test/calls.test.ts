@@ -1,4 +1,4 @@
-import { connect, type Transaction, TransactionAborted, type Verdict } from '@verdict/client'
+import { connect, type Transaction, TransactionAborted } from '@verdict/client'
 import { operationScope } from '@verdict/context'
 import { encodePacket } from '@verdict/protocol'
 import type { Bus } from '@verdict/runtime'
@@ -247,17 +247,6 @@ describe('calls', () => {
     )
     const seen = 'was spent before payments.debit answered. Increase budgetMs'
     expect(error).toMatchObject({ reason: { code: 'budget-spent', message: expect.stringContaining(seen) } })
-  })
-
-  test('to an instance of an earlier version, which does not answer short requests, are not reported as without an instance', async () => {
-    const peers = new ScriptedPeers()
-    peers.participant('payments', () => 'silence', 'payments', 'earlier')
-    const budgetsMs = Array.from({ length: 12 }, (_, index) => 400 + 50 * index)
-    const run = async (verdict: Verdict, budgetMs: number): Promise<unknown> =>
-      verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), { budgetMs }).catch((error) => error)
-    const errors = await peers.run((verdict) => Promise.all(budgetsMs.map((budgetMs) => run(verdict, budgetMs))))
-    const seen = { reason: { message: expect.stringContaining('answered. Increase budgetMs') } }
-    expect(errors).toMatchObject(budgetsMs.map(() => seen))
   })
 
   test('without an instance for a moment are sent again until one is running', async () => {

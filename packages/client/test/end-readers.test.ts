@@ -170,7 +170,7 @@ describe('a receipt of the log says why no participant decided', () => {
     )
   })
 
-  test('a participant of an earlier release, which does not say what its branch has done', async () => {
+  test('a participant that does not say what its branch has done', async () => {
     const peers = new ScriptedPeers()
     peers.participant('inventory', answering(undefined))
     peers.participant('payments', answering(true))

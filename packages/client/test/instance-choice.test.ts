@@ -1,4 +1,4 @@
-import { type CallResult, type InstanceId, reasonCodes } from '@verdict/protocol'
+import type { InstanceId } from '@verdict/protocol'
 import { offerMs } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import {
@@ -8,24 +8,12 @@ import {
   noteOffer,
   noteTurnedAway,
   offeringInstance,
-  readDeliveryReply,
 } from '../src/core/instance-choice.ts'
 
 test('H11: a request may go to another instance only if every message was turned away', () => {
   const delivery = newDelivery()
   expect([nextMessage(delivery), nextMessage(delivery)]).toEqual(['request', 'reminder'])
   expect([noteTurnedAway(delivery), noteTurnedAway(delivery)]).toEqual([false, true])
-})
-
-test('H11: a request counts as lost if an instance of 0.4.0 refuses a reminder as invalid', () => {
-  const message = 'The input of stock.(http) is not one HTTP/1.1 request.'
-  const reason = { code: reasonCodes.invalidInput, message, retryable: false }
-  const reply = { result: { kind: 'refused', reason } } as CallResult
-  const delivery = newDelivery()
-  nextMessage(delivery)
-  expect(readDeliveryReply(delivery, reply)).toBe('ordinary')
-  nextMessage(delivery)
-  expect(readDeliveryReply(delivery, reply)).toBe('lost')
 })
 
 test('H11: an instance that has stopped making offers is dropped with the next offer of another one', () => {

@@ -211,7 +211,7 @@ describe('a deferred call of a participant that takes part alone', () => {
     expect(receipt.cost).toMatchObject({ messages: 4, hops: 2 })
   })
 
-  test('is sent before it to an earlier release, which would drop it', async () => {
+  test('is sent before it to an instance without takesLastCall, which would drop it', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     await peers.run((verdict) => payLater(verdict))

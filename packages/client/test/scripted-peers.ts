@@ -107,7 +107,6 @@ export class ScriptedPeers {
       value: 'done',
     }),
     instanceName: string = name,
-    release: 'this' | 'earlier' = 'this',
   ): { readonly instance: InstanceId; readonly crash: () => void } {
     const participant = participantName(name)
     const branches = new Map<string, Token>()
@@ -154,7 +153,6 @@ export class ScriptedPeers {
       }
       world.bus.subscribe(names.firstCall(participant, '*'), handle, { queue: 'instances' })
       world.bus.subscribe(names.call(participant, own, '*'), handle)
-      if (release === 'earlier') return
       world.bus.subscribe(names.takenCall(participant, '*'), (message) => {
         const requests = decodePacket(message.payload).message
         if ('id' in requests && branches.has(requests.id)) handle(message)

@@ -27,7 +27,7 @@ export function welcomeOf(
 ): Welcome {
   const { space } = replica
   const { voters, learners } = replica.membership()
-  // A message to clients of 0.1.0 has room for as many replicas as may vote.
+  // The message has room for as many replicas as may vote, and a client rejects a longer list.
   const replicas = [...voters, ...learners].slice(0, maxReplicas)
   const epoch = epochOf(space)
   const horizon = horizonOf(space)

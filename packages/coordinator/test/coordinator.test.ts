@@ -236,7 +236,7 @@ describe('hello while no replica leads', () => {
     expect(welcomes()).toEqual([])
   })
 
-  test('is answered only if it allows that, because clients of earlier releases assume that every reply is from a leader', async () => {
+  test('is answered only if it allows that, because other clients assume that every reply is from a leader', async () => {
     await scene.start()
     await scene.clock.pass(1_000)
     expect(welcomes({ type: 'hello' })).toEqual([])

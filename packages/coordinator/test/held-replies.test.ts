@@ -55,7 +55,7 @@ describe('a reply that the client lets the leader hold back', () => {
   })
 })
 
-test('a client of 0.4.0 gets the decision at once', async () => {
+test('a client that does not ask to wait gets the decision at once', async () => {
   const { replies } = await decide({})
   expect(replies()).toMatchObject([{ answer: { kind: 'committed', applied: false } }])
 })

@@ -35,7 +35,7 @@ test('R9: a record that is written during a search takes precedence', () => {
   expect(harness.answers(request)).toMatchObject([{ found: [{ kind: 'recorded', outcome: 'aborted' }] }])
 })
 
-test('participants are not queried for a recorded id or a kept id, nor for a client of 0.3.0', () => {
+test('participants are not queried for a recorded id or a kept id, nor for a client that does not ask for it', () => {
   const harness = LeaderHarness.leading({}, ({ replica }) => replica.record(decision(once(1), 'committed')))
   search(harness, once(1))
   search(harness, id(2, { mark: 'kept' }))

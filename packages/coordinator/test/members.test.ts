@@ -151,7 +151,7 @@ test('a membership change gets no reply from a leader that lost its leadership, 
   expect(await ordered(harness, 'remove', 'r2')).toEqual([])
 })
 
-test('clients of 0.1.0 receive as many replicas as they can read, voters first', () => {
+test('clients receive as many replicas as they can read, voters first', () => {
   const harness = stageOfThree()
   const learners = ['r5', 'r6', 'r7', 'r8', 'r9'] as ReplicaId[]
   harness.replica.members = { voters: three.voters, learners }

@@ -105,13 +105,6 @@ export class Environment {
     return this.#broken
   }
 
-  /** Whether another process has it open, too. LMDB registers each process at its first read. */
-  get isShared(): boolean {
-    this.get('meta', 'store') // otherwise this process would not be registered
-    const noted = this.#opened.readerList().match(/^ *\d+ [\da-f]+/gm)
-    return new Set(noted).size > 1
-  }
-
   /** Reads a committed value, which is durable. */
   get(space: Space, key: string, read?: ReadOptions): Uint8Array | undefined {
     return this.#opened.get(keyBytes(space, key), read)

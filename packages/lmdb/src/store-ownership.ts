@@ -1,8 +1,7 @@
-import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { ResourceUnfitError } from '@verdict/participant'
 import { OwnedElsewhereError, Ownership } from '@verdict/runtime'
-import type { Environment } from './environment.ts'
 
 const owned = Symbol.for('@verdict/lmdb: stores that this process owns')
 
@@ -15,8 +14,8 @@ export interface StoreOwnership {
  * Takes ownership of a store, whose folder exists, by two locks.
  * The lock inside the folder also protects against other paths to it, as when two containers mount one volume. A
  * service that copies the folder, as for a backup, loses it, since closing a file releases all locks that the process
- * has on it. So a second lock is beside the real folder, whatever link was used. 0.1.0 takes this one, too. If no file
- * can be created beside the folder, no other process has created one.
+ * has on it. So a second lock is beside the real folder, whatever link was used. If no file can be created beside the
+ * folder, no other process has created one.
  * @throws ResourceUnfitError if another process, or another resource of this one, owns the store
  */
 export function takeStore(storePath: string): StoreOwnership {
@@ -58,29 +57,6 @@ function takeLocks(folder: string, storePath: string): Ownership[] {
     inner.release()
     throw error
   }
-}
-
-/**
- * Checks that no process of 0.1.0 has the store open. At a mount point the lock of that version is outside the volume,
- * where other containers do not see it. LMDB's own table of readers is inside.
- * @throws ResourceUnfitError
- */
-export function checkAlone(storePath: string, environment: Environment): void {
-  if (!isMountPoint(realpathSync(storePath))) return
-  if (environment.isShared) throw inUse(storePath, 'another process, perhaps in another container')
-}
-
-/** Whether another file system or folder is mounted at this real path. Known on Linux only. */
-export function isMountPoint(path: string): boolean {
-  if (process.platform !== 'linux') return false
-  const mounts = readFileSync('/proc/self/mountinfo', 'utf8').split('\n')
-  return mounts.some((mount) => mount.split(' ')[mountPointAt]?.replaceAll(/\\([0-7]{3})/g, character) === path)
-}
-
-const mountPointAt = 4 // the fifth field of a line, with octal escapes: proc_pid_mountinfo(5)
-
-function character(_escaped: string, octal: string): string {
-  return String.fromCharCode(Number.parseInt(octal, 8))
 }
 
 function own(file: string, storePath: string): Ownership {

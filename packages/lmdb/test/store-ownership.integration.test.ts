@@ -8,9 +8,7 @@ import { participantName } from '@verdict/protocol'
 import { Ownership } from '@verdict/runtime'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startOptions } from '../../../infra/servers/process.ts'
-import { Environment } from '../src/environment.ts'
 import { lmdb } from '../src/index.ts'
-import { isMountPoint } from '../src/store-ownership.ts'
 import { context, TestStore } from './test-store.ts'
 
 // Owns the store at the given path until it is killed.
@@ -84,31 +82,6 @@ test('a store stays owned when a file beside it is opened and closed, as by a ba
   const output = text(second.stderr)
   await once(second, 'exit')
   expect(await output).toContain('in use by process')
-})
-
-test('LMDB reports another process of any version that has the store open', async () => {
-  await (await testStore.start()).stop()
-  const program = `
-    import { open } from 'lmdb'
-    open({ path: process.argv[1], noSubdir: false, keyEncoding: 'binary' }).get(Buffer.from('mstore'))
-    console.log('open')
-    setInterval(() => {}, 1000)
-  `
-  const cwd = join(import.meta.dirname, '..')
-  const args = ['--input-type=module', '--eval', program, testStore.path]
-  const other = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
-  await once(other.stdout, 'data')
-  for (const isOtherRunning of [true, false]) {
-    const environment = new Environment(testStore.path)
-    expect(environment.isShared).toBe(isOtherRunning)
-    await environment.close()
-    other.kill('SIGKILL')
-    if (isOtherRunning) await once(other, 'exit')
-  }
-})
-
-test.runIf(process.platform === 'linux')('a mount point is detected', () => {
-  expect([isMountPoint('/proc'), isMountPoint(import.meta.dirname)]).toEqual([true, false])
 })
 
 test('files that an earlier run left beside the store do not block a start', async () => {

@@ -7,7 +7,7 @@ const list = calledList(instanceOf(5), tokenOf(5), 1)
 
 /** An environment in which a commit arrived for a branch without a row. */
 async function reported(settings = {}): Promise<TestEnvironment> {
-  const env = await TestEnvironment.set({ inquiryPauseMs: 1_000, maxStuckRetryMs: 4_000, ...settings })
+  const env = await TestEnvironment.set({ inquiryPauseMs: 1_000, maxHazardPauseMs: 4_000, ...settings })
   env.outcome('committed', list, tokenOf(5))
   await env.advance()
   expect(env.sent('hazard')).toMatchObject([{ id, kind: 'effects-lost', instance: env.instance() }])
@@ -59,7 +59,7 @@ describe('a hazard', () => {
   })
 
   test('of an expired transaction is reported for five minutes with the default settings', async () => {
-    const env = await reported({ inquiryPauseMs: undefined, maxStuckRetryMs: undefined })
+    const env = await reported({ inquiryPauseMs: undefined, maxHazardPauseMs: undefined })
     env.control({ type: 'announce', term: 1, epoch: 9 as Epoch, horizon: 8 as Epoch })
     await env.advance(300_000)
     expect(env.sent('hazard')).toHaveLength(1 + 9)

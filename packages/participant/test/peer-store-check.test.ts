@@ -100,7 +100,7 @@ describe('R9: all instances of a participant use one store', () => {
     await fleet.pass()
     fleet.start('second', 'east', 'the role old')
     fleet.start('third', 'east', 'the role new')
-    fleet.start('fourth', 'east') // of an earlier release
+    fleet.start('fourth', 'east') // without a role
     await fleet.pass()
     expect(fleet.serving.toSorted()).toEqual(['first', 'fourth', 'second'])
     expect(fleet.errors).toEqual([
@@ -135,7 +135,7 @@ describe('R9: all instances of a participant use one store', () => {
   })
 })
 
-test('R9: the id of an instance shows whether it used another store, unless it is from 0.1.0 or its store has no identity', () => {
+test('R9: the id of an instance shows whether it used another store, unless it is random or its store has no identity', () => {
   const [east, west] = ['east', 'west'].map((lineage) => ({ place: 'any', lineage, text: 'any' }))
   const random = Uint8Array.from({ length: 12 }, (_, index) => index * 19)
   const ofEast = makeInstanceId(random, east)

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import type { Copies } from '../src/index.ts'
 import {
   type InstanceId,
   idleInstance,
@@ -106,21 +105,4 @@ describe('a lock timeout', () => {
     expect(mayWaitForAnotherCopy(copies, one, false)).toBe(true)
     expect(mayWaitForAnotherCopy(copies, other, false)).toBe(false)
   })
-})
-
-test('copies have the field takers of 0.2.0 and the field idle of 0.3.0, also if the caller made them', () => {
-  const instance = 'a4dqobyha4dqobyha4dq' as InstanceId
-  const { idle, takers, ...rest } = newCopies()
-  const older: Copies = { ...rest, takers }
-  const newer: RequestCopies = { ...rest, idle }
-  const both = newCopies()
-  for (const copies of [older, newer, both]) {
-    noteIdle(copies, instance)
-    expect(idleInstance(copies, 0)).toBe(instance)
-  }
-  expect([older.takers, newer.idle, both.takers, both.idle]).toEqual(Array(4).fill([instance]))
-  for (const copies of [older, newer, both]) {
-    expect([nextSending(copies, false, false), nextSending(copies, false, false)]).toEqual(['copy', 'question'])
-    expect(idleInstance(copies, 0)).toBeUndefined()
-  }
 })

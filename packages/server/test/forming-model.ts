@@ -81,7 +81,7 @@ export class FormingModel {
   crashRate = 0
   /** Whether a volume may have come back after the last restore had heard all peers. */
   mayHaveOldMajority = false
-  /** The servers whose cards lack the record of a restore, like those of release 0.5.0. */
+  /** The servers whose cards lack the record of a restore. */
   readonly earlierRelease: Set<string> = new Set()
   readonly logs: Log[] = []
   /** The kinds of steps, and the codes of problems, that have occurred. */

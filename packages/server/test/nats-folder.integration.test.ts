@@ -91,7 +91,7 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a starting server', () => {
     expect(foldersIn(temporary)).toEqual([next.folder])
   })
 
-  test('keeps the folder of 0.9.0 with its own address, which has no lock that could show its end', async () => {
+  test('keeps a folder that has no lock that could show its end', async () => {
     const [temporary, port] = [createTemporary(), await freePorts()]
     const old = join(temporary, 'verdict-nats-old')
     mkdirSync(old)
@@ -100,11 +100,6 @@ describe.skipIf(whyNoNatsServer() !== undefined)('a starting server', () => {
     await start(temporary, { port })
 
     expect(readdirSync(old)).toEqual(['nats.conf'])
-  })
-
-  test('has no file nats.conf, by which a server of 0.9.0 would take its folder for abandoned', async () => {
-    const { folder } = await start(createTemporary())
-    expect(readdirSync(folder)).not.toContain('nats.conf')
   })
 
   test('keeps a folder that its server has created again after a cleanup, and finds it locked', async () => {

@@ -70,7 +70,7 @@ describe('1,000 hanging jobs of one operation', () => {
   test.each([
     ['', (calls: DeferredCallStore) => calls],
     [
-      ', also in a store that was written for 0.3.0',
+      ', also in a store without the optional methods',
       (calls: DeferredCallStore): DeferredCallStore => ({
         ...calls,
         claimNew: undefined as never,
@@ -133,7 +133,7 @@ describe('the option outbox', () => {
     expect(failures.map(({ what, attempt, retryInMs }) => [what, attempt, retryInMs])).toEqual([
       [`${name}.notify`, 1, 1_000],
       [`${name}.notify`, 2, undefined],
-      ['a deferred call, for good', 2, undefined],
+      ['a deferred call, permanently', 2, undefined],
     ])
     expect([attempts, await state(failures[0]?.call)]).toEqual([[1, 2], 'failed'])
   })
@@ -154,7 +154,7 @@ describe('the option outbox', () => {
   })
 })
 
-test('callsAtOnce alone still limits all operations together, as in 0.3.0', async () => {
+test('callsAtOnce alone still limits all operations together', async () => {
   let [running, most, done] = [0, 0, 0]
   const work = async () => {
     running += 1

@@ -20,7 +20,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     caughtBy: [
       test(
         'coordinator/coordinator',
-        'is answered only if it allows that, because clients of earlier releases assume that every reply is from a leader',
+        'is answered only if it allows that, because other clients assume that every reply is from a leader',
       ),
     ],
   },
@@ -166,7 +166,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     rule: 'R16',
     fault: 'what a database has lost is no hazard once all had acknowledged',
     package: 'coordinator',
-    code: 'return isListed && (!record.settled || format >= 2)',
+    code: 'return isListed && (!record.settled || format >= lateHazardsFormat)',
     replacement: 'return isListed && !record.settled',
     caughtBy: [
       test(
@@ -179,7 +179,7 @@ export const authorityMutants: readonly ProtocolMutant[] = [
     rule: 'R16',
     fault: 'a commit by hand of an aborted branch is reported only if the record names its participant',
     package: 'coordinator',
-    code: '(isListed || format >= 2)',
+    code: '(isListed || format >= lateHazardsFormat)',
     replacement: 'isListed',
     caughtBy: [
       test(

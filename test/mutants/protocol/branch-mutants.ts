@@ -57,7 +57,7 @@ export const branchMutants: readonly ProtocolMutant[] = [
     rule: 'R5',
     fault: 'every copy of a first call may reach the suspended instance',
     package: 'protocol',
-    code: 'setIdle(copies, including(idleOf(copies), instance))',
+    code: 'copies.idle = including(copies.idle, instance)',
     replacement: '',
     caughtBy: [attack('copies', 'R5: an instance that stands still costs calls a moment, and never their budget')],
   },

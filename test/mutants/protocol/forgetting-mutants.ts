@@ -135,7 +135,7 @@ export const forgettingMutants: readonly ProtocolMutant[] = [
     rule: 'R11',
     fault: 'a group of the first format promises to keep what it decides',
     package: 'coordinator',
-    code: 'return formatOf(space) < 2 ? {} :',
+    code: 'return formatOf(space) < retainingFormat ? {} :',
     replacement: 'return',
     caughtBy: [
       test('coordinator/retention', 'so that all decisions since an epoch exist, and the group reports that epoch'),

@@ -72,7 +72,9 @@ export const loneMutants: readonly ProtocolMutant[] = [
     package: 'client',
     code: 'return only.takesLastCall && only.sent',
     replacement: 'return only.sent',
-    caughtBy: [test('client/one-phase-commit', 'is sent before it to an earlier release, which would drop it')],
+    caughtBy: [
+      test('client/one-phase-commit', 'is sent before it to an instance without takesLastCall, which would drop it'),
+    ],
   },
   {
     rule: 'R9',
@@ -226,7 +228,7 @@ export const loneMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R9',
-    fault: 'what is committed under another list is reported as a conflict, which clients of 0.1.0 take for an abort',
+    fault: 'what is committed under another list is reported as a conflict, which a client may take for an abort',
     package: 'participant',
     code: 'message: isConflict ? otherListFailure : message',
     replacement: 'message: isConflict ? message : message',

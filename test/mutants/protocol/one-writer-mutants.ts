@@ -154,7 +154,7 @@ export const oneWriterMutants: readonly ProtocolMutant[] = [
     code: 'all.filter(({ written }) => written === false)',
     replacement: 'all.filter(({ written }) => written !== true)',
     caughtBy: [
-      attack('one-writer', 'R9: a participant of an earlier release receives no request that it does not know'),
+      attack('one-writer', 'R9: a participant without the optional parts receives no request that it does not know'),
     ],
   },
 ]

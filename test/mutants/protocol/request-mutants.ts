@@ -33,7 +33,7 @@ export const requestMutants: readonly ProtocolMutant[] = [
     caughtBy: ofRequest('does not move to another instance if its route is cut off by a stop'),
   },
   {
-    fault: 'each reminder carries the request, which an instance of 0.4.0 could run again',
+    fault: 'each reminder carries the request, which an instance could run again',
     package: 'client',
     code: 'delivery.sendsRequest = false',
     replacement: '',

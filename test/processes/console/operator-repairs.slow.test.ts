@@ -24,7 +24,14 @@ const end = new AsyncDisposableStack()
 afterAll(() => end.disposeAsync())
 
 const names = ['--participants', 'orders,payments', '--clients', 'checkout', '--operators', 'ops']
-const settings = { stuckAfterMs: 500, maxStuckRetryMs: 500, troubleReportMs: 500, inquireAfterMs: 500, drainMs: 10 }
+const settings = {
+  stuckAfterMs: 500,
+  maxStuckRetryMs: 500,
+  maxHazardPauseMs: 500,
+  troubleReportMs: 500,
+  inquireAfterMs: 500,
+  drainMs: 10,
+}
 const sale = z.object({ order: z.string(), cents: z.number() })
 type Sale = z.infer<typeof sale>
 

@@ -66,7 +66,7 @@ function withFacts(
   return resource
 }
 
-/** A resource that does not show its lock waits, like those of earlier releases. */
+/** A resource that does not show its lock waits. */
 function withoutLockWaits(resource: Resource<PostgresSession>): Resource<PostgresSession> {
   return withFacts(resource, (all) => {
     const { lockWaits: _, ...facts } = all

@@ -52,7 +52,7 @@ test.each([0, 510, 20_000])(
   },
 )
 
-test('R7: a client of an earlier release, which ignores probes, is given up if it is killed soon after a call', async () => {
+test('R7: a client whose replies to probes are lost is given up if it is killed soon after a call', async () => {
   const stage = await Stage.set()
   stage.wire.lose('present')
   await lockRow(stage)

@@ -132,7 +132,7 @@ test('R9, R17: under a kept id the log decides, and a second run does not pay ag
   expect(stage.balances()).toEqual({ alpha: 100, beta: 90 })
 })
 
-// The callback stores the id with its order, as programs of earlier releases may, and its process dies. Another process
+// The callback stores the id with its order, and its process dies. Another process
 // can only look the id up. If one participant had decided, nothing would be recorded, as after a payment that was never
 // requested, so the payment would be made again.
 test('R9: a transaction whose callback has read the id gets a record', async () => {
@@ -358,9 +358,9 @@ test('R7, R9: a branch that has locked a key to change it does not end first', a
   await stage.rest()
 })
 
-// A participant of an earlier release knows neither `finish` nor a new field of `alone`: it would drop the field, and
+// Such a participant knows neither `finish` nor a new field of `alone`: it would drop the field, and
 // commit. So it is sent nothing new. It does not report whether it has written, and counts as a writer.
-test('R9: a participant of an earlier release receives no request that it does not know', async () => {
+test('R9: a participant without the optional parts receives no request that it does not know', async () => {
   const stage = await Stage.set({ services: { alpha: { endsReadOnly: false }, beta: {} } })
   const writing = stage.client.begin((verdict) => verdict.transaction(readThenWrite))
   await stage.until(() => writing.done)

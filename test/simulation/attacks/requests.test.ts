@@ -130,7 +130,7 @@ describe('H11: an HTTP request', () => {
     await stage.until(() => stage.alpha.balance('b') === 101)
   })
 
-  test('goes to an instance whose offer has lapsed if none replies, as those of 0.4.0 do while they are full', async () => {
+  test('goes to an instance whose offer has lapsed if none replies', async () => {
     const stage = await setStage()
     await ended(stage, begin(stage))
     await stage.pass(2 * offerMs)

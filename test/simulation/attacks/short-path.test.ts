@@ -302,7 +302,7 @@ describe('R36: the branches report to the owner', () => {
 })
 
 describe('the short path beside processes that do not know it', () => {
-  /** Removes fields from the messages of one kind, as their sender or their receiver of 0.5 would. */
+  /** Removes fields from the messages of one kind, as a peer without the short path would. */
   function withoutFields(
     stage: Stage,
     type: 'commit' | 'result from beta' | 'outcome to beta',
@@ -326,7 +326,7 @@ describe('the short path beside processes that do not know it', () => {
     const run = stage.client.transfer('alpha', 'beta')
     expect(await timeOf(stage, run)).toBeLessThan(withinMs)
     expect([run.value, stage.balances()]).toMatchObject([{ receipt: { applied: true } }, moved])
-    // An instance of 0.5 would log a `seal` as a malformed message.
+    // An instance without the short path would log a `seal` as a malformed message.
     expect(stage.wire.has('seal')).toBe(type !== 'result from beta')
     await stage.rest()
   })

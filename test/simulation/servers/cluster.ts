@@ -22,7 +22,7 @@ const graceMs = 2_000
 const dialMs = [3, 40] as const
 
 export interface ClusterOptions {
-  /** False for services of release 0.5.0, which stay at any server that answers. The default is true. */
+  /** False for services that stay at any server that answers. The default is true. */
   readonly follows?: boolean
   /** The first server of some processes, by name. Other processes begin at a random one. */
   readonly firstServers?: Readonly<Record<string, string>>

@@ -12,8 +12,6 @@ export interface GroupMembers {
   readonly learners: readonly string[]
   /** Replicas without a message to the leader for long. */
   readonly silent: readonly string[]
-  /** Version of a leader that cannot change the members. */
-  readonly outdated?: string
 }
 
 /**
@@ -27,9 +25,8 @@ export async function requestMembers(
   const report = await requestStatus(client, group, leader)
   if (report === undefined)
     throw new CommandError('unavailable', `${leader}, the leader of ${group}, does not answer. Try again.`)
-  const { voters, learners = [], silent = [], version } = report
-  const members = { group, leader, voters: voters ?? replicas, learners, silent: silent.map(({ replica }) => replica) }
-  return voters === undefined ? { ...members, outdated: version } : members
+  const { voters = replicas, learners = [], silent = [] } = report
+  return { group, leader, voters, learners, silent: silent.map(({ replica }) => replica) }
 }
 
 /** Reply of a leader to a change that it has accepted. */

@@ -53,11 +53,7 @@ export async function changeMatching(
         if (action.how === 'retried' || batch.length === 0) return retried
         const keys = batch.map(({ key }) => key)
         const { count } = await sendEndCall(client, group, { participant, key: severalCalls, keys, end: action })
-        if (count !== undefined) return count
-        throw new CommandError(
-          'failure',
-          `The leader of ${options.group} or an instance of ${participant} runs a release that cannot stop or discard calls by a filter. Upgrade it to 0.4.0 or later, or name each call by its key.`,
-        )
+        return count ?? 0
       }
       const { changed, skipped } = await changePages(context, reader, filter, action, change)
       print(context, options.json, { participant, [action.how]: changed, skipped }, () => {

@@ -231,7 +231,7 @@ function confirmationAdvice(participant: string, shown: ShownCall, how: CallEnd[
   const warning = receiverWarning(shown)
   if (warning === undefined) return advice
   if (how === 'discarded') return `${advice} ${warning}`
-  return `${advice} ${warning} If ${participant} runs Verdict 0.5.0 or later, it checks this itself, and refuses to undo such a call.`
+  return `${advice} ${warning} The ${participant} service checks this itself, and refuses to undo such a call.`
 }
 
 /** Warns that another service may have a copy of the call. Undefined for a call of the service that stores it. */

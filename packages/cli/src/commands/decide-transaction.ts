@@ -113,8 +113,7 @@ const riskMessages: Readonly<Record<DecisionRisk, string>> = {
 }
 
 /**
- * Returns the risks that the options confirm. The leader checks them too, but cannot name the missing ones, and a
- * leader of 0.4.0 does not check.
+ * Returns the risks that the options confirm. The leader checks them too, but cannot name the missing ones.
  * @throws CommandError if the decision has another risk
  */
 function confirmation(

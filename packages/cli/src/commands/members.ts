@@ -140,15 +140,7 @@ async function withMembers(
 ): Promise<void> {
   const name = groupName(options.group)
   await context.withGroupClient(options, async (client) => {
-    const members = await requestMembers(client, await findGroup(client, name))
-    const { group, leader, outdated } = members
-    if (outdated !== undefined) {
-      throw new CommandError(
-        'unsafe',
-        `${leader}, the leader of ${group}, runs release ${outdated}, which cannot change the members. Nothing was changed. Upgrade that replica first.`,
-      )
-    }
-    await use(client, members)
+    await use(client, await requestMembers(client, await findGroup(client, name)))
   })
 }
 

@@ -47,8 +47,8 @@ export interface NatsUser {
   readonly user: string
   readonly roles: readonly Role['kind'][]
   /**
-   * Further roles whose permissions a replica's login has. They are not in `roles`, because released programs compare
-   * that with `['replica']`.
+   * Further roles whose permissions a replica's login has. They are not in `roles`, so that scripts can recognise a
+   * replica by `['replica']`.
    */
   readonly additionalRoles?: readonly Role['kind'][]
   readonly publish: readonly string[]

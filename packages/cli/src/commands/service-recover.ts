@@ -30,7 +30,7 @@ export async function recover(context: CommandContext, name: string, options: Re
         `This login may not act as ${participant}. Check the name with \`verdict status\`, and set VERDICT_NATS_URL to the service's own token, which \`verdict token ${participant}\` prints.`,
       )
     const facts = await resource.start({ participant, isRecoveryOnly: true })
-    const ports = { participant, resource, world, group, warn, namespace: namespace(options.namespace) }
+    const ports = { participant, resource, world, group, namespace: namespace(options.namespace) }
     const branches = await recoverBranches({ ...ports, waitMs: options.wait * 1_000 }, facts)
     return { group, participant, store: facts.store?.text, branches }
   })

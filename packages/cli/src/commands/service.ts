@@ -74,10 +74,7 @@ async function retire(
     const details = await requestDetails(client, await leaderStatus(client, groupName(options.group)))
     const { survey } = details
     if (survey === undefined)
-      throw new CommandError(
-        'unavailable',
-        'The leader has not listed its services. If it runs a release before 0.4, upgrade the replicas.',
-      )
+      throw new CommandError('unavailable', 'The leader has not listed its services. Try again.')
     const names = survey.services.map((service) => service.participant)
     if (!names.includes(participant) && survey.known === names.length)
       throw new CommandError(

@@ -216,8 +216,8 @@ const nothingRecorded = {
   once:
     'nothing is recorded. That does not mean aborted: the transaction may be in progress, or committed. ' +
     'A transaction that a service refused before the commit also leaves no record, and its client needs up to 5 s to report it. If only one participant has written, ' +
-    'that participant decides, and the group has no record. No participant has reported such a commit, but one that is down or slow, ' +
-    "or runs 0.3.0 or older, cannot report it. Check that participant's own data, " +
+    'that participant decides, and the group has no record. No participant has reported such a commit, but one that is down or slow ' +
+    "cannot report it. Check that participant's own data, " +
     'or let the client ask for the outcome with the `doubt` that it received. ' +
     'Repeating the work without knowing the outcome could apply it twice.',
   expired:

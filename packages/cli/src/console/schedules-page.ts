@@ -7,7 +7,7 @@ import { type Page, pathOf } from './page.ts'
 
 export function schedulesPage(observed: Observation): Page {
   const main = markup`<main class="subject"><h1>Schedules</h1>${writeSchedules(observed)}
-<p class="counts">Only running instances of release 0.5 or later report their schedules, up to ${maxReportedSchedules} each and ${maxListedSchedules.toLocaleString('en')} in all. A service's name leads to its waiting and failed runs. See the manual: ${linkToManual('docs/guides/schedules.md#why-a-schedule-does-not-run')}</p></main>`
+<p class="counts">Only running instances report their schedules, up to ${maxReportedSchedules} each and ${maxListedSchedules.toLocaleString('en')} in all. A service's name leads to its waiting and failed runs. See the manual: ${linkToManual('docs/guides/schedules.md#why-a-schedule-does-not-run')}</p></main>`
   return { title: 'Schedules', at: '/schedules', main }
 }
 

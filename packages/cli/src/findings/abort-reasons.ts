@@ -13,8 +13,8 @@ import type { Observation } from './observation.ts'
 type Explanation = readonly [cause: string, remedy?: string]
 
 /**
- * Lists the recent transactions, newest first. Examples and decisions add what the list of the clients lacks: a rare
- * abort among frequent ones, and the transactions of clients before release 0.7.
+ * Lists the recent transactions, newest first. Examples and decisions add what the list of the clients lacks, such as a
+ * rare abort among frequent ones.
  */
 export function listReported(
   { activity, atMs }: Pick<Observation, 'activity' | 'atMs'>,

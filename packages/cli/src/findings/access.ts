@@ -37,7 +37,7 @@ export function oldTokens(examination: Examination): readonly Finding[] {
   ]
   const names = holders
     .filter(({ authorities }) => !authorities?.includes(next))
-    .map(({ name, authorities }) => (authorities ? name : `${name} (its release cannot tell)`))
+    .map(({ name, authorities }) => (authorities ? name : `${name} (it has not reported its token)`))
   if (names.length === 0) return []
   return [
     {

@@ -135,7 +135,7 @@ function describeImpact({ instances = [] }: Observation, { leader }: Network, is
   ]
   return staying.length === 0
     ? 'Commits are not affected.'
-    : `Transactions with ${list(staying, 'or')} may fail, because only services with a token and release 0.6 or later avoid a broken link.`
+    : `Transactions with ${list(staying, 'or')} may fail, because only services with a token avoid a broken link.`
 }
 
 function describeNextFailure(network: Network): string {

@@ -16,7 +16,7 @@ export interface NetworkServer {
   readonly isVoter: boolean
   /** It has answered, or another server hears it. */
   readonly isRunning: boolean
-  /** Absent if it has not answered, or runs a release before 0.6. */
+  /** Absent if it has not answered, or is still starting. */
   readonly links: ServerReport | undefined
 }
 

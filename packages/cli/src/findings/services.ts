@@ -40,7 +40,7 @@ const urgentTries = 8
 /** Codes with which a transaction fails if a broken link separates its services. */
 const separation: readonly string[] = [reasonCodes.unreachable, reasonCodes.budgetSpent]
 
-/** Instances since release 0.5 report a missing permission only as text, in which these words name a token. */
+/** Instances report a missing permission only as text, in which these words name a token. */
 const reportedToken = /\bthe token of [a-z0-9-]/
 
 /** Everything that is known of one service. */
@@ -91,7 +91,7 @@ export function serviceFindings(observed: Observation): readonly Finding[] {
   if (services === undefined)
     return [
       unknown('services', 'The state of the services is unknown, because the leader has not listed them.', {
-        action: 'Try again. If the leader runs a release before 0.4, upgrade the replicas.',
+        action: 'Try again.',
       }),
     ]
   // A service that is refused for its store has a more exact finding.
@@ -235,9 +235,7 @@ function silent(service: ObservedService): Finding {
     data: safe,
     blocked: describeImpact(service, 'Unknown. Calls that reach such an instance may time out.'),
     recovery: 'None, unless the process continues by itself.',
-    action:
-      `Check the log of ${participant}. If it reports a missing NATS permission, grant it. If the process hangs or is paused, restart it.` +
-      (isUrgent ? '' : ' Releases before 0.3 never answer this check, so upgrade them.'),
+    action: `Check the log of ${participant}. If it reports a missing NATS permission, grant it. If the process hangs or is paused, restart it.`,
     manual: 'docs/operate/runbooks/service-down.md',
   }
 }
@@ -379,7 +377,7 @@ function failing(service: ObservedService): readonly Finding[] {
   const { failed, total, cause, of } = failures
   const mayBeRetried = of === 'branches' && isLockConflict(cause.code)
   if (mayBeRetried && failed < urgentShare * total) return []
-  // Clients of this release would have reported that their retries fail.
+  // Their clients would have reported that their retries fail.
   const isHandled = mayBeRetried && service.transactions !== undefined
   const affected = describeAffected(service.instances, ({ branches }) => branches?.cause?.code === cause.code)
   const finding: Finding = {
@@ -428,10 +426,10 @@ function unchecked({ participant, instances, reporting }: ObservedService): read
     const summary = `Only ${instances.length} of the ${reporting} instances of ${participant} were checked, because the size of a report is limited.`
     return [unknown(key, summary, { action: 'Monitor the others with the metrics.' })]
   }
-  const old = instances.find(({ branches }) => branches === undefined)
-  if (old === undefined) return []
-  const summary = `It is unknown whether the branches of ${participant} succeed, because release ${old.version} does not report that.`
-  return [unknown(key, summary, { action: `Upgrade ${participant} to release 0.4 or later.` })]
+  // The wire format lets another implementation omit these counts.
+  if (instances.every(({ branches }) => branches !== undefined)) return []
+  const summary = `It is unknown whether the branches of ${participant} succeed, because an instance does not report that.`
+  return [unknown(key, summary, { action: `Monitor ${participant} with its own metrics.` })]
 }
 
 function stillRunning({ participant }: ObservedService): Finding {

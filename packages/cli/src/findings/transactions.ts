@@ -264,7 +264,10 @@ function lateOutcomeAdvice(
   }
 }
 
-/** Counts the oldest outcomes by service, if the leader runs 0.2. Of more than it lists the numbers are too low. */
+/**
+ * Counts the listed outcomes by service. A leader reports no counts while it delivers no outcome, for example after
+ * its election. If there are more outcomes than it lists, the numbers are too low.
+ */
 function countAwaited({ inDoubt }: StatusReport, atMs: number): readonly AwaitedParticipant[] {
   const waits = inDoubt.flatMap((record) => record.waitingFor.map((participant) => ({ ...record, participant })))
   return groups(waits, ({ participant }) => participant).map(([, found]) => ({

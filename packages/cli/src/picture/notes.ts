@@ -174,7 +174,7 @@ class Timeline {
       }
     }
     const to = this.#laneOf(participant, undefined)
-    // Earlier versions reply without times.
+    // The times in a reply are optional.
     const isAnswered = this.#notes.some(
       (note) =>
         note.participant === participant && note.atMs >= at && note.instance !== undefined && note.times === undefined,

@@ -4,28 +4,22 @@ import { isOwner, weighEvidence } from './evidence.ts'
 import { Journals } from './journals.ts'
 
 /**
- * Asks the journals before an operator aborts a transaction of a restored group (rule R41). It only warns where a
- * script of an earlier release may be right: if a process is too old to answer, or may have nothing to do with it.
+ * Asks the journals before an operator aborts a transaction of a restored group (rule R41). It only warns of a silent
+ * service that may have nothing to do with the transaction.
  * @throws CommandError if a participant has committed the transaction, or may have
  */
 export async function checkAbort(client: GroupClient, held: Unaccounted, warn: (text: string) => void): Promise<void> {
   const { id, missing } = held
   const { group, leader } = await findGroup(client, parseGroupId(groupOf(id)).name)
   const journals = await Journals.of(client, group, leader)
-  const answers = await journals.ask({ ids: [id] }).catch((error: unknown) => {
-    if (!(error instanceof CommandError)) throw error
-    warn(`The journals of the participants could not be checked. ${error.message}`)
-  })
-  if (answers === undefined) return
+  const answers = await journals.ask({ ids: [id] })
   const { outcome, why, unread, silent } = weighEvidence({ id, unaccounted: held }, answers, journals.services)
   const refuse = (problem: string): CommandError =>
     new CommandError('unsafe', `Nothing was done, because an abort could leave ${id} applied only in part. ${problem}`)
   if (outcome === 'committed') throw refuse(`${why} Run \`verdict group reconcile --apply\`.`)
   if (outcome === 'aborted') return
-  const stopped = silent.filter(
-    (name) => (missing?.includes(name) ?? isOwner(name, id)) && !journals.running.includes(name),
-  )
-  const unknown = [...unread, ...stopped].filter((name) => !held.heldBy.includes(name))
+  const involved = silent.filter((name) => missing?.includes(name) ?? isOwner(name, id))
+  const unknown = [...unread, ...involved].filter((name) => !held.heldBy.includes(name))
   if (unknown.length > 0)
     throw refuse(
       `The journal of ${unknown.join(', ')} has not been read, and may show a commit. Start the service and its database, or check its data and add --data-checked.`,

@@ -74,7 +74,7 @@ export function weighEvidence(
     return found('aborted', `${abort.participant} has aborted it.`)
   const gaps = [
     ...unread.map((name) => `${name} cannot read its database.`),
-    ...silent.map((name) => `${name} has not answered. It is down, or older than release 0.10.`),
+    ...silent.map((name) => `${name} has not answered.`),
   ]
   if (gaps.length > 0) return found(undefined, gaps.join(' '))
   if (abort) return found(undefined, `${abort.participant} has rolled it back, but possibly on an operator's command.`)

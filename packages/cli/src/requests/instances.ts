@@ -7,12 +7,7 @@ import { listKeys, readKey } from './keys.ts'
 /** Pause between two requests while instances are answering. */
 const pauseMs = 100
 
-/** A leader of release 0.3 does not report whether all instances have answered. They do so within this time. */
-const replyMs = 1_200
-
-/**
- * A leader before release 0.6 polls all instances every 5 s at most, so a request may have to wait for the next round.
- */
+/** After this time, the instances that have answered so far are shown. */
 const longestMs = 9_000
 
 /** The maximum number of locks that are checked. */
@@ -70,19 +65,12 @@ export async function requestServices(
   for (;;) {
     const wanted = needsNewSurvey ? ({ instances: true, fresh: true } as const) : ({ instances: true } as const)
     const { instances, survey, activity } = (await requestStatus(client, group, leader, wanted)) ?? {}
-    if (instances === undefined) return {}
+    if (instances === undefined || survey === undefined) return {}
     const waitedMs = clock.nowMs() - sinceMs
-    if (survey === undefined) {
-      // An instance that has stopped is listed for some more seconds.
-      const fresh = instances.filter(({ ageMs }) => !isFresh || ageMs <= waitedMs)
-      if (waitedMs >= longestMs || (waitedMs >= replyMs && fresh.length === instances.length))
-        return { instances: fresh }
-    } else {
-      needsNewSurvey = isFresh && survey.ageMs > waitedMs + 1
-      // An instance that the leader does not know yet needs a moment to answer.
-      const isDone = survey.isAnswered && survey.ageMs >= pauseMs / 2 && !needsNewSurvey
-      if (isDone || waitedMs >= longestMs) return { instances, survey, ...(activity && { activity }) }
-    }
+    needsNewSurvey = isFresh && survey.ageMs > waitedMs + 1
+    // An instance that the leader does not know yet needs a moment to answer.
+    const isDone = survey.isAnswered && survey.ageMs >= pauseMs / 2 && !needsNewSurvey
+    if (isDone || waitedMs >= longestMs) return { instances, survey, ...(activity && { activity }) }
     await sleep(clock, pauseMs)
   }
 }

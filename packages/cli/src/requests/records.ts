@@ -27,7 +27,7 @@ export async function readRecord(client: GroupClient, id: TransactionId): Promis
 }
 
 /**
- * Reads the leader's notes of a transaction. Undefined if it has none, or is of an earlier version.
+ * Reads the leader's notes of a transaction. Undefined if it has none.
  * @throws CommandError
  */
 export async function readNotes(

@@ -14,10 +14,7 @@ import { type Cleanup, CleanupStack } from './cleanup-stack.ts'
 // meanwhile. So the group is saved before the snapshot, and a second copy supplies the log entries up to the snapshot's
 // position. This works however often settings change.
 
-/**
- * How often the store is copied again while its replica is behind. A replica before release 0.7 may take 2 s to write
- * its applied state.
- */
+/** How often the store is copied again while its replica is behind. */
 const maxCopies = 6
 
 /** The pause before the next copy is this long, times the number of copies so far: 7.5 s in total. */

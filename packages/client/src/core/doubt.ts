@@ -19,7 +19,7 @@ export interface Doubt {
   readonly lone?: BranchList
   /**
    * The branch list of a transaction that the group decides and that has no kept id. `outcome` needs it to
-   * abort the transaction if it has not committed. Its branches also carry the digest. Doubts from release 0.1.0 have
+   * abort the transaction if it has not committed. Its branches also carry the digest. A stored doubt of 0.1.0 has
    * no such list, and may stay in doubt.
    */
   readonly logged?: BranchList

@@ -51,13 +51,13 @@ export function whyLogged(
  * R20).
  */
 export function whyAlwaysLogged(id: TransactionId, hasLogOperations: boolean): string | undefined {
-  if (parseId(id).mark === 'kept') return 'its id is an idempotency key' // a released value of `receipt.why`
+  if (parseId(id).mark === 'kept') return 'its id is an idempotency key'
   return hasLogOperations ? 'it depends on leases or settings' : undefined
 }
 
 /**
- * @param isKnown whether all branches have reported that they wrote. Participants of earlier releases do not report
- * this, and count as writers.
+ * @param isKnown whether all branches have reported that they wrote. A participant that omits `written` counts as a
+ * writer.
  */
 export function severalWriters(
   branches: readonly { readonly participant: ParticipantName }[],

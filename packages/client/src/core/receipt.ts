@@ -65,8 +65,7 @@ export function withReaders(receipt: Receipt, readers: readonly ParticipantName[
   if (readers.length === 0) return receipt
   const readOnly = readers.toSorted()
   const participants = [...receipt.participants, ...readOnly]
-  // In a one-phase commit, the deciding participant must stay first. Earlier releases listed no other participant, so
-  // callers rely on that position.
+  // In a one-phase commit, the deciding participant must stay first. Callers find it by that position.
   if (receipt.path !== 'lone') return { ...receipt, participants: participants.toSorted(), readOnly }
   return { ...receipt, participants, readOnly, why: `${readOnly.join(', ')} had only read` }
 }

@@ -63,8 +63,6 @@ export interface Resending {
   unreachable: number
   /** Whether NATS has reported no responders for the last attempt. */
   hasNoResponders: boolean
-  /** Whether the last attempt is answered immediately if at all. */
-  brief: boolean
   over: boolean
 }
 
@@ -100,7 +98,6 @@ export function newResending(deadlineMs: number): Resending {
     unreachableSinceMs: undefined,
     unreachable: 0,
     hasNoResponders: false,
-    brief: false,
     over: false,
   }
 }
@@ -123,9 +120,6 @@ export function advanceResending(
       return send(state, nowMs, pause(timing.resendMs))
     case 'unreachable':
       if (state.hasNoResponders) return []
-      // Instances of earlier releases do not subscribe to brief requests. A brief request without responders therefore
-      // shows that the receiver is unreachable only if the previous attempt had no responders either.
-      if (state.brief && state.unreachableSinceMs === undefined) return []
       state.hasNoResponders = true
       state.unreachableSinceMs ??= nowMs
       if (nowMs - state.unreachableSinceMs >= timing.unreachableTimeoutMs) return giveUp(state)
@@ -141,7 +135,6 @@ export function advanceResending(
       state.resendAtMs = Math.min(state.resendAtMs, nowMs + pause(timing.resendMs))
       return []
     case 'brief':
-      state.brief = true
       state.resendAtMs = nowMs + pause(briefTimeoutMs)
       return []
     case 'underway':
@@ -176,7 +169,6 @@ function send(state: Resending, nowMs: number, pauseMs: number): ResendEffect[] 
   const { hasNoResponders } = state
   state.sent += 1
   state.hasNoResponders = false
-  state.brief = false
   state.resendAtMs = nowMs + pauseMs
   return [{ kind: 'send', hasNoResponders }]
 }

@@ -16,10 +16,7 @@ import { firstCallTiming, type ResendTiming } from '../core/resend.ts'
 import type { ClientContext } from './group.ts'
 import { type RequestResult, request } from './request.ts'
 
-/**
- * Instances reply immediately if at all. Those of 0.4.0 stay silent while they have no free slot, so resends are
- * frequent.
- */
+/** Instances reply immediately if at all, so resends are frequent. */
 const offerRequestTiming: ResendTiming = { ...firstCallTiming, resendMs: 200, maxResendMs: 400 }
 
 /**
@@ -57,7 +54,7 @@ export async function chooseInstance(context: ClientContext, choice: Choice): Pr
     if (isPollDue) inbox.ask(subject, message())
     return { kind: 'answered', value: fresh }
   }
-  // If no instance replies, they may all be full. The request then queues at an instance whose offer has expired.
+  // If no instance replies, they may all be slow. The request then waits at an instance whose offer has expired.
   const deadlineMs = offers.arrivedAtMs.size > 0 ? Math.min(endsAtMs, nowMs + offerRequestTiming.resendMs) : endsAtMs
   const response = await request<RequestResult<InstanceId>>(world, inbox, {
     subject,
@@ -93,10 +90,7 @@ export function announceRank(
   inbox.ask(subjects.takenCall(participant, owner), { ...offerRequest(context, id), otherBranches })
 }
 
-/**
- * Builds a request for offers. It needs a new nonce, because an instance of 0.4.0 could answer the transaction's nonce
- * with the result of the HTTP request.
- */
+/** Builds a request for offers. Its nonce is new, so that no instance takes it for a copy of the transaction's call. */
 function offerRequest({ world }: ClientContext, id: TransactionId): Call {
   const nonce = makeToken<Nonce>(world.random.bytes(12))
   return { type: 'call', id, nonce, n: 1, operation: offerOperation, args: withoutArguments, leftMs: offerMs }

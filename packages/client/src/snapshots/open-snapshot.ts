@@ -135,7 +135,7 @@ async function callAll<T>(
   return await Promise.race([Promise.all(replies), timeout.promise]).finally(() => timer?.cancel())
 }
 
-export function isPauseRaised({ maxPauseMs }: SnapshotPlan): boolean {
+function isPauseRaised({ maxPauseMs }: SnapshotPlan): boolean {
   return maxPauseMs !== maxBarrierMs
 }
 
@@ -170,10 +170,7 @@ async function hold({ context, group, plan, id, signal, onWaiting }: Attempt): P
 
 function refusedByLeader({ code, message }: { readonly code: string; readonly message: string }): ClientError {
   if (code === 'overloaded') return new ClientError(code, message)
-  return new ClientError(
-    'snapshot-refused',
-    `The leader refused the snapshot. Its replicas must run release 0.4 or later. ${message}`,
-  )
+  return new ClientError('snapshot-refused', `The leader refused the snapshot. ${message}`)
 }
 
 async function lift(

@@ -7,7 +7,7 @@ import { ClientError, isTransactionAborted, type TransactionAborted } from '../c
 import { InteractiveTransaction } from '../interactive-transaction.ts'
 import type { ClientContext, Group } from '../requests/group.ts'
 import { TransactionState } from '../transaction-state.ts'
-import { type Attempt, isPauseRaised, openSnapshot, runStep, Spoiled } from './open-snapshot.ts'
+import { type Attempt, openSnapshot, runStep, Spoiled } from './open-snapshot.ts'
 import { neverCommitted, type Snapshot, type SnapshotPlan, type SnapshotResult } from './snapshot-api.ts'
 
 /** The first pause between two attempts. */
@@ -133,10 +133,8 @@ export class Snapshots {
 }
 
 function pauseAdvice({ wasPinning }: Progress, plan: SnapshotPlan): string {
-  if (!wasPinning) return ''
-  if (plan.maxPauseMs < longestPauseMs)
-    return ` If a database is far from its service, raise maxPauseMs, up to ${longestPauseMs}.`
-  return ' A leader before release 0.5 ignores maxPauseMs.'
+  if (!wasPinning || plan.maxPauseMs >= longestPauseMs) return ''
+  return ` If a database is far from its service, raise maxPauseMs, up to ${longestPauseMs}.`
 }
 
 /**
@@ -150,12 +148,8 @@ function failureOf({ cause, reason }: TransactionAborted, progress: Progress, pl
   if (code === reasonCodes.snapshotSpoiled) return message
   if (code === reasonCodes.budgetSpent) return progress.failure ?? progress.waiting ?? message
   const why = participant === undefined ? message : `${participant} failed (${code}). ${message}`
-  const lacksPause = code === reasonCodes.invalidInput && isPauseRaised(plan)
-  const needed = code === reasonCodes.unknownOperation ? '0.4' : lacksPause ? '0.5, which maxPauseMs needs' : undefined
   // Once all participants have joined, only a refusal by a resource counts as permanent.
   const isTransient = retryable || (progress.stage === 'pinning' && code !== reasonCodes.resourceRefused)
-  if (isTransient && needed === undefined) return why
-  const refusal =
-    needed === undefined ? why : `an instance of ${participant} runs a release of Verdict before ${needed}. Upgrade it.`
-  throw new ClientError('snapshot-refused', `No snapshot of ${plan.participants.join(', ')} can be taken: ${refusal}`)
+  if (isTransient) return why
+  throw new ClientError('snapshot-refused', `No snapshot of ${plan.participants.join(', ')} can be taken: ${why}`)
 }

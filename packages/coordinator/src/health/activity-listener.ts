@@ -5,8 +5,7 @@ import type { ActivityHistory } from './activity-history.ts'
 
 /**
  * Adds the reports of clients to a history. Followers listen too, so that a new leader has the same history. A report
- * travels in a `hello`, because every client and replica already has the NATS permission for that subject, and leaders
- * of earlier releases accept the message.
+ * travels in a `hello`, because every client and replica already has the NATS permission for that subject.
  */
 export function listenForActivity(
   ports: { readonly world: World; readonly subjects: Subjects; readonly group: GroupId },

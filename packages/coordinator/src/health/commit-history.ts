@@ -90,7 +90,7 @@ export class CommitHistory {
     const committed = new Set(commits.map(({ participant }) => participant))
     for (const participant of committed) touch(this.#participants, participant, nowMs).commit()
     for (const [at, { participant, code, count }] of aborts.entries()) {
-      // Clients before 0.5 do not report the order, so their commits count as the latest results.
+      // A client omits the list if no abort has followed its last commit.
       const later = abortsAfterCommit[at] ?? 0
       client.abort(code, hasCommitted ? later : count)
       if (participant !== undefined)

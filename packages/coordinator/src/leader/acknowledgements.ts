@@ -8,7 +8,7 @@ import {
 } from '@verdict/protocol'
 import { isCounted } from '../core/inquiry.ts'
 import { isNewHazard } from '../core/machine/decisions.ts'
-import { formatOf } from '../core/machine/format.ts'
+import { formatOf, lateHazardsFormat } from '../core/machine/format.ts'
 import { isEndAwaited, isRecordOf, recordOf, type StoredRecord } from '../core/machine/records.ts'
 import { hadAcknowledgedBeforeRestore, mayLackRow } from '../core/machine/restore-commands.ts'
 import { horizonOf, isUnaccounted } from '../core/machine/retention.ts'
@@ -41,7 +41,7 @@ export class Acknowledgements {
     const record = recordOf(space, id)
     if (record !== undefined && !isRecordOf(record, digest))
       reportMismatch(participant, `it acknowledges another list of transaction ${id} than the one that is recorded`)
-    if (record === undefined || !isRecordOf(record, digest) || formatOf(space) < 2) return
+    if (record === undefined || !isRecordOf(record, digest) || formatOf(space) < lateHazardsFormat) return
     if (applied !== record.outcome) this.#contradicted(record, participant, `Acknowledged ${applied}.`)
     else if (isEndAwaited(record, participant)) {
       // If the proposal fails, the participant acknowledges again after the next outcome or inquiry.
@@ -53,7 +53,7 @@ export class Acknowledgements {
   swept(participant: ParticipantName, instance: Sweep['instance'], { id, digest, token }: Sweep['rows'][number]): void {
     const record = recordOf(this.#context.space, id)
     if (record === undefined) return
-    if (record.outcome === 'aborted' && formatOf(this.#context.space) >= 2) {
+    if (record.outcome === 'aborted' && formatOf(this.#context.space) >= lateHazardsFormat) {
       this.#contradicted(record, participant, `Its row is committed, under digest ${digest} and token ${token}.`)
     } else if (isCounted(record, participant, token)) {
       this.acknowledged(participant, { type: 'ack', id, digest, instance, applied: 'committed' })

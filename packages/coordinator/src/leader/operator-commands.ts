@@ -17,7 +17,7 @@ import { lookUp } from '../core/inquiry.ts'
 import type { Command, CommandOf } from '../core/machine/command.ts'
 import type { Applied } from '../core/machine/decisions.ts'
 import { isRollbackForced } from '../core/machine/forced-rollbacks.ts'
-import { formatOf } from '../core/machine/format.ts'
+import { formatOf, lateHazardsFormat, retainingFormat } from '../core/machine/format.ts'
 import { isResolved, resolvedHazards, wasResolved } from '../core/machine/hazards.ts'
 import { isEndAwaited, recordOf, type StoredRecord } from '../core/machine/records.ts'
 import { epochOf, horizonOf } from '../core/machine/retention.ts'
@@ -127,7 +127,8 @@ export class OperatorCommands {
     const isDone =
       record !== undefined &&
       (kinds === undefined ? isResolved(record, participant) : wasResolved(record, participant, kinds))
-    const isForgotten = isGone === true && isDone && formatOf(space) >= 2 && isEndAwaited(record, participant)
+    const isForgotten =
+      isGone === true && isDone && formatOf(space) >= retainingFormat && isEndAwaited(record, participant)
     if (
       record !== undefined &&
       (isForgotten || resolvedHazards(record, participant, resolution, kinds) !== undefined)
@@ -163,7 +164,7 @@ export class OperatorCommands {
     kinds: readonly HazardKind[] | undefined,
     isGone: true | undefined,
   ): Pick<CommandOf<'resolve'>, 'kinds' | 'isGone'> {
-    if (formatOf(this.#context.space) < 2) return {}
+    if (formatOf(this.#context.space) < lateHazardsFormat) return {}
     const open = hazards
       .filter((hazard) => hazard.participant === participant && isOpen(hazard))
       .map(({ kind }) => kind)

@@ -3,7 +3,7 @@ import { type InstanceId, makeToken, type Token } from '@verdict/protocol'
 import type { StoreIdentity } from './row.ts'
 
 // An instance id has 20 characters: a hash of the store, random ones, and a hash of both. The last part marks ids that
-// name a store. Those of 0.1.0 do not.
+// name a store. An id is random throughout if its store has no identity.
 const storeLength = 7
 const chanceLength = 9
 const checkLength = 4

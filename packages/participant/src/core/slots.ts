@@ -36,8 +36,7 @@ export interface Share {
 }
 
 /**
- * @param otherBranches undefined for work that needs no further slot, and for the requests of earlier releases. Both
- *   may use every slot.
+ * @param otherBranches undefined for work that needs no further slot. It may use every slot.
  */
 export function rankOf(capacity: number, otherBranches: number = maxReserved): number {
   return Math.min(otherBranches, maxReserved, Math.floor(capacity * maxReservedShare))

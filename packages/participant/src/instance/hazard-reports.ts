@@ -57,9 +57,8 @@ export class HazardReports {
     const pauseMs = backoffMs(settings.inquiryPauseMs, times, settings.maxHazardPauseMs)
     const timer = world.clock.after(pauseMs, () => {
       this.#unconfirmed.delete(id)
-      // Give up on an expired transaction: the group may have deleted its record, and groups before 0.2 never confirm.
-      // A few attempts are still made, because a restored participant may first have to learn that the transaction was
-      // committed.
+      // Give up on an expired transaction, because the group may have deleted its record. A few attempts are still
+      // made, because a restored participant may first have to learn that the transaction was committed.
       if (times >= triesWhenExpired && this.#cleanup.isExpired(id)) return
       this.#wait(id, kind, again, times + 1)
       again()

@@ -29,7 +29,6 @@ interface RecoveryOptions extends Pick<InstanceOptions, 'participant' | 'resourc
   readonly group: GroupId
   /** How long to wait for the group's first reply, and how long for outcomes. */
   readonly waitMs: number
-  readonly warn: (text: string) => void
 }
 
 /** What has become of a branch. It may still hold locks if it is `left` or `waiting`. */
@@ -67,8 +66,6 @@ export async function recoverBranches(
         'other-store',
         `The group ${group} has not confirmed that ${participant} uses ${store.text}. Nothing was changed. Check the name of the service and the address of its database. With \`verdict dev\`, which records no databases, start the service instead.`,
       )
-    if (reply.commits === undefined)
-      options.warn('The leader runs a release before 0.8, so the database is not checked for missing commits.')
     commits.push(...(reply.commits ?? []))
     commitsAfter = reply.next
   }

@@ -83,8 +83,7 @@ export function bulkStore(context: Context): BulkCallStore {
 function withNotes<Call extends MatchingCall>({ operations, facts }: Context, group: GroupId, call: Call): Call {
   if (call.state === 'discarded') return call
   const isKnown = Object.hasOwn(operations, call.operation)
-  // A store that was written for 0.3 does not report `called`, so only the dot in the name shows that the job is for
-  // another service.
+  // A store without `bulk` does not report `called`, so only the dot in the name shows a job for another service.
   const isForOther = facts.calls?.bulk ? call.called !== undefined : !isKnown && call.operation.includes('.')
   const notes: MatchingCall['notes'] = [
     ...(call.isBegun ? (['started'] as const) : []),

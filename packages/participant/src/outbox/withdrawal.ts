@@ -43,7 +43,7 @@ export async function withdrawJob(
   const why = result.kind === 'silent' ? `No instance of ${receiver} is connected.` : result.reason.message
   throw new Refusal(
     result.kind === 'silent' ? reasonCodes.unreachable : reasonCodes.resourceRefused,
-    `The call was not undone, because it may have reached ${receiver}, which has not confirmed the opposite. Repeat the command when ${receiver} is running Verdict 0.5.0 or later. If ${receiver} will never run again, see docs/operate/runbooks/call-failed.md#calls-for-another-service. Cause: ${why}`,
+    `The call was not undone, because it may have reached ${receiver}, which has not confirmed the opposite. Repeat the command when ${receiver} is running. If ${receiver} will never run again, see docs/operate/runbooks/call-failed.md#calls-for-another-service. Cause: ${why}`,
     true,
   )
 }

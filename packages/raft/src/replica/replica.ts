@@ -67,8 +67,8 @@ export interface ReplicaOptions<Result> {
    */
   readonly sharesMemory?: boolean
   /**
-   * Return true once all replicas run 0.2.0 or later. The function is called until it returns true. From then on an
-   * idle leader sends 2 heartbeats per second instead of 20, which uses much less CPU.
+   * Return true to let an idle leader pause its heartbeats. The function is called until it returns true. From then on
+   * an idle leader sends 2 heartbeats per second instead of 20, which uses much less CPU.
    * @default never
    */
   readonly mayRest?: (space: Pick<StateSpace, 'get'>) => boolean
@@ -837,8 +837,8 @@ const stopReasons = [
 ] as const satisfies readonly StopReason[]
 
 /**
- * Builds the last message of a failing replica. It is a greeting with the reason in `round`, so that earlier versions
- * treat it as an ordinary greeting.
+ * Builds the last message of a failing replica. It is a greeting with the reason in `round`, so that it needs no
+ * separate kind of message.
  */
 export function farewell(error: Error): HeartbeatReply {
   const reason = error instanceof StoreError ? error.code : 'other'

@@ -177,7 +177,7 @@ export class FollowingBus<Connection extends ServerConnection = ServerConnection
       hasBeacons(connection.server) ? connection.watchSubjects(beaconFilter, onBeacon) : undefined
     let beacons = watchBeacons()
     connection.onChange((kind) => {
-      // The next server may be of a release that refuses the subscription.
+      // The next server may refuse the subscription.
       if (kind === 'disconnected') beacons?.unsubscribe()
       if (kind === 'reconnected') beacons = watchBeacons()
       this.#advance(kind === 'reconnected' ? { kind, link, server: connection.server } : { kind, link })

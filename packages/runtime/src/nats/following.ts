@@ -60,7 +60,7 @@ class TokenBus extends FollowingBus<ConnectedBus> {
     })
     this.#closed = closed
     this.#authorities = access.authorities ?? []
-    // A load balancer's address says nothing about single servers, and a server of release 0.5.0 logs a warning for
+    // A load balancer's address says nothing about single servers, and a server without beacons may log a warning for
     // each probe.
     this.#probe = new ReachProbe(
       addresses,

@@ -167,7 +167,7 @@ test('a subscription that has ended gets no message from any connection', async 
   expect(received).toEqual([])
 })
 
-test('a connection that returns to a server of release 0.5.0 does not subscribe to beacons', () => {
+test('a connection that returns to a server without beacons does not subscribe to them', () => {
   const { first } = start()
   first.change('disconnected')
   first.server = natsNameOf('c', '00ff00', false)

@@ -7,7 +7,7 @@ export interface BackupStatus {
   readonly server: string
   /**
    * `ok`, `pending` before the first backup, `failed`, `overdue`, `off` without `--backups`, or `unknown` if the server
-   * runs release 0.5.
+   * is still starting.
    */
   readonly state: 'ok' | 'pending' | 'failed' | 'overdue' | 'off' | 'unknown'
   /** The age of the server's newest complete backup; null if none is known. */
@@ -31,7 +31,7 @@ export function describeBackups(backups: BackupReport | undefined): string {
 /** Describes a state in the words of `verdict status`. */
 export function describeBackupState({ state, ageMs }: Omit<BackupStatus, 'server'>): string {
   if (state === 'off') return 'none, because --backups is not set'
-  if (state === 'unknown') return 'unknown, because its release does not report them'
+  if (state === 'unknown') return 'unknown, because the server is still starting'
   const age = ageMs === null ? 'no good backup yet' : `last good backup ${describeAge(ageMs)} ago`
   return state === 'failed' || state === 'overdue' ? `${state}, ${age}` : age
 }

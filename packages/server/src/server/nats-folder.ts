@@ -13,10 +13,7 @@ const lockFile = 'server.lock'
 /** The folder is not on the volume, because the key must not get into a snapshot of it. */
 export class NatsFolder {
   readonly path: string = mkdtempSync(join(tmpdir(), prefix))
-  /**
-   * The configuration of `nats-server`. It must not be named `nats.conf`, because a server of 0.9.0 or earlier deletes
-   * every folder in which that file has its address, even if the folder is in use.
-   */
+  /** The configuration of `nats-server`. */
   readonly configurationFile: string = join(this.path, 'server.conf')
   #ownership: Ownership | undefined
 
@@ -51,7 +48,7 @@ export class NatsFolder {
 /**
  * Removes the folders that remain if all processes of a server were killed at once. A free lock proves that the server
  * has ended. Its NATS may live on, but reads the files again only on a signal from that server. A folder without a lock
- * file stays, because it may belong to a running server of 0.9.0 or earlier.
+ * file stays, because its server may be starting, or its file system may have no locks.
  */
 export function removeAbandonedFolders(): void {
   for (const folder of listNatsFolders(tmpdir())) {

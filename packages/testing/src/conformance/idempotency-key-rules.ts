@@ -132,7 +132,7 @@ export const idempotencyKeyRules: readonly Rule[] = [
   }),
 ]
 
-/** Whether the resource has both methods for keys. A wrapper for an earlier release may pass on only one of them. */
+/** Whether the resource has both methods for keys. A wrapper may pass on only one of them. */
 export async function storesKeys(resource: Resource<object>): Promise<boolean> {
   const branch = await openBranch(resource)
   await branch.rollback()

@@ -7,9 +7,8 @@ import { SceneFailure, type Stage } from './stage.ts'
 const skippedRounds = 'Rounds in which one database applies its commits late. Pass timeoutMs: 30_000 to run them all.'
 
 /**
- * Lets each branch in turn apply its commits late, and warns if only that makes `check` fail. Tests of earlier releases
- * were not written for these rounds, so the rounds never fail, and by default take only a share of the rehearsal's
- * time.
+ * Lets each branch in turn apply its commits late, and warns if only that makes `check` fail. The rounds never fail,
+ * and by default take only a share of the rehearsal's time.
  * @param roundMs how long an ordinary round of overlapping runs took
  */
 export async function applyLate<T>(stage: Stage<T>, roundMs: number): Promise<void> {

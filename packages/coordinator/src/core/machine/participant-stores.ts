@@ -27,7 +27,7 @@ const stopMarks = new StoredValue<true, [ParticipantName]>((participant) => `sto
 /** The owner under which a restore records its moves. */
 export const restoreOwner: OwnerName = ownerName('restore')
 
-/** No decision may depend on this, because replicas of earlier releases lack it. */
+/** No decision may depend on this, because the stores that earlier releases wrote lack it. */
 const lastMoves = new StoredValue<Resolution, [ParticipantName]>((participant) => `moved/${participant}`)
 
 /** The move that has led a participant to the store that it uses now. */
@@ -113,8 +113,8 @@ function addLeftStore(space: StateSpace, participant: ParticipantName, { mark, t
 }
 
 /**
- * Whether the last instance of a participant has stopped as planned. No decision may depend on this, because replicas
- * of earlier releases lack the mark.
+ * Whether the last instance of a participant has stopped as planned. No decision may depend on this, because the stores
+ * that earlier releases wrote lack the mark.
  */
 export function isMarkedStopped(space: ReadableSpace, participant: ParticipantName): boolean {
   return stopMarks.get(space, participant) !== undefined

@@ -52,7 +52,7 @@ const kinds = [
   'missingEntries',
 ] as const satisfies readonly Message['kind'][]
 
-/** The store ages are appended to the message, so that versions which do not know them can read the rest. */
+/** The store ages follow the body of the message. */
 export function encodeMessage(message: Message, { own, seen }: Ages = unknownAges): Uint8Array {
   const writer = new ByteWriter(sizeHint(message)).byte(version).byte(kinds.indexOf(message.kind)).number(message.term)
   writeBody(writer, message)

@@ -62,8 +62,7 @@ export interface AppendReply {
 
 /**
  * Reports that the sender's log has a different entry at `prevIndex`, or none. It is the reply to an append or to
- * `missingEntries`. A replica also uses it to request `missingEntries`, because earlier versions ignore it unless they
- * lead.
+ * `missingEntries`. A replica also uses it to request `missingEntries`.
  */
 export interface AppendRefusal {
   readonly kind: 'appendRefusal'

@@ -78,10 +78,7 @@ export function isQuiescent({ rest, followers }: Leader): boolean {
   return rest !== undefined && [...followers.values()].every(({ restMs }) => restMs > 0)
 }
 
-/**
- * A follower accepts pauses up to this length whatever its settings are, because a leader of 0.2.0 announces pauses
- * this long.
- */
+/** A follower accepts pauses up to this length whatever its settings are, because its leader's settings may differ. */
 const longestRestMs = 2_000
 
 /** Accepts the leader's pause. The leader does not count as silent until the pause ends. */

@@ -11,8 +11,7 @@ import { type Entry, type LogIndex, plus, type ReplicaId } from '../log/entry.ts
 
 /**
  * A `prepare` for an index above this one is a ping. No log is that long, so the reply is an empty page, which echoes
- * the index and therefore the number of the ping. Replicas of 0.3.0 reply in the same way, which is why a ping is not a
- * separate kind of message.
+ * the index and therefore the number of the ping. A ping thus needs no separate kind of message.
  */
 export const pingBase: LogIndex = (2 ** 52) as LogIndex
 

@@ -30,8 +30,8 @@ function answerTo(folder: string, id: string, answer: Answer): string {
 const pollMs = 250
 
 /**
- * How long a request waits for a reply from the process that has the store open. If none arrives, that process hangs,
- * has ended, or runs an earlier version that does not write copies.
+ * How long a request waits for a reply from the process that has the store open. If none arrives, that process hangs
+ * or has ended.
  */
 const maxSilenceMs = 5_000
 

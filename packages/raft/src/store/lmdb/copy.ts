@@ -60,8 +60,8 @@ async function writeCopy(from: string, to: string, write: () => Promise<void>): 
 }
 
 /**
- * Copies a store that no process has open, or that a replica of an earlier version has open. Such a replica cannot
- * reuse any page during the copy.
+ * Copies a store that no process has open, or whose replica has not replied to the request for a copy. Such a replica
+ * cannot reuse any page during the copy.
  */
 async function copyDirectly(from: string, to: string): Promise<void> {
   const options = {

@@ -27,8 +27,8 @@ export function readBeacon(subject: string): Beacon | undefined {
 }
 
 /**
- * Ends the name of a NATS server that permits beacons. A server of release 0.5.0 would refuse the subscription, and
- * both sides would log that.
+ * Ends the name of a NATS server that permits beacons. Any other server may refuse the subscription, and both sides
+ * would log that.
  */
 const beaconMark = '-b1'
 

@@ -169,7 +169,7 @@ export function advanceChoice(choice: Choice, event: ChoiceEvent): readonly Choi
   return [...record(choice, event), ...choose(choice)]
 }
 
-/** Whether the choice needs ticks. It needs none at a single server, or at one of release 0.5.0. */
+/** Whether the choice needs ticks. It needs none at a single server, or at one without beacons. */
 export function needsTicks({ current, previous, weightedTicksLeft }: Choice): boolean {
   return hasBeacons(current.server) || previous.length > 0 || weightedTicksLeft > 0
 }

@@ -24,7 +24,7 @@ const listSchema = z.object({
   revoked: z.array(z.tuple([z.string().max(30), z.number()])).max(maxShared),
 })
 
-/** No group can have this name. Only servers may use the subject, also at a NATS of an earlier release. */
+/** No group can have this name. Only servers may use the subject, because it is that of a card. */
 const subjectIn = (namespace: Namespace): string => cardSubject(namespace, 'revoked_tokens')
 
 interface Cluster {

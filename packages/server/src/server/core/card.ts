@@ -18,7 +18,7 @@ export interface Card {
   readonly learners: readonly string[]
   /**
    * The epoch in which the log of its store continued after its last restore, or 0 if it was never restored. Undefined
-   * without a store, until a new store has applied the log, and in the cards of release 0.5.0.
+   * without a store, and until a new store has applied the log.
    */
   readonly restoreEpoch?: number | undefined
   /** Whether its replica is running. */

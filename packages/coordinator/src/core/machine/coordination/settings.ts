@@ -7,8 +7,8 @@ export interface Setting {
   readonly value: Payload
   readonly revision: Revision
   /**
-   * The author of the change and the reason, if that is known. Nothing depends on it, and replicas of earlier releases
-   * do not store it.
+   * The author of the change and the reason, if that is known. Nothing may depend on it, because the stores that
+   * earlier releases wrote lack it.
    */
   readonly changed?: Resolution
 }
