@@ -106,7 +106,7 @@ test('pages are refused without the session cookie', async () => {
 
 const page = `/transaction?name=${recorded.id}`
 
-test('the cookie alone reads pages, but neither reveals the secret path nor runs a command', async () => {
+test('the cookie alone reads no page, and neither reveals the secret path nor runs a command', async () => {
   const { group, link, cookie, urlOf, request } = await browse({ leader: 'n1', found: recorded })
   const { origin } = new URL(link)
   const headers = { cookie, origin, 'sec-fetch-site': 'same-origin' }
@@ -116,7 +116,7 @@ test('the cookie alone reads pages, but neither reveals the secret path nor runs
     const reads: Response[] = []
     for (const path of paths) reads.push(await fetch(`${origin}${prefix}${path}`, { headers }))
     const sent = await fetch(`${origin}${prefix}${page}`, { method: 'POST', headers, body: new URLSearchParams(form) })
-    expect(reads.map(({ status }) => status)).toEqual(paths.map(() => (prefix === '' ? 200 : 401)))
+    expect(reads.map(({ status }) => status)).toEqual(paths.map(() => 401))
     expect(sent.status).toBe(401)
     for (const response of [...reads, sent])
       expect(JSON.stringify([...response.headers, await response.text()])).not.toContain(secretPath)

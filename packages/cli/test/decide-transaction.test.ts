@@ -66,6 +66,7 @@ describe('verdict txn abort', () => {
         found,
         operated: { done: 'nothing', found },
         reports: { n1: { unaccounted } },
+        journals: { type: 'journalsRead', participants: [] },
       })
       const { code, out, err } = await group.run('txn', order, recorded.id, ...why, '--yes')
       expect(code).toBe(3)

@@ -19,7 +19,7 @@ import type { Examination } from '../src/findings/check.ts'
 import { diagnose } from '../src/findings/diagnose.ts'
 import { urgentBranchMs, urgentCallMs, urgentLockMs } from '../src/findings/finding.ts'
 import type { ObservedReplica } from '../src/findings/observation.ts'
-import { FakeGroup, nowMs } from './fake-group.ts'
+import { FakeGroup, noServices, nowMs } from './fake-group.ts'
 import { situations } from './situations.ts'
 
 const GB = 1e9
@@ -328,7 +328,7 @@ describe('verdict doctor', () => {
     const on = (name: string, server: string) =>
       instance(name, '0.7.0', { condition: { findings: [], connections: { server, limit: 100, peak: 81 } } })
     const instances = [on('stock', 'a'), on('orders', 'a'), on('payments', 'b')]
-    const group = new FakeGroup({ leader: 'n1', reports: all(), services: () => ({ instances }) })
+    const group = new FakeGroup({ leader: 'n1', reports: all(), services: () => ({ ...noServices, instances }) })
     const { code, out } = await group.run('doctor')
     expect(code).toBe(0)
     expect(out.match(/.*max_connections.*/g)).toEqual([
@@ -341,7 +341,7 @@ describe('verdict doctor', () => {
       instance('orders', '0.6.0', { condition: { findings: [], tls: 'verified' } }),
       instance('payments', '0.6.0', { condition: { findings: [], tls: 'none' } }),
     ]
-    const group = new FakeGroup({ leader: 'n1', reports: all(), services: () => ({ instances }) })
+    const group = new FakeGroup({ leader: 'n1', reports: all(), services: () => ({ ...noServices, instances }) })
     const { code, out } = await group.run('doctor')
     expect(code).toBe(0)
     expect(out).toContain('- database connection of orders: encrypted and verified\n')

@@ -67,21 +67,6 @@ test('a report describes which servers the client reaches, also if its token has
 })
 
 describe('ActivityReporter', () => {
-  test.each([
-    ['The budget of 50 ms (budgetMs) was spent before payments.debit answered. Increase budgetMs.', 'payments'],
-    ['The budget of 50 ms (budgetMs) was spent before orders.place, payments.debit answered.', 'payments'],
-    [
-      'It was spent before shop.buy, orders.place (called by shop), payments.debit (called by orders) answered.',
-      'payments',
-    ],
-    ['The budget of 50 ms (budgetMs) was spent before the transaction callback had returned.', undefined],
-    ['Not all have voted within the budget of 50 ms (budgetMs): payments did not answer.', 'payments'],
-    ['Not all have voted within the budget (budgetMs): orders did not answer; payments did not answer.', undefined],
-  ])('attributes "%s" to %s', (message, participant) => {
-    const report = reportOf((reporter) => reporter.threw(aborted('budget-spent', { message }), undefined))
-    expect(report?.aborts.map((abort) => abort.participant)).toEqual([participant])
-  })
-
   test('attributes a spent budget by the field waitingFor, whatever the message says', () => {
     const report = reportOf((reporter) => reporter.threw(aborted('budget-spent', { waitingFor: payments }), undefined))
     expect(report?.aborts).toMatchObject([{ participant: payments }])

@@ -105,21 +105,13 @@ describe('a request', () => {
     expect(resendWakeAtMs(state)).toBe(310)
   })
 
-  test('that is brief counts as without responders only if the attempt before did', () => {
+  test('that is brief counts as without responders like any other', () => {
     const state = newResending(10_000)
     advance(state, 'begun', 0)
     advance(state, 'timer', 100)
     advance(state, 'brief', 100)
     advance(state, 'unreachable', 101)
-    expect(state.hasNoResponders).toBe(false)
-    advance(state, 'timer', 300)
-    advance(state, 'unreachable', 301)
-    advance(state, 'timer', 320)
-    advance(state, 'brief', 320)
-    advance(state, 'unreachable', 321)
     expect(state.hasNoResponders).toBe(true)
-    advance(state, 'timer', 351)
-    expect(advance(state, 'unreachable', 352)).toEqual([{ kind: 'giveUp', why: 'unreachable' }])
   })
 
   test('is given up at its deadline, and nothing moves it after that', () => {

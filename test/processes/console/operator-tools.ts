@@ -8,6 +8,7 @@ import { runProgram } from '../../../packages/cli/src/program.ts'
 import { withGroupClient } from '../../../packages/cli/src/requests/connection.ts'
 import { requestDetails } from '../../../packages/cli/src/requests/instances.ts'
 import { version } from '../../../packages/cli/src/version.ts'
+import { type ConsoleLogin, logIn } from '../../../packages/cli/test/console-login.ts'
 import type { Ended } from '../../../packages/cli/test/replica/replica.ts'
 import { verdictProgram } from './console-process.ts'
 
@@ -27,7 +28,7 @@ export type ToolName = (typeof toolNames)[number]
 export class OperatorTools {
   readonly #natsUrl: string
   readonly #link: string
-  #cookie: Promise<string> | undefined
+  #login: Promise<ConsoleLogin> | undefined
 
   constructor(natsUrl: string, consoleLink: string) {
     this.#natsUrl = natsUrl
@@ -79,8 +80,9 @@ export class OperatorTools {
 
   /** The HTML of a page of the console. */
   async page(path: string): Promise<string> {
-    this.#cookie ??= fetch(this.#link).then(({ headers }) => headers.get('set-cookie')?.split(';')[0] ?? '')
-    const response = await fetch(new URL(path, this.#link), { headers: { cookie: await this.#cookie } })
+    this.#login ??= logIn(this.#link)
+    const { cookie, urlOf } = await this.#login
+    const response = await fetch(urlOf(path), { headers: { cookie } })
     return response.text()
   }
 }

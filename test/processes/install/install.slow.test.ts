@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
 import { ended, lineOf } from '../../../infra/servers/process.ts'
+import { logIn } from '../../../packages/cli/test/console-login.ts'
 import { addByPnpm, newProject, packVerdict } from './new-project.ts'
 import { statusOfNewReplica } from './start-replica.ts'
 
@@ -140,10 +141,10 @@ test('`verdict console` has its page, though NATS does not answer', async () => 
   try {
     const [line] = await lineOf(served.stdout, /^\{.*\}$/, 'verdict console')
     const { link } = JSON.parse(line) as { readonly link: string }
-    const [cookie = ''] = (await fetch(link)).headers.getSetCookie()
-    const loaded = ['/', '/console.css', '/live.js'].map((path) => fetch(new URL(path, link), { headers: { cookie } }))
+    const { cookie, urlOf } = await logIn(link)
+    const loaded = ['/', '/console.css', '/live.js'].map((path) => fetch(urlOf(path), { headers: { cookie } }))
     expect((await Promise.all(loaded)).map(({ status }) => status)).toEqual([200, 200, 200])
-    const runbook = await fetch(new URL('/manual?page=docs/operate/runbooks/no-leader.md', link), {
+    const runbook = await fetch(urlOf('/manual?page=docs/operate/runbooks/no-leader.md'), {
       headers: { cookie },
     })
     expect(await runbook.text()).toContain('<code>VerdictNoLeader</code>')

@@ -54,6 +54,23 @@ test.each([
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
 })
 
+test('R41: an abort is refused while a running participant has not shown its journal', async () => {
+  const { stage, id, verdict } = await restoreAfterTransfer('alpha', ({ wire }) => wire.lose('sweep'))
+  stage.wire.lose('journalAnswer from alpha')
+  expect(await verdict('txn', 'abort', id, ...signature)).toMatchObject({
+    code: exitCodes.unsafe,
+    err: expect.stringContaining('The journal of alpha has not been read'),
+  })
+  expect(stage.beta.database.prepared()).toHaveLength(1)
+})
+
+test('R41: an abort is refused if the leader does not reply to the request for the journals', async () => {
+  const { stage, id, verdict } = await restoreAfterTransfer('alpha', ({ wire }) => wire.lose('sweep'))
+  stage.wire.lose('journalsRead')
+  expect((await verdict('txn', 'abort', id, ...signature)).code).toBe(exitCodes.unavailable)
+  expect(stage.beta.database.prepared()).toHaveLength(1)
+})
+
 test('R41: a committed row proves a commit, which is shown first, and applied once', async () => {
   const { stage, id, verdict } = await restoreAfterTransfer('alpha', ({ wire }) => wire.lose('sweep'))
   expect((await verdict('txn', 'abort', id, ...signature)).err).toContain('alpha has committed it')
