@@ -110,9 +110,10 @@ describe.each([...manifests])('%s', (name, manifest) => {
   })
 })
 
-test('what people install has every entry of every package, and that of all that a service needs', () => {
+test('what people install has every entry of every public package except /internal, and a main entry', () => {
   const [whole] = sources('package.json').map(({ text }) => JSON.parse(text) as Manifest)
-  const isPrivate = (entry: string): boolean => manifests.get(entry.split('/')[1] ?? '')?.private === true
+  const isPrivate = (entry: string): boolean =>
+    entry.endsWith('/internal') || manifests.get(entry.split('/')[1] ?? '')?.private === true
   const parts = [...entries].filter((entry) => !isPrivate(entry)).map((entry) => `./${entry.replace('@verdict/', '')}`)
   expect(Object.keys(whole?.exports ?? {}).toSorted()).toEqual(['.', './bin', './package.json', ...parts].toSorted())
 })

@@ -10,10 +10,10 @@ import { parseArgs } from 'node:util'
 import manifest from '../../../package.json' with { type: 'json' }
 import { Guard } from '../../servers/process.ts'
 import { checkResults, findMissingSteps, type TestResult } from './check-results.ts'
+import { checkTypes } from './check-types.ts'
 import { exceptions } from './exceptions.ts'
 import { createProject, root } from './project.ts'
 import { type Subject, subjects } from './subjects.ts'
-import { checkTypes } from './types.ts'
 
 const namesFile = 'test/repository/public-names.txt'
 

@@ -1,5 +1,5 @@
-// The ways in which applications stop, on the packed previous release and on these sources. Run this after any change to
-// the shutdown.
+// The ways in which applications stop, on the packed previous release and on these sources. Run this after any change
+// to the shutdown.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
