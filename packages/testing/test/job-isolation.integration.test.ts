@@ -154,7 +154,7 @@ describe('the option outbox', () => {
   })
 })
 
-test('callsAtOnce alone still limits all operations together', async () => {
+test.each([{ callsAtOnce: 1 }, { totalCallsAtOnce: 1 }])('%j alone limits all operations together', async (settings) => {
   let [running, most, done] = [0, 0, 0]
   const work = async () => {
     running += 1
@@ -163,7 +163,7 @@ test('callsAtOnce alone still limits all operations together', async () => {
     running -= 1
     done += 1
   }
-  const { defer } = await serve({ one: work, other: work }, { settings: { callsAtOnce: 1 } })
+  const { defer } = await serve({ one: work, other: work }, { settings })
   await Promise.all([defer('one', 5), defer('other', 5)])
   await eventually(() => expect(done).toBe(10))
   expect(most).toBe(1)
