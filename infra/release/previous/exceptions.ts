@@ -25,4 +25,10 @@ export const exceptions: readonly Exception[] = [
     titles: ['forbidNested', 'NestedCallError', 'OperationScope', 'operationScope', 'outsideOperations'],
     step: '`operationScope`',
   },
+  {
+    subject: 'names',
+    file: 'test/repository/public-names.txt',
+    titles: ['VerdictModuleOptions', 'VerdictModuleAsyncOptions'],
+    step: '`VerdictModuleOptions`',
+  },
 ]
