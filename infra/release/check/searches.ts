@@ -183,7 +183,7 @@ const searches: readonly Search[] = [
     ),
   ),
   seededTest('simulate-forming', 500, 'packages/server/test/forming-search.test.ts', 'FORMING_SEEDS'),
-  ...['strict', 'default'].map((mode) => differential(mode, 30, ['--mode', mode])),
+  differential('programs', 60, []),
   differential('layers', 30, ['--layers']),
   ...serverNames.map((server) =>
     differential(`releases-${server}`, server === 'postgres' ? 20 : 0, ['--previous', '--server', server]),

@@ -9,7 +9,6 @@ import {
   type Step,
   type Traits,
 } from './programs.ts'
-import type { Mode } from './subject.ts'
 
 /** A step with its surroundings. */
 interface Site {
@@ -26,11 +25,7 @@ interface Site {
   readonly followsWait: boolean
 }
 
-interface Service extends Traits {
-  readonly mode: Mode
-}
-
-type Construct = (site: Site, program: Program, service: Service) => boolean
+type Construct = (site: Site, program: Program, traits: Traits) => boolean
 
 const transactions: readonly Kind[] = ['transaction', 'manual', 'own']
 const waits: readonly Kind[] = ['pause', 'stall', 'call', 'deposit', 'audit']
@@ -138,16 +133,13 @@ const constructs: Readonly<Record<string, Construct>> = {
 
   "a procedure's ROLLBACK": ({ step }) => step.kind === 'declined',
 
-  // In strict mode a parallel transaction waits as long as the budget lasts. The statement of a checkout hook does not.
-  'a wait of more than half the lock timeout in a transaction, while a single statement or the default mode waits': (
+  // A parallel transaction waits as long as the budget lasts. The statement of a checkout hook does not.
+  'a wait of more than half the lock timeout in a transaction, while a single statement or a hook waits': (
     { step, strand },
     program,
-    { mode },
   ) =>
     step.kind === 'stall' &&
-    sitesIn(program).some(
-      (other) => other.strand !== strand && (mode === 'default' || program.hasHooks || isSingleStatement(other)),
-    ),
+    sitesIn(program).some((other) => other.strand !== strand && (program.hasHooks || isSingleStatement(other))),
 
   'an advisory lock of the session in a branch above READ COMMITTED': ({ step }, program) =>
     step.kind === 'advisory' && levelsIn(program).some((level) => level !== 'read committed'),
@@ -162,9 +154,6 @@ const constructs: Readonly<Record<string, Construct>> = {
     site.step.level !== undefined &&
     site.step.level !== (program.branchLevel ?? program.setup.poolLevel) &&
     (program.hasHooks || site.earlier.some(isStatement)),
-
-  "in the default mode, an isolation level below the pool's": ({ step }, { setup, branchLevel }, { mode }) =>
-    mode === 'default' && step.level !== undefined && isBelow(step.level, branchLevel ?? setup.poolLevel),
 
   'a single statement, in a branch whose level is below that of its session': (
     { step, around },
@@ -250,14 +239,14 @@ const constructs: Readonly<Record<string, Construct>> = {
  * Returns the name of a construct in the program that allows a refusal or a warning, or undefined if the program must
  * run without either.
  */
-export function allowedDifference(program: Program, service: Service): string | undefined {
+export function allowedDifference(program: Program, traits: Traits): string | undefined {
   const sites = sitesIn(program)
-  return Object.entries(constructs).find(([, matches]) => sites.some((site) => matches(site, program, service)))?.[0]
+  return Object.entries(constructs).find(([, matches]) => sites.some((site) => matches(site, program, traits)))?.[0]
 }
 
 /**
- * Whether the program may wait for its own branch in strict mode. It must then end with a clean abort when its budget
- * is spent. There are two such cases:
+ * Whether the program may wait for its own branch. It must then end with a clean abort when its budget is spent.
+ * There are two such cases:
  *
  * - A transaction begins another one through the pool, which Verdict takes for parallel code that must wait its turn.
  * - A write in `outside` waits for the lock that Verdict has added to a read.

@@ -27,9 +27,6 @@ const effectNames: Partial<Record<Kind, readonly string[]>> = {
   notify: ['notify'],
 }
 
-/** A callback of a parallel strand looks the same as one of a transaction that is written by hand and rolled back. */
-const droppedCallback = /^afterCommit was called while a transaction .* drops the callback\./
-
 const transactions: readonly Kind[] = ['transaction', 'manual', 'own', 'savepoint']
 /** These use the pool, so an inner transaction around them does not undo their writes. */
 const guests: readonly Kind[] = ['pool', 'spawn', 'late']
@@ -98,21 +95,18 @@ function without(all: readonly string[], others: readonly string[]): string[] {
  * as committed, and otherwise not at all. Returns the difference, or undefined if there is none.
  *
  * @param runs the results of each transaction that has committed
- * @param warnings if one of them reports that Verdict has dropped a callback, callbacks may be missing
  */
 export function findBrokenAtomicity(
   program: Program,
   runs: readonly Results[],
   effects: readonly string[],
-  warnings: readonly string[] = [],
 ): string | undefined {
   const scope = { mustSucceed: true, isUndone: false }
   const steps = runs.flatMap((results) => committedSteps(program.strands.flat(), results, scope))
   const ofEachRun = [...(program.isTwoPhase ? ['call 0'] : []), ...(program.returnsQuery ? ['note 0'] : [])]
   const expected = [...runs.flatMap(() => ofEachRun), ...effectsOf(steps)]
   const found = withoutComputedValues(steps, effects)
-  const hasDropped = warnings.some((warning) => droppedCallback.test(warning))
-  const missing = without(expected, found).filter((effect) => !(hasDropped && effect.startsWith('notify ')))
+  const missing = without(expected, found)
   const surplus = without(found, expected)
   if (missing.length + surplus.length === 0) return undefined
   return `missing: [${missing.join(', ')}], surplus: [${surplus.join(', ')}]`

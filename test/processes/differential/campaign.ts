@@ -7,13 +7,12 @@ import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 import { parse, show } from './notation.ts'
 import type { Program, Setup, Traits } from './programs.ts'
-import { type Mode, modes, openSubject } from './subject.ts'
+import { openSubject } from './subject.ts'
 
-/** A range of seeds for one library in one mode. */
+/** A range of seeds for one library. */
 export interface Campaign {
   readonly server: Server
   readonly library: string
-  readonly mode: Mode
   readonly from: number
   readonly seeds: number
   /** Whether the seeds put random layers above the pool. */
@@ -53,21 +52,21 @@ const shrinkMs = 15_000
  * their source.
  */
 export async function runCampaign(campaign: Campaign): Promise<Report> {
-  const { server, library, mode, examples, onProgram } = campaign
+  const { server, library, examples, onProgram } = campaign
   const open = librariesOf(server.name)[library]
   if (open === undefined) throw new Error(`There is no library ${library} for ${server.name}.`)
   const entries = entriesOf(campaign)
   if (entries[0] === undefined) throw new Error('The campaign has no programs.')
-  let subject = await openSubject(server, open, mode, entries[0].setup)
+  let subject = await openSubject(server, open, entries[0].setup)
 
   const checkSafely = async (program: Program): Promise<CheckResult> => {
     if (!isDeepStrictEqual(program.setup, subject.setup)) {
       await subject.close()
-      subject = await openSubject(server, open, mode, program.setup)
+      subject = await openSubject(server, open, program.setup)
     }
     const { checkResult, isUsable } = await checkWithinLimit(() => checkProgram(subject, program))
     // The old subject is abandoned: its code may still hold locks and clients, so closing it could hang too.
-    if (!isUsable) subject = await openSubject(server, open, mode, program.setup)
+    if (!isUsable) subject = await openSubject(server, open, program.setup)
     return checkResult
   }
 
@@ -117,13 +116,13 @@ function entriesOf({ server, library, from, seeds, hasLayers, programs = [] }: C
 }
 
 /**
- * Generates a program that Verdict must run in both modes. Every second seed gives one, because a refusal hides the
- * rest of a program.
+ * Generates a program that Verdict must run. Every second seed gives one, because a refusal hides the rest of a
+ * program.
  */
 function generateHarmless(seed: string, traits: Traits, setup: Setup): Program {
   for (let attempt = 1; ; attempt += 1) {
     const program = generate(`${seed} ${attempt}`, traits, setup)
-    if (modes.every((mode) => allowedDifference(program, { ...traits, mode }) === undefined)) return program
+    if (allowedDifference(program, traits) === undefined) return program
   }
 }
 

@@ -42,7 +42,7 @@ const shortBudgetMs = 1_000
  *
  * - Each insert and call of a committed program must take effect exactly once or not at all, as reported.
  * - It must also have the results and effects of some serial run on a plain pool. The values that it reads or computes
- *   may differ only if Verdict has warned, and in strict mode only in the cases of `known-cases.ts`.
+ *   may differ only in the cases of `known-cases.ts`, and only if Verdict has warned.
  * - An aborted or refused program must leave nothing but what it wrote `outside`.
  * - Of two racing withdrawals, exactly one must take the money if any transaction commits.
  * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
@@ -76,12 +76,7 @@ export async function checkResultOnly(subject: Subject, program: Program): Promi
   }
   const run = await subject.runInBranch(program, budgetOf(subject, program))
   const runOnPool: Subject['runOnPool'] = async (...call) => ({ ...(await subject.runOnPool(...call)), layerCalls: [] })
-  const result = await checkRun(
-    { ...subject, runOnPool },
-    program,
-    { ...run, warnings: [], layerCalls: [] },
-    run.warnings,
-  )
+  const result = await checkRun({ ...subject, runOnPool }, program, { ...run, warnings: [], layerCalls: [] })
   return unexcused(result, run.warnings)
 }
 
@@ -89,17 +84,11 @@ function unexcused(result: CheckResult, warnings: readonly string[]): CheckResul
   return { ...result, warnings, finding: result.finding === 'needless refusal' ? 'refused' : result.finding }
 }
 
-function budgetOf({ mode, traits }: Subject, program: Program): number | undefined {
-  return mode === 'strict' && mayWaitForItself(program, traits) ? shortBudgetMs : undefined
+function budgetOf({ traits }: Subject, program: Program): number | undefined {
+  return mayWaitForItself(program, traits) ? shortBudgetMs : undefined
 }
 
-/** @param reported all warnings of the run, including those that must not excuse a wrong result */
-async function checkRun(
-  subject: Subject,
-  program: Program,
-  run: BranchRun,
-  reported = run.warnings,
-): Promise<CheckResult> {
+async function checkRun(subject: Subject, program: Program, run: BranchRun): Promise<CheckResult> {
   const { outcome, error, warnings } = run
   if (outcome !== 'committed') {
     if (!isAbort(error)) return { finding: 'unexpected error', detail: String(error) }
@@ -113,9 +102,9 @@ async function checkRun(
   } else if (program.aborts) {
     return { finding: 'not atomic', detail: 'The transaction was committed although the program aborts it.' }
   } else {
-    const broken = findBrokenAtomicity(program, [run.results], run.effects, reported)
+    const broken = findBrokenAtomicity(program, [run.results], run.effects)
     if (broken !== undefined) return { finding: 'not atomic', detail: [broken, ...warnings].join('\n    ') }
-    const isExempt = mayCommitWrongly(program, warnings, subject.mode === 'strict')
+    const isExempt = mayCommitWrongly(program, warnings)
     const detail = isExempt ? undefined : await compareWithPool(subject, program, run)
     if (detail !== undefined) return { finding: 'wrong result', detail }
   }
@@ -139,7 +128,7 @@ async function checkRace(subject: Subject, program: Program, run: RaceRun): Prom
   const broken = findBrokenAtomicity(program, committed, effects)
   if (broken !== undefined) return { finding: 'not atomic', detail: `${broken}, where ${detail}` }
   if (debits.length === 0 && possible.length > 0) return { finding: 'not atomic', detail }
-  if (debits.length > 1 && !mayCommitWrongly(program, warnings, subject.mode === 'strict')) {
+  if (debits.length > 1 && !mayCommitWrongly(program, warnings)) {
     // The shrinker may have removed the guard.
     const isUnguarded = debitsIn(await subject.raceOnPool(program)).length > 1
     return { finding: isUnguarded ? 'overdraft on the pool too' : 'overdraft', detail }
@@ -166,7 +155,7 @@ function checkReports(
   { outcome, error }: Ending,
   warnings: readonly string[],
 ): CheckResult {
-  const allowed = allowedDifference(program, { ...subject.traits, mode: subject.mode })
+  const allowed = allowedDifference(program, subject.traits)
   if (outcome === 'refused') return { finding: allowed ? 'refused' : 'needless refusal', detail: String(error) }
   if (warnings.length > 0) return { finding: allowed ? 'warned' : 'needless warning', detail: warnings.join(' ') }
   return { finding: outcome === 'committed' ? 'equal' : 'aborted' }

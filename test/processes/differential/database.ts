@@ -168,7 +168,7 @@ export async function startServer(name: ServerName): Promise<Server> {
 
 function mysqlSetup(name: ServerName): string {
   const users = `app@'127.0.0.1', app@localhost`
-  // Strict mode reads the definitions of routines, to find GET_LOCK.
+  // Verdict reads the definitions of routines, to find GET_LOCK.
   const privileges = name === 'mysql' ? 'xa_recover_admin, show_routine on *.*' : 'select on mysql.proc'
   return [
     `create user ${users}`,

@@ -6,10 +6,7 @@ import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 
 /** Seeds for each pair of server and library. `npm run differential` runs more, and replays one that fails here. */
-const ranges = [
-  { mode: 'strict', from: 1, seeds: 20 },
-  { mode: 'default', from: 21, seeds: 8 },
-] as const
+const range = { from: 1, seeds: 28 }
 
 describe.each(serverNames)('on %s', (name) => {
   describe.skipIf(!isAvailable(name))('generated programs keep the contract of a branch', () => {
@@ -19,28 +16,26 @@ describe.each(serverNames)('on %s', (name) => {
     })
     afterAll(() => server.stop())
 
-    const cases = Object.keys(librariesOf(name)).flatMap((library) => ranges.map((range) => ({ library, ...range })))
-    test.each(cases)('with $library in $mode mode', async (range) => {
-      const { counts, failures } = await runCampaign({ server, examples: 1, ...range })
+    test.each(Object.keys(librariesOf(name)))('with %s', async (library) => {
+      const { counts, failures } = await runCampaign({ server, library, examples: 1, ...range })
       expect(failures).toEqual([])
       expect(counts.equal).toBeGreaterThan(0)
     })
 
     const layered = Object.keys(librariesOf(name)).filter((library) => layersFor(library).length > 0)
     test.each(layered)('with %s above random layers', async (library) => {
-      const range = { mode: 'strict', from: 1, seeds: 5, hasLayers: true } as const
+      const range = { from: 1, seeds: 5, hasLayers: true } as const
       const { counts, failures } = await runCampaign({ server, library, examples: 1, ...range })
       expect(failures).toEqual([])
       expect(counts.equal).toBeGreaterThan(0)
     })
 
-    test('programs that an earlier release got wrong pass in strict mode', async () => {
+    test('programs that an earlier release got wrong pass', async () => {
       const [library, programs] = name === 'postgres' ? ['pg', postgresFaults] : ['mysql2', mysqlFaults]
       const { failures } = await runCampaign({
         server,
         library,
         programs,
-        mode: 'strict',
         from: 1,
         seeds: 0,
         examples: 1,
@@ -54,7 +49,7 @@ describe.each(serverNames)('on %s', (name) => {
       const programs = layers.map(
         (layer) => `local, pool at read-committed, ${layer}: transaction(add0 pool(transaction) throw) add1`,
       )
-      const report = await runCampaign({ server, library, programs, mode: 'default', from: 1, seeds: 0, examples: 1 })
+      const report = await runCampaign({ server, library, programs, from: 1, seeds: 0, examples: 1 })
       expect(report).toEqual({ counts: { equal: layers.length }, failures: [] })
     })
 
@@ -64,7 +59,7 @@ describe.each(serverNames)('on %s', (name) => {
         (layer) =>
           `local, pool at serializable, ${layer}: transaction.read-committed(add0) transaction.read-committed(add1)`,
       )
-      const report = await runCampaign({ server, library, programs, mode: 'strict', from: 1, seeds: 0, examples: 1 })
+      const report = await runCampaign({ server, library, programs, from: 1, seeds: 0, examples: 1 })
       expect(report).toEqual({ counts: { equal: 2 }, failures: [] })
     })
 
@@ -73,31 +68,31 @@ describe.each(serverNames)('on %s', (name) => {
       const programs = ['ping', 'one-set'].map(
         (layer) => `local, pool at read-committed, ${layer}: transaction(add0 stall) | pause transaction(add1)`,
       )
-      const report = await runCampaign({ server, library, programs, mode: 'strict', from: 1, seeds: 0, examples: 1 })
+      const report = await runCampaign({ server, library, programs, from: 1, seeds: 0, examples: 1 })
       expect(report).toEqual({ counts: { equal: 2 }, failures: [] })
     })
 
     if (name !== 'postgres')
-      test('a read view that the log entry of a wrapper keeps alive causes a warning', async () => {
+      test('a read view that the log entry of a wrapper keeps alive is refused', async () => {
         const programs = [
           'local, pool at repeatable-read, unawaited-log: survey transaction(guard.function withdraw.debitFirst)',
         ]
-        const range = { mode: 'default', from: 1, seeds: 0, programs } as const
+        const range = { from: 1, seeds: 0, programs } as const
         const report = await runCampaign({ server, library: 'mysql2-callbacks', examples: 1, ...range })
-        expect(report).toEqual({ counts: { warned: 1 }, failures: [] })
+        expect(report).toEqual({ counts: { refused: 1 }, failures: [] })
       })
 
     if (name === 'postgres')
       test('a setting on a reserved connection of postgres.js has the same result as on the pool', async () => {
         const programs = ['local, pool at read-committed: client(variable)']
-        const range = { mode: 'strict', from: 1, seeds: 0, programs } as const
+        const range = { from: 1, seeds: 0, programs } as const
         const report = await runCampaign({ server, library: 'postgres-js', examples: 1, ...range })
         expect(report).toEqual({ counts: { equal: 1 }, failures: [] })
       })
 
     if (name === 'postgres')
       test('programs that an earlier release got wrong silently cause a warning', async () => {
-        const range = { mode: 'strict', from: 1, seeds: 0, programs: postgresWarnings } as const
+        const range = { from: 1, seeds: 0, programs: postgresWarnings } as const
         const report = await runCampaign({ server, library: 'pg', examples: 1, ...range })
         expect(report).toEqual({ counts: { warned: postgresWarnings.length }, failures: [] })
       })

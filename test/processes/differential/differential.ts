@@ -10,11 +10,10 @@ import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 import { compareWithRelease } from './releases/comparison.ts'
 import { Runner } from './releases/runner.ts'
-import type { Mode } from './subject.ts'
 
 const libraryNames = [...new Set(serverNames.flatMap((name) => Object.keys(librariesOf(name))))]
 
-const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--mode strict|default] [--layers] [--program P] [--examples 2] [--verbose]
+const usage = `npm run differential -- [--server S] [--library L] [--seeds 100] [--from 1] [--layers] [--program P] [--examples 2] [--verbose]
                         [--previous]
 
 Runs generated programs in a branch and on a plain pool, and compares the results. It prints counts for each pair of server and library,
@@ -24,7 +23,6 @@ and exits with 1 if a program failed. Each server has its own process.
 --library   ${libraryNames.join(', ')}. Default: all
 --seeds     the number of programs for each pair. There are 23 pairs, so 435 gives 10,000 programs
 --from      the first seed
---mode      whether the resource is as strict as that of startService. Default: strict
 --layers    puts random application code above the pool, such as a subclass. Only for the libraries that are given a pool
 --program   runs this program instead of seeds, in the notation in which failures are printed. It can be repeated
 --examples  how many failures of each kind are shrunk and printed for each pair
@@ -38,7 +36,6 @@ const { values } = parseArgs({
     library: { type: 'string' },
     seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
-    mode: { type: 'string' },
     previous: { type: 'boolean', default: false },
     layers: { type: 'boolean', default: false },
     program: { type: 'string', multiple: true },
@@ -97,9 +94,8 @@ async function testServer(name: ServerName): Promise<boolean> {
   console.warn = () => undefined // Sequelize logs each rollback that fails in a refused branch
   let hasPassed = true
   for (const library of chosenLibraries(name)) {
-    const title = `${name}, ${library}, ${mode}`
-    if (!(await report(title, (onProgram) => runCampaign({ server, library, mode, ...range, onProgram }))))
-      hasPassed = false
+    const title = `${name}, ${library}`
+    if (!(await report(title, (onProgram) => runCampaign({ server, library, ...range, onProgram })))) hasPassed = false
   }
   // Connections that a hang has left open report the end of the server.
   if (!hasPassed) process.on('uncaughtException', () => undefined)
@@ -116,7 +112,6 @@ if (values.help) {
   console.log(usage)
   process.exit(0)
 }
-const mode: Mode = values.mode === 'default' ? 'default' : 'strict'
 const range = {
   hasLayers: values.layers,
   programs: values.program ?? [],

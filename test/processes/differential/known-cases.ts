@@ -1,5 +1,5 @@
-// The documented cases in which Verdict does worse than a pool or an earlier release. Each needs both its shape and its
-// message, so that a new case fails the test. Add one only together with its row in the manual.
+// The documented cases in which Verdict does worse than a pool. Each needs both its shape and its message, so that a new
+// case fails the test. Add one only together with its row in the manual.
 
 import { contains, everyStep, type Program } from './programs.ts'
 
@@ -8,7 +8,7 @@ interface KnownCase {
   readonly message: RegExp
 }
 
-/** The wrong commits under `startService`: docs/reference/queries.md#wrong-results-that-do-not-abort. */
+/** The wrong commits that only cause a warning: docs/reference/queries.md#wrong-results-that-do-not-abort. */
 const onlyWarned: Readonly<Record<string, KnownCase>> = {
   "a client sets its session to the pool's level, after the operation has chosen another one": {
     hasShape: ({ setup, branchLevel = setup.poolLevel, strands }) =>
@@ -37,10 +37,7 @@ function matches(cases: Readonly<Record<string, KnownCase>>, program: Program, m
   )
 }
 
-/**
- * Whether a program may commit a wrong value that it has read or computed. That needs a warning, and under
- * `startService` also a known case.
- */
-export function mayCommitWrongly(program: Program, warnings: readonly string[], isOfService: boolean): boolean {
-  return isOfService ? matches(onlyWarned, program, warnings) : warnings.length > 0
+/** Whether a program may commit a wrong value that it has read or computed. That needs the warning of a known case. */
+export function mayCommitWrongly(program: Program, warnings: readonly string[]): boolean {
+  return matches(onlyWarned, program, warnings)
 }

@@ -33,7 +33,7 @@ export const postgresFaults: readonly string[] = [
   'local, pool at read-committed: client(lookup pool(transaction(setLocal.statement(lookup pool(lookup)))))',
 ]
 
-/** Verdict only warns about these programs, even in strict mode. `known-cases.ts` has their shapes. */
+/** Verdict only warns about these programs. `known-cases.ts` has their shapes. */
 export const postgresWarnings: readonly string[] = [
   'local, pool at serializable, branch at read-committed: note client(defaults.serializable(own(withdraw.statement)))',
   'local, pool at serializable, branch at repeatable-read: note client(defaults.serializable(own(withdraw.statement)))',

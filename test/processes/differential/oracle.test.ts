@@ -7,7 +7,7 @@ import { parse } from './notation.ts'
 import type { Traits } from './programs.ts'
 import { compareWithRelease } from './releases/comparison.ts'
 import type { Runner } from './releases/runner.ts'
-import type { BranchRun, Mode, RaceRun, Subject } from './subject.ts'
+import type { BranchRun, RaceRun, Subject } from './subject.ts'
 
 const traits: Traits = {
   isPostgres: true,
@@ -24,11 +24,10 @@ const traits: Traits = {
 const abort = { code: 'transaction-aborted', reason: { code: 'not-serializable' } }
 
 /** A subject whose pool reads another value than its branch, and whose unguarded race would not overdraw. */
-function subjectOf(mode: Mode, run: Partial<BranchRun & RaceRun>): Subject {
+function subjectOf(run: Partial<BranchRun & RaceRun>): Subject {
   const seen = { results: {}, effects: [], layerCalls: [], warnings: [], completed: [], endings: [] }
   const { endings, ...ofBranch } = { ...seen, outcome: 'committed' as const, error: undefined, ...run }
   return {
-    mode,
     traits,
     setup: parse('local, pool at read-committed: note').setup,
     runInBranch: async () => ofBranch,
@@ -40,34 +39,25 @@ function subjectOf(mode: Mode, run: Partial<BranchRun & RaceRun>): Subject {
 }
 
 /** Each program begins with the steps `note` and `add0`, and has the shape of an exemption. */
-describe.each<[string, Mode, string, string]>([
+describe.each<[string, string, string]>([
   [
     "a session's level",
-    'strict',
     'local, pool at serializable, branch at read-committed, two-phase: note add0 client(defaults.serializable(own(read0)))',
     'Code has set the isolation level of its session',
   ],
   [
     "a guest's level",
-    'strict',
     'local, pool at read-committed, two-phase: note add0 transaction.serializable(pool(read0))',
     'An inner transaction has named an isolation level. Before its first query, …',
   ],
   [
     'a repeated query',
-    'strict',
     'local, pool at read-committed, two-phase: note add0 transaction(setLocal.statement(lookup pool(lookup)))',
     'Two clients sent the same query',
   ],
-  [
-    'any warning without startService',
-    'default',
-    'local, pool at read-committed, two-phase: note add0 transaction.serializable(pool(read0))',
-    'A query waited too long',
-  ],
-])('the exemption for %s', (_, mode, text, warning) => {
+])('the exemption for %s', (_, text, warning) => {
   const check = async (run: Partial<BranchRun>): Promise<Finding> =>
-    (await checkProgram(subjectOf(mode, { warnings: [warning], ...run }), parse(text))).finding
+    (await checkProgram(subjectOf({ warnings: [warning], ...run }), parse(text))).finding
   const whole = ['call 0', 'cell 0 = 3', 'note 1']
 
   test('excuses a value that was read, but only with its warning', async () => {
@@ -101,7 +91,7 @@ describe.each<[string, Mode, string, string]>([
   })
 
   test('does not excuse the commit of a program that aborts', async () => {
-    const subject = subjectOf(mode, { warnings: [warning], effects: whole })
+    const subject = subjectOf({ warnings: [warning], effects: whole })
     expect(await checkProgram(subject, { ...parse(text), aborts: true })).toMatchObject({ finding: 'not atomic' })
   })
 })
@@ -125,22 +115,20 @@ test.each<[string, BranchRun['results'], string[]]>([
 ])('%s with the results %j must leave exactly %j', async (code, results, effects) => {
   const program = parse(`local, pool at read-committed: ${code}`)
   const check = async (found: string[]): Promise<Finding> =>
-    (await checkResultOnly(subjectOf('default', { results, effects: found }), program)).finding
+    (await checkResultOnly(subjectOf({ results, effects: found }), program)).finding
   expect(await check(effects)).not.toBe('not atomic')
   for (const at of effects.keys()) expect(await check(effects.toSpliced(at, 1))).toBe('not atomic')
   for (const id of [1, 2, 3, 4, 5]) expect(await check([...effects, `note ${id}`])).toBe('not atomic')
 })
 
-test('the warning about a dropped afterCommit callback excuses nothing else, and nothing in strict mode', async () => {
+test('a warning that is no known case excuses neither a wrong value nor a dropped afterCommit callback', async () => {
   const program = parse('local, pool at read-committed: call notify | manual(throw)')
-  const dropped = 'afterCommit was called while a transaction was open. Verdict drops the callback.'
-  const check = async (mode: Subject['mode'], effects: string[], warnings = [dropped]): Promise<Finding> =>
-    (await checkProgram(subjectOf(mode, { results: { 3: 'thrown' }, effects, warnings }), program)).finding
-  expect(await check('default', ['call 1'])).toBe('warned')
-  expect(await check('strict', ['call 1'])).toBe('wrong result')
-  expect(await check('default', ['call 1'], ['Another warning'])).toBe('not atomic')
-  expect(await check('default', [])).toBe('not atomic')
-  expect(await check('default', ['call 1', 'notify 2', 'notify 2'])).toBe('not atomic')
+  const warnings = ['afterCommit was called while a transaction was open. Verdict drops the callback.']
+  const check = async (effects: string[]): Promise<Finding> =>
+    (await checkProgram(subjectOf({ results: { 3: 'thrown' }, effects, warnings }), program)).finding
+  expect(await check(['call 1', 'notify 2'])).toBe('wrong result')
+  for (const effects of [['call 1'], [], ['call 1', 'notify 2', 'notify 2']])
+    expect(await check(effects)).toBe('not atomic')
 })
 
 describe('the exemption of a race', () => {
@@ -151,7 +139,7 @@ describe('the exemption of a race', () => {
   const won = { outcome: 'committed', error: undefined, results: {} } as const
   const lost = { outcome: 'refused', error: abort, results: {} } as const
   const check = async (endings: RaceRun['endings'], effects: string[], given = warnings): Promise<Finding> =>
-    (await checkProgram(subjectOf('strict', { endings, effects, warnings: given }), program)).finding
+    (await checkProgram(subjectOf({ endings, effects, warnings: given }), program)).finding
   const ofFirst = ['ledger 0 = -30', 'note 1', 'call 0']
   const ofSecond = ['ledger 1 = -30', 'note 1', 'call 0']
 

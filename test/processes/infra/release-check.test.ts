@@ -162,7 +162,7 @@ test.each([
     /^(?:simulate|differential|chaos)/,
   ],
   ['test/simulation/bank.ts', 'simulate-chains seed 264', /^(?:differential|races)|\/recipes\//],
-  ['test/processes/differential/check.ts', 'differential-strict seed 976546219', /^(?:simulate|races)|\/recipes\//],
+  ['test/processes/differential/check.ts', 'differential-programs seed 976546219', /^(?:simulate|races)|\/recipes\//],
   ['infra/release/check/failed-seeds.ts', 'readme-latest', /^(?:simulate|differential|hosts)|\/recipes\//],
 ])('a change of %s invalidates %s, but no unrelated case', (path, invalid, unrelated) => {
   const stale = fixedCases.filter((one) => inputs.get(one)?.includes(path)).map(idOf)
@@ -272,7 +272,7 @@ test('the summary of each command gives its counts', () => {
   })
   expect(countStates('commit   5 states   9 transitions\ntogether   8 states   12 transitions').passed).toBe(8)
   expect(countStates('paxos: 5 states, 1 entries committed\nraft: 3 states, 1 entries committed').passed).toBe(8)
-  const pairs = 'postgres, pg, strict: 5 equal, 1 hang (1.0 s)\nmysql, knex, strict: 3 equal (0.5 s)'
+  const pairs = 'postgres, pg: 5 equal, 1 hang (1.0 s)\nmysql, knex: 3 equal (0.5 s)'
   expect(countPrograms(pairs, ['equal'])).toEqual(counts)
   const scenarios = 'nats-server\nok      a-b: fine\nFAILED  a-b,a-c: paused\nskipped a:b: no tool'
   expect(['a-b', 'a-b,a-c', 'a:b', 'a'].map((one) => Object.values(countScenario(scenarios, one)))).toEqual([
@@ -341,7 +341,7 @@ test.each([
     'simulate',
     'system mixes chains http deadlocks bursts snapshots visibility keys short-path servers raft paxos forming',
   ],
-  ['differential', 'strict default layers releases-postgres releases-mysql releases-mariadb http'],
+  ['differential', 'programs layers releases-postgres releases-mysql releases-mariadb http'],
   ['chaos', 'calls mysql plain-nats locks'],
 ])('the long run gives ten minutes to each search of the group %s', (group, names) => {
   const full = long.filter(({ searchMinutes }) => searchMinutes === 10).map(({ part }) => part)
@@ -365,7 +365,7 @@ test('a search in batches uses all of its time, even if the smallest batch takes
   let nowMs = 0
   using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
   const firstSeeds: unknown[] = []
-  for (const { args } of long.find(({ part }) => part === 'differential-strict')?.commands(1, 10) ?? []) {
+  for (const { args } of long.find(({ part }) => part === 'differential-programs')?.commands(1, 10) ?? []) {
     firstSeeds.push(args[args.indexOf('--from') + 1])
     nowMs += 4 * 60_000
   }

@@ -9,7 +9,7 @@ import type { Runner } from './runner.ts'
 import { programOf } from './seeds.ts'
 
 /** A range of seeds for one library. */
-export interface Comparison extends Omit<Campaign, 'server' | 'mode' | 'hasLayers'> {
+export interface Comparison extends Omit<Campaign, 'server' | 'hasLayers'> {
   readonly candidate: Runner
   readonly release: Runner
 }
@@ -84,7 +84,7 @@ function isWrongCommit({ finding }: CheckResult): boolean {
 /** Whether a result breaks a promise that does not depend on what the release did. */
 function isBroken(program: Program, result: CheckResult): boolean {
   if (inexcusable.some((finding) => finding === result.finding)) return true
-  return isWrongCommit(result) && !mayCommitWrongly(program, result.warnings ?? [], true)
+  return isWrongCommit(result) && !mayCommitWrongly(program, result.warnings ?? [])
 }
 
 /** Without this check, a release on which the test cannot run would make every program pass. */

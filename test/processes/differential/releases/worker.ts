@@ -40,7 +40,7 @@ async function checkOnce({ library, program }: Request, lockWaitMs?: number): Pr
     if (open === undefined) throw new Error(`There is no library ${library} for ${server.name}.`)
     current = {
       key,
-      subject: await openSubject(server, open, 'strict', program.setup, { start: 'service', lockWaitMs }),
+      subject: await openSubject(server, open, program.setup, { usesStartService: true, lockWaitMs }),
     }
   }
   const { subject } = current

@@ -41,7 +41,7 @@ export function generate(seed: number): Program {
   const isOnlyLocal = below(3) === 0
   const resetsFirst = library === 'pg' && !isOnlyLocal && below(3) === 0
   const hasTriggers = below(4) === 0
-  // Release 0.7.0 refuses most claims, which would hide what it makes of everything else.
+  // Only some programs have claims, because a refusal of one would hide the rest of its program.
   const hasClaims = isOnlyLocal && !hasTriggers
   const read = (): string[] => [pick('read', 'read', 'call')]
   const write = (): string[] => [`insert into ${hasTriggers ? pick('deferring', 'setting') : 'log'} default values`]
