@@ -150,7 +150,7 @@ test('savepoints of parallel clients keep their names, and are not confused', as
   for (const client of [one, other]) await client.query('begin')
   await one.query('savepoint typeorm_1')
   await other.query('SAVEPOINT "typeorm_1"')
-  await other.query(debit)
+  await other.query('select from account')
   await other.query('rollback to savepoint typeorm_1')
   await other.query('release typeorm_1')
   await other.query('commit')
@@ -176,7 +176,7 @@ describe('a COMMIT beside a statement that fails', () => {
   test('fails if it comes afterwards, and the branch is refused', async () => {
     const [one, other] = [await pool.connect(), await pool.connect()]
     for (const client of [other, one]) await client.query('begin')
-    await one.query(debit)
+    await one.query('select from account')
     await expect(other.query('select 1/0')).rejects.toThrow('division by zero')
     await expect(one.query('commit')).rejects.toMatchObject({ cause: { message: 'division by zero' } })
     for (const client of [other, one]) expect(await client.query('rollback')).toMatchObject({ command: 'ROLLBACK' })
@@ -285,7 +285,13 @@ describe('a setting of a transaction', () => {
   })
 
   test.each(ways)('refuses the branch if another transaction runs inside it: %s', async (how) => {
-    await pay('anna', how, () => pay('ben', how))
+    await pay('anna', how, async () => {
+      const ben = await pool.connect()
+      await ben.query('begin')
+      await ben.query(how, ['ben'])
+      for (const text of ['select from payment', 'commit']) await ben.query(text)
+      ben.release()
+    })
     expect(await branch.commit(commitNote())).toMatchObject({
       kind: 'refused',
       reason: { code: 'operation-failed', message: expect.stringContaining('row-level security') },

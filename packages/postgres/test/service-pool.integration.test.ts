@@ -351,16 +351,21 @@ describe('two tenants at once, each restricted to its own rows,', () => {
       (client) => void client.query("select set_config('app.tenant', $1, false)", [tenants.getStore()]),
     )
     const resource = await started(pool)
-    const nested = inBranch(resource, async ({ db }) => {
-      const client = await tenants.run('anna', () => db.connect())
-      await client.query('begin')
-      await tenants.run('ben', () => inside(db, [add, ['of ben']]))
-      await client.query(add, ['of anna'])
-      await client.query('commit')
-      client.release()
-    })
-    await expect(nested).rejects.toThrow('as the tenant of row-level security')
-    expect(await sql('select * from note')).toEqual([])
+    for (const [text, values, problem] of [
+      [add, ['of ben'], 'in a second transaction'],
+      ['select from note', [], 'as the tenant of row-level security'],
+    ] as const) {
+      const nested = inBranch(resource, async ({ db }) => {
+        const client = await tenants.run('anna', () => db.connect())
+        await client.query('begin')
+        await tenants.run('ben', () => inside(db, [text, values]))
+        await client.query(add, ['of anna'])
+        await client.query('commit')
+        client.release()
+      })
+      await expect(nested).rejects.toThrow(problem)
+      expect(await sql('select * from note')).toEqual([])
+    }
     await inBranch(resource, ({ db }) =>
       Promise.all(['anna', 'ben'].map((tenant) => tenants.run(tenant, () => inside(db, [add, [`of ${tenant}`]])))),
     )

@@ -76,18 +76,18 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     expect(await Promise.all(['a1', 'a2', 'a4'].map((id) => testDb.cents(id)))).toEqual([99, 100, 99])
   })
 
-  test('has transactions side by side, and works beside them', async () => {
+  test('has transactions side by side, and reads beside them', async () => {
     await Promise.all([
       shop.inside(async (inner) => {
         await inner.take('a1')
-        await shop.take('a3')
-        await branch.session.sql.query("update account set cents = cents - 1 where id = 'a3'")
+        await shop.entries()
+        await branch.session.sql.query('select from account')
         await inner.take('a1')
       }),
       shop.inside((inner) => inner.take('a2')),
     ])
     expect(await branch.commit(commitNote())).toEqual({ kind: 'committed' })
-    expect(await Promise.all(['a1', 'a2', 'a3'].map((id) => testDb.cents(id)))).toEqual([98, 99, 98])
+    expect(await Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))).toEqual([98, 99])
   })
 
   const others = {
@@ -95,35 +95,28 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
     reason: { message: expect.stringContaining('other code had worked in the same branch') },
   }
 
-  test('refuses the branch instead of losing work if a parallel transaction is rolled back', async () => {
+  test('refuses the branch if a transaction is rolled back after it has used the pool', async () => {
     const failing = shop.inside(async (inner) => {
       await inner.take('a1')
-      await shop.take('a2')
+      await shop.entries()
       throw new Error('taken back')
     })
     await expect(failing).rejects.toThrow('taken back')
     expect(await branch.commit(commitNote())).toMatchObject(others)
-    expect(await testDb.cents('a2')).toBe(100)
   })
 
-  test('rolls back only the latest transaction if no other has done anything since it began', async () => {
-    const both = [Promise.withResolvers<void>(), Promise.withResolvers<void>()] as const
-    const first = shop.inside(async (inner) => {
+  test.each<[string, () => Promise<unknown>]>([
+    ['through the pool', () => shop.take('a2')],
+    ['in a second transaction', () => shop.inside((second) => second.take('a2'))],
+  ])('refuses the branch if code writes %s while a transaction is open', async (_, write) => {
+    const problem = /wrote or locked rows through the pool/
+    const writing = shop.inside(async (inner) => {
       await inner.take('a1')
-      both[0].resolve()
-      await both[1].promise
-      await inner.take('a1')
+      await write()
     })
-    await both[0].promise
-    const second = shop.inside(async (inner) => {
-      await inner.take('a2')
-      throw new Error('taken back')
-    })
-    await expect(second).rejects.toThrow('taken back')
-    both[1].resolve()
-    await first
-    expect(await branch.commit(commitNote())).toEqual({ kind: 'committed' })
-    expect(await Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))).toEqual([98, 100])
+    await expect(writing).rejects.toSatisfy(withMessage(problem))
+    expect(await branch.commit(commitNote())).toMatchObject({ reason: { message: expect.stringMatching(problem) } })
+    expect(await Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))).toEqual([100, 100])
   })
 
   test('keeps the work of parallel transactions if one of them fails', async () => {
@@ -168,7 +161,9 @@ describe.each(Object.entries(shops))('%s in a branch', (name, db) => {
   test('may be retried after a serialization failure, even if it has rolled back its inner transaction', async () => {
     await shop.inside((inner) => inner.entries(), 'repeatable read')
     await testDb.sql("update account set cents = 50 where id = 'a1'")
-    const failure: unknown = await shop.inside((inner) => inner.take('a1')).catch((error: unknown) => error)
+    const failure: unknown = await shop
+      .inside((inner) => inner.take('a1'), 'repeatable read')
+      .catch((error: unknown) => error)
     expect(resource.explain(failure, branch.session)).toMatchObject({ code: 'not-serializable', retryable: true })
   })
 
