@@ -272,11 +272,6 @@ export function isOverlapWarning(warning: string, { strands, hasHooks }: Program
   return warning.startsWith('Two clients were in use') && mayOverlap && changesSession
 }
 
-/** Whether the program writes or locks in a read-only transaction or session, which fails on a pool. */
-export function writesWhileReadOnly(program: Program): boolean {
-  return sitesIn(program).some((site) => isReadOnly(site) && writes.includes(site.step.kind))
-}
-
 /** Whether MySQL's read view may be too old for this read, so that Verdict must add a lock to it or refuse it. */
 function needsLockedRead({ step, around, earlier }: Site, program: Program, { isPostgres }: Traits): boolean {
   const transaction = around.find(isTransaction)

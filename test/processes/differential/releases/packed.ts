@@ -13,7 +13,7 @@ const tools = join(root, '.tools')
 const run = promisify(execFile)
 
 /** Returns the folder with the contents of the previous release's tarball. The first call packs that release. */
-export async function unpackedRelease(): Promise<string> {
+async function unpackedRelease(): Promise<string> {
   const folder = join(tools, `verdict-${previousCommit}`)
   if (existsSync(folder)) return folder
   mkdirSync(tools, { recursive: true })
