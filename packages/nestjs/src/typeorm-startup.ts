@@ -11,9 +11,14 @@ interface DataSourceOptions {
   readonly synchronize?: boolean
 }
 
+interface MysqlPool {
+  on(event: 'connection', listener: (connection: { query(text: string): unknown }) => void): unknown
+}
+
 /** The part of TypeORM's `DataSource` that is used here. */
 export interface DataSource {
   readonly options: DataSourceOptions
+  readonly driver: { readonly pool?: MysqlPool }
   initialize(): Promise<DataSource>
   query(text: string): Promise<readonly { readonly data: string | Buffer }[]>
   destroy(): Promise<void>
@@ -63,11 +68,21 @@ export function findDataSource(modules: ModulesContainer): StartingDataSource | 
         return undefined
       const unchanged = { migrationsRun: false, synchronize: false, dropSchema: false, installExtensions: false }
       const empty = { entities: [], migrations: [], subscribers: [], cache: false, logging: false, logger: undefined }
-      return new token({ ...options, ...unchanged, ...empty }).initialize()
+      return new token({ ...options, ...unchanged, ...empty }).initialize().then(useReadCommitted)
     }
     return { token, initialization, openCopy }
   }
   return undefined
+}
+
+/**
+ * Verdict refuses a MySQL pool at REPEATABLE READ. The application may set the level with a listener of its own pool,
+ * which the copy lacks. The copy runs no branch, so its level does not matter otherwise.
+ */
+function useReadCommitted(copy: DataSource): DataSource {
+  if (copy.options.type !== 'postgres')
+    copy.driver.pool?.on('connection', (one) => one.query('set session transaction isolation level read committed'))
+  return copy
 }
 
 /** Lists the names of Verdict's prepared transactions. Each name begins with `verdict_<participant>_`. */

@@ -2,6 +2,7 @@ import 'reflect-metadata'
 import { Logger, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import { TypeOrmModule } from '@nestjs/typeorm'
+import type { Pool } from 'mysql2'
 import { DataSource, type DataSourceOptions, type QueryRunner } from 'typeorm'
 import { connect, defineParticipant, refuse } from 'verdict'
 import { mysql } from 'verdict/mysql'
@@ -62,8 +63,18 @@ async function leavePreparedBranch(stack: AsyncDisposableStack, source: DataSour
   else gate.reject(refuse('sold-out'))
 }
 
+/** On MySQL, sets the level with a listener of the pool, which exists only after the migrations have run. */
+async function dataSourceFactory(options?: DataSourceOptions): Promise<DataSource> {
+  const source = await new DataSource(options as DataSourceOptions).initialize()
+  if (source.options.type === 'postgres') return source
+  const pool: Pool = Reflect.get(source.driver, 'pool')
+  pool.on('connection', (one) => one.query('set session transaction isolation level read committed'))
+  return source
+}
+
 async function start(options: DataSourceOptions, verdict: ReturnType<typeof VerdictModule.forRoot>) {
-  const typeOrm = TypeOrmModule.forRoot({ ...options, migrations: [AddName1700000000000], migrationsRun: true })
+  const useFactory = () => ({ ...options, migrations: [AddName1700000000000], migrationsRun: true })
+  const typeOrm = TypeOrmModule.forRootAsync({ useFactory, dataSourceFactory })
   class App {}
   Module({ imports: [typeOrm, verdict] })(App)
   const app = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false })
