@@ -12,8 +12,8 @@ export const root: string = join(import.meta.dirname, '..', '..', '..')
 const workspaceImport = /(?<=from ')@(?=verdict\/(?:client|participant|protocol|runtime|testing)')/g
 
 /**
- * Writes the previous release into an empty folder, with its own libraries and test tools. Every way in which its tests
- * reach the product then leads to the new tarball: the name `verdict`, the command line, and `pack`.
+ * Writes the previous release into an empty folder, with its own libraries and test tools. The name `verdict`, the
+ * program of the command line and `pack` then lead to the new tarball. The other sources stay, for the tests' helpers.
  */
 export function createProject(folder: string): void {
   const edit = (pattern: string, change: (text: string) => string): void => {
@@ -38,7 +38,7 @@ export function createProject(folder: string): void {
   )
   edit('test/processes/readme/*.ts', (text) => text.replaceAll(workspaceImport, ''))
   edit('packages/cli/src/main.ts', () => "import '../../../test/node_modules/verdict/dist/bin.cjs'\n")
-
+  // The result has the form that the previous release's tests expect.
   edit('infra/release/pack.ts', () => `export const pack = () => new Map([['verdict', ${JSON.stringify(tarball)}]])\n`)
   const flags = ['--no-frozen-lockfile', '--prefer-offline', '--ignore-scripts', '--loglevel=error']
   execFileSync('pnpm', ['install', ...flags], { cwd: folder, stdio: 'inherit' })

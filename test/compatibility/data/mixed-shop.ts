@@ -1,4 +1,4 @@
-// The README's services and three servers as real processes on loopback, each of this version or of an earlier release.
+// The README's services and three servers as real processes on loopback, each of this release or the previous one.
 import { join } from 'node:path'
 import type { Receipt } from '@verdict/client'
 import { Cluster } from '../../../infra/servers/cluster.ts'

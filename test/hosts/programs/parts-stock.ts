@@ -16,4 +16,4 @@ const resource = postgres(pool, { strict: true })
 const http = { server: app, routes: ['POST /reservations/:id'] }
 const serving = await defineParticipant({ name: 'stock', resource, http, callers: ['orders'] }).serve()
 process.once('SIGTERM', () => void serving[Symbol.asyncDispose]().then(() => process.exit()))
-console.log('listening')
+app.listen(0, '127.0.0.1', () => console.log('listening'))
