@@ -99,16 +99,6 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
         'committed',
         'a b',
       ],
-      'a write beside an open transaction': [
-        () => transaction(async (put) => [await put('a'), await add('b')]),
-        'committed',
-        'a b',
-      ],
-      'a transaction begun within another one': [
-        () => transaction(async (put) => [await put('a'), await transaction((inner) => inner('b'))]),
-        'committed',
-        'a b',
-      ],
       'a duplicate that is caught': [
         async () => {
           await add('a')
@@ -119,6 +109,16 @@ export function testJoinedServices(load: Load, except: readonly string[] = []): 
         'a b',
       ],
       // What cannot be had on one connection is refused as a whole, and never half done.
+      'a write beside an open transaction': [
+        () => transaction(async (put) => [await put('a'), await add('b')]),
+        'aborted',
+        '',
+      ],
+      'a transaction begun within another one': [
+        () => transaction(async (put) => [await put('a'), await transaction((inner) => inner('b'))]),
+        'aborted',
+        '',
+      ],
       'a write beside a transaction that is rolled back': [
         () =>
           transaction(async (put) => {
