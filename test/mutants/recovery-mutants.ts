@@ -47,6 +47,13 @@ export const recoveryMutants: readonly Mutant[] = [
   ),
   mutant(
     'cli',
+    'R41: txn abort continues if the journals cannot be requested',
+    'await journals.ask({ ids: [id] })',
+    'await journals.ask({ ids: [id] }).catch(() => undefined)\nif (answers === undefined) return',
+    attack('reconcile', 'if the leader does not reply to the request for the journals'),
+  ),
+  mutant(
+    'cli',
     'R41: the plan does not mark an abort without proof',
     "return outcome === 'aborted' && evidence.outcome === undefined",
     'return false',

@@ -34,8 +34,8 @@ export function receivedNote(note: Payload, sender: OwnerName): Payload {
 
 /**
  * Adds the storing participant's full name to the compensation of a job that it relays, if the job's key will have only
- * a prefix of that name. The name is stored in the planned calls because 0.3.0 ignores unknown fields there, but
- * rejects them at the top level of the note.
+ * a prefix of that name. The name is stored in the planned calls because readers ignore unknown fields there, but
+ * reject them at the top level of the note.
  */
 export function withStoringParticipant(note: Payload, storingParticipant: ParticipantName): Payload {
   if (storingParticipant.length <= maxOwnerNameLength) return note
