@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util'
 import { checkRaces, failuresOf, seedRange } from './check.ts'
 import { generateRace, withDefaultWaits } from './generator.ts'
-import { allParts, System } from './system.ts'
+import { type OldRelease, System } from './system.ts'
 
 const usage = `npm run races -- [--seeds 100] [--from 1] [--old 0.9.0] [--verbose]
 
@@ -26,7 +26,7 @@ const { values } = parseArgs({
 
 async function run(seeds: readonly number[]): Promise<void> {
   await using end = new AsyncDisposableStack()
-  const system = await System.start(end, values.old ? allParts : [], values.old === '0.9.0' ? values.old : '0.8.0')
+  const system = await System.start(end, values.old as OldRelease | undefined)
   const findings = await checkRaces(
     system,
     seeds,

@@ -20,10 +20,6 @@ import type { InstanceOptions, Outcome } from './service.ts'
 /** 0.8.0 does not wait for commits, and 0.9.0 waits only after a statement that looks like a lock. */
 export type OldRelease = '0.8.0' | '0.9.0'
 
-/** A part of the system that can run an old release. */
-export type Part = ServiceName | 'coordinator'
-export const allParts: readonly Part[] = ['coordinator', ...serviceNames]
-
 /** What a race has done. */
 export interface Observation {
   /** The outcome of each program, by its number. */
@@ -78,26 +74,19 @@ export class System {
   readonly #log: string[] = []
   #lastRace = 0
 
-  /** Starts all processes, which run until `end` is disposed. */
-  static async start(
-    end: AsyncDisposableStack,
-    oldParts: readonly Part[] = [],
-    version: OldRelease = '0.8.0',
-  ): Promise<System> {
+  /** Starts all processes, which run until `end` is disposed. They run this checkout, unless a release is given. */
+  static async start(end: AsyncDisposableStack, old?: OldRelease): Promise<System> {
     const system = new System()
     const cluster = end.use(await Cluster.create(['a']))
     const current = { ...currentRelease, folder: import.meta.dirname }
-    const old = oldParts.length === 0 ? current : checkOutOldRelease(join(cluster.folder, 'old'), version)
-    const releaseOf = (part: Part): typeof old => (oldParts.includes(part) ? old : current)
+    const { verdict, folder, env } = old ? checkOutOldRelease(join(cluster.folder, 'old'), old) : current
     const postgres = end.use(await startPostgres())
-    const coordinator = releaseOf('coordinator')
     await Promise.all([
-      cluster.start({ program: coordinator.verdict.slice(1), environment: coordinator.env }),
+      cluster.start({ program: verdict.slice(1), environment: env }),
       ...serviceNames.map(async (name) => system.#services.push(await prepareService(name, postgres, end))),
     ])
     await Promise.all(
       system.#services.map(async (service) => {
-        const { folder, env } = releaseOf(service.name)
         await system.#startInstances(
           service,
           folder,
