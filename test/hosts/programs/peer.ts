@@ -34,7 +34,7 @@ app.post('/notes/:text', async ({ params }, response) => {
   response.sendStatus(201)
 })
 
-const verdict = await startService<{ orders: Peer; stock: Peer }>({
+const verdict = await startService({
   name,
   database: pool,
   operations: { note, lock, count, decline, pass },
@@ -62,10 +62,10 @@ async function deadlock(): Promise<string[]> {
   const run = (own: number) =>
     verdict.transaction(
       async (tx) => {
-        await (own === 0 ? lock() : tx.on('stock').lock())
+        await (own === 0 ? lock() : tx.on<Peer>('stock').lock())
         gates[own]?.resolve()
         await gates[1 - own]?.promise
-        await (own === 0 ? tx.on('stock').lock() : lock())
+        await (own === 0 ? tx.on<Peer>('stock').lock() : lock())
       },
       { ...patient, retry: 'never' },
     )
@@ -83,7 +83,10 @@ async function passUndecided(): Promise<string[]> {
   }
   const reader = verdict.transaction(read, { ...patient, waitForCommits: 'always', retry: 'never' })
   await locked.promise
-  const writer = verdict.submit([verdict.call('stock').note('undecided'), verdict.call('orders').lock()], patient)
+  const writer = verdict.submit(
+    [verdict.call<Peer>('stock').note('undecided'), verdict.call<Peer>('orders').lock()],
+    patient,
+  )
   while ((await pool.query("select from pg_prepared_xacts where database = 'stock'")).rows.length === 0) await sleep(10)
   prepared.resolve()
   return (await Promise.all([reader, writer])).map(({ outcome }) => outcome)
@@ -97,10 +100,10 @@ const steps: Readonly<Record<string, () => Promise<unknown>>> = {
     }
     return (await verdict.transaction(order, { ...patient, about: 'a labelled order' })).outcome
   },
-  chain: async () => (await verdict.transaction((tx) => tx.on('stock').pass('chain'), patient)).outcome,
+  chain: async () => (await verdict.transaction((tx) => tx.on<Peer>('stock').pass('chain'), patient)).outcome,
   serializable: async () => (await verdict.transaction(noteInBoth('serializable'), serializable)).outcome,
   async submit() {
-    const calls = [verdict.call('orders').note('submit'), verdict.call('stock').note('submit')]
+    const calls = [verdict.call<Peer>('orders').note('submit'), verdict.call<Peer>('stock').note('submit')]
     return (await verdict.submit(calls, serializable)).outcome
   },
   async lease() {
@@ -114,14 +117,14 @@ const steps: Readonly<Record<string, () => Promise<unknown>>> = {
     }
     return (await verdict.transaction(defer, patient)).outcome
   },
-  decline: async () => (await verdict.transaction((tx) => tx.after('stock').decline(), patient)).outcome,
+  decline: async () => (await verdict.transaction((tx) => tx.after<Peer>('stock').decline(), patient)).outcome,
   deadlock,
   passUndecided,
   async snapshot() {
     const options = { ...patient, maxPauseMs: 1_000 }
     const read = await verdict.snapshot(
       ['orders', 'stock'],
-      async (snapshot) => [await snapshot.on('orders').count(), await snapshot.on('stock').count()],
+      async (snapshot) => [await snapshot.on<Peer>('orders').count(), await snapshot.on<Peer>('stock').count()],
       options,
     )
     return read.value
