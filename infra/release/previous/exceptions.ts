@@ -31,4 +31,10 @@ export const exceptions: readonly Exception[] = [
     titles: ['VerdictModuleOptions', 'VerdictModuleAsyncOptions'],
     step: '`VerdictModuleOptions`',
   },
+  {
+    subject: 'recipes',
+    file: 'test/processes/recipes/outbox.slow.test.ts',
+    titles: ['a call with one attempt is not repeated after its database crashed'],
+    step: 'The words "for good"',
+  },
 ]

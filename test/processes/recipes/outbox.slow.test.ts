@@ -236,6 +236,6 @@ test('a call with one attempt is not repeated after its database crashed during 
   await defer('notifyOnce', { url: webhook.url, data: { once: true } })
   await running()
     .service('orders')
-    .line(/for good/)
+    .line(/a deferred call, permanently/)
   expect(webhook.requests.filter(({ body }) => 'once' in body)).toHaveLength(1)
 })
