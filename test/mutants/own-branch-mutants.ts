@@ -19,10 +19,17 @@ export const ownBranchMutants: readonly Mutant[] = [
     caughtBy: [test('client/own-branches', 'gets the reason deadlock')],
   },
   {
+    fault: 'a shutdown does not wait for the transactions of connect',
+    package: 'client',
+    code: 'if (defaultsFor(options).world === undefined)\n    ignoreShutdown',
+    replacement: 'if (false)\n    ignoreShutdown',
+    caughtBy: [{ kind: 'test', file: 'test/processes/rollouts/worker.test.ts', name: 'a transaction of connect' }],
+  },
+  {
     fault: 'a shutdown stops the second database while a transaction needs it',
     package: 'participant',
-    code: '=> service.closeClient?.()',
-    replacement: '=> service.stop()',
+    code: 'const closing = forAllServices((service) => service.closeClient())',
+    replacement: 'const closing = forAllServices((service) => service.stop?.())',
     caughtBy: [
       { kind: 'test', file: 'test/processes/rollouts/worker.test.ts', name: 'can use a second database after SIGTERM' },
     ],

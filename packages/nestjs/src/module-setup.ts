@@ -62,7 +62,7 @@ function factoryOf({ inject = [], useFactory }: ParticipantProvider<Tokens>): Mo
 function refuseOwner(options: object): void {
   if (!('owner' in options)) return
   throw new TypeError(
-    "VerdictModule has no option owner. It takes name and the other options of startService, as in { name: 'orders', database: source }. The upgrade notes have the steps: docs/operate/upgrading.md.",
+    "VerdictModule has no option owner. It takes name and the other options of startService, as in { name: 'orders', database: source }. CHANGELOG.md has the steps, under 0.12.0.",
   )
 }
 

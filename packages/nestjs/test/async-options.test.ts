@@ -109,9 +109,9 @@ test.each(
     forRootAsync: () => VerdictModule.forRootAsync({ owner: name, ...participant } as never),
     'the result of the factory': () => VerdictModule.forRootAsync({ useFactory: () => ({ owner: name }) as never }),
   }),
-)('owner in %s fails the start with a message that points to name and the upgrade notes', async (_, register) => {
+)('owner in %s fails the start with a message that points to name and the changelog', async (_, register) => {
   const start = async () => startApplication({ imports: [register()] })
-  await expect(start()).rejects.toThrow(/no option owner\. It takes name .* docs\/operate\/upgrading\.md/)
+  await expect(start()).rejects.toThrow(/no option owner\. It takes name .* CHANGELOG\.md/)
 })
 
 test('options that depend on a request-scoped provider fail the start', async () => {

@@ -1,6 +1,6 @@
 import { syncBuiltinESMExports } from 'node:module'
 import { constants } from 'node:os'
-import { flushHeldRequests, noteStopSignal } from '@verdict/context'
+import { flushHeldRequests, noteStopSignal, type ShutdownSteps, toShutDown } from '@verdict/context'
 import { sharedValue } from '@verdict/protocol/internal'
 import { systemClock, timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
@@ -52,28 +52,6 @@ const copiesMs = 400
 const silentMs = 1_000
 
 const otherListener = 'another listener of the signal to end the process'
-
-/** What the shutdown needs from the result of `startService`. That of an older copy lacks the optional methods. */
-interface Service {
-  pause(): void
-  finishBranches?(): Promise<void>
-  /** Whether the client has a lock, an election, a registration or a watch, which may last until it is closed. */
-  isCoordinating?(): boolean
-  /** Waits a limited time for the client's transactions, which may need any instance of this process. */
-  closeClient?(): Promise<void>
-  stop(): Promise<void>
-}
-
-const services = sharedValue('services to shut down', () => new Set<Service>())
-
-/**
- * Pauses the service at the signal, and stops it once the HTTP requests are answered. Returns a function that cancels
- * this.
- */
-export function stopAtShutdown(service: Service): () => void {
-  services.add(service)
-  return () => void services.delete(service)
-}
 
 /**
  * Shuts the process down in order. It waits for everything that may still need an instance: HTTP requests, the
@@ -156,11 +134,11 @@ class GracefulShutdown {
     const deadlineMs = signalledAtMs + applicationMs
     const closeStreamsAfterMs = isInDevelopment(signal) ? 0 : streamsMs[isAlone ? 'alone' : 'withListener']
     try {
-      for (const service of services) service.pause()
+      for (const service of toShutDown) service.pause?.()
       await waitFor(() => this.#requests.describe(), this.#requests.end({ closeStreamsAfterMs }))
-      if (!isAlone && services.size > 0) await waitFor(() => otherListener, this.#awaitApplication(deadlineMs))
-      const closing = forAllServices((service) => service.closeClient?.())
-      const stopping = closing.then(() => forAllServices((service) => service.stop()))
+      if (!isAlone && toShutDown.size > 0) await waitFor(() => otherListener, this.#awaitApplication(deadlineMs))
+      const closing = forAllServices((service) => service.closeClient())
+      const stopping = closing.then(() => forAllServices((service) => service.stop?.()))
       await waitFor(() => 'running transactions and deferred calls', stopping.then(stopInstances))
       await waitFor(() => 'requests that transactions have left behind', flushHeldRequests())
     } finally {
@@ -180,14 +158,14 @@ class GracefulShutdown {
     const timer = systemClock.after(deadlineMs - systemClock.nowMs(), () => {
       this.#isOverdue = true
       process.stderr.write(
-        `Verdict stops, and will then end the process, because the application is still running ${applicationMs / 1_000} s after the signal. If your shutdown code needs more time, pass signals: [] to startService, and call stop() yourself.\n`,
+        `Verdict stops, and will then end the process, because the application is still running ${applicationMs / 1_000} s after the signal. If your shutdown code needs more time, pass signals: [] to startService or omit until, and call stop() yourself.\n`,
       )
       end()
     })
     const stopWatching = whenIdle(end)
     // Other processes wait for the locks, and the application may finish only when it loses them. The whole client
     // closes, so that a job cannot begin a transaction after it has lost its lock.
-    await forAllServices((service) => (service.isCoordinating?.() ? service.closeClient?.() : undefined))
+    await forAllServices((service) => (service.isCoordinating() ? service.closeClient() : undefined))
     // Other listeners of `beforeExit`, such as telemetry, should not run while a branch is open.
     await Promise.race([ended, forAllServices((service) => service.finishBranches?.())])
     keepProcessAlive(false)
@@ -203,8 +181,8 @@ function exitAfter(delayMs: number): void {
   timers.setTimeout(() => process.exit(), delayMs).unref()
 }
 
-async function forAllServices(step: (service: Service) => Promise<void> | undefined): Promise<void> {
-  await Promise.allSettled([...services].map(async (service) => await step(service)))
+async function forAllServices(step: (service: ShutdownSteps) => Promise<void> | undefined): Promise<void> {
+  await Promise.allSettled([...toShutDown].map(async (service) => await step(service)))
 }
 
 /** Logs what the shutdown waits for, unless the returned function is called within a second. */

@@ -29,7 +29,7 @@ const run = async (index: number, context: object): Promise<void> =>
   void (await steps[index]?.(context as DeferredCallContext))
 const common = { operations: { run }, onEvent: () => undefined }
 
-const store = Object.assign(new AmbientStore(), { isStrict: true })
+const store = new AmbientStore()
 const stock = cleanup.use(await startService({ ...common, name: 'stock', database: store.resource }))
 type Services = Record<'stock' | 'orders' | 'absent', typeof stock>
 const orders = cleanup.use(

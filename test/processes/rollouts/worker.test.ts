@@ -17,6 +17,12 @@ test('a running transaction can use a second database after SIGTERM', async () =
   expect(code).toBe(0)
 })
 
+test('a shutdown also waits for a transaction of connect', async () => {
+  const { code, log } = await terminateWorker({ ...servers, FROM_PARTS: 'yes' }, 'none')
+  expect(await takeEntries(), log).toEqual([1, 1])
+  expect(code).toBe(0)
+})
+
 test.for([
   ['exits', 7],
   ['returns', 0],

@@ -4,17 +4,27 @@ import { Readable } from 'node:stream'
 import { createPool } from 'mysql2/promise'
 import pg from 'pg'
 import { PgBoss } from 'pg-boss'
-import { type Contract, startService } from 'verdict'
+import { type Contract, connect, defineParticipant, startService, type Verdict } from 'verdict'
+import { postgres } from 'verdict/postgres'
 
-const { SHOP_URL = '', BILLING_URL = '', LISTENER = '' } = process.env
+const { SHOP_URL = '', BILLING_URL = '', LISTENER = '', FROM_PARTS } = process.env
 const shop = new pg.Pool({ connectionString: SHOP_URL })
 const billing: { query(text: string): Promise<unknown>; end(): Promise<void> } = BILLING_URL.startsWith('mysql')
   ? createPool(BILLING_URL)
   : new pg.Pool({ connectionString: BILLING_URL })
 const insert = 'insert into entry values (1)'
 const add = async (): Promise<void> => void (await billing.query(insert))
-await startService({ name: 'billing', database: billing, operations: { add } })
-const verdict = await startService<{ billing: Contract<{ add(): void }> }>({ name: 'shop', database: shop })
+const verdict = await start()
+
+async function start(): Promise<Verdict<{ billing: Contract<{ add(): void }> }>> {
+  if (FROM_PARTS === undefined) {
+    await startService({ name: 'billing', database: billing, operations: { add } })
+    return await startService({ name: 'shop', database: shop })
+  }
+  await defineParticipant({ name: 'billing', resource: postgres(billing as pg.Pool), operations: { add } }).serve()
+  await defineParticipant({ name: 'shop', resource: postgres(shop) }).serve({ until: 'SIGTERM' })
+  return await connect({ owner: 'shop' })
+}
 
 async function awaitParent(): Promise<void> {
   process.send?.('working')

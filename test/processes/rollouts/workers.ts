@@ -25,7 +25,7 @@ export async function startServers(stack: AsyncDisposableStack): Promise<Variabl
 
 /** Sends SIGTERM to a busy worker, and lets the work continue once the shutdown waits, unless the listener `hangs`. */
 export async function terminateWorker(
-  variables: Variables,
+  variables: Variables & { readonly FROM_PARTS?: 'yes' },
   listener: 'none' | 'exits' | 'returns' | 'hangs' | 'leads' | 'watches',
 ): Promise<{ readonly code: number | null; readonly log: string }> {
   const env = cleanEnvironment({ ...variables, LISTENER: listener })
