@@ -1,7 +1,6 @@
 import { syncBuiltinESMExports } from 'node:module'
 import { constants } from 'node:os'
 import { flushHeldRequests, noteStopSignal, type ShutdownSteps, toShutDown } from '@verdict/context'
-import { sharedValue } from '@verdict/protocol/internal'
 import { systemClock, timers } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
 import { isInDevelopment } from './development.ts'
