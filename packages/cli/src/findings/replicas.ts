@@ -6,7 +6,7 @@ import type { Observation, ObservedReplica } from './observation.ts'
 import { isLeftOver } from './tolerance.ts'
 
 const blockedWithoutLeader =
-  'These transactions are blocked, and their rows stay locked. Transactions within a single service continue.'
+  'These transactions are blocked, and their rows stay locked. Transactions within a single service continue, unless it has a prepared branch and lacks the option duringOutage.'
 
 const ifMostAreLost =
   'Use `verdict group restore` only if the disks of a majority of the replicas are permanently lost. See docs/operate/backup-and-restore.md.'

@@ -14,7 +14,16 @@ import { failingTransactions, lockTimeouts, overloadedServices, serviceFindings 
 import { checkDatabases, checkOrphans, checkWaiting } from './store-checks.ts'
 import { refusedStores } from './stores.ts'
 import { missingVotes, stalledDisks } from './tolerance.ts'
-import { failedCalls, hazards, lateOutcomes, lateVotes, stuck, unaccounted, unknownCalls } from './transactions.ts'
+import {
+  failedCalls,
+  hazards,
+  heldCalls,
+  lateOutcomes,
+  lateVotes,
+  stuck,
+  unaccounted,
+  unknownCalls,
+} from './transactions.ts'
 
 /** Detects one kind of problem. */
 export interface Rule {
@@ -44,6 +53,7 @@ export const rules: readonly Rule[] = [
   { detect: (observed) => (networkOf(observed).cuts.length > 0 ? [] : abandonedCalls(observed)) },
   { detect: withLeader((leader, { atMs }) => lateOutcomes(leader, atMs)) },
   { detect: withLeader(lateVotes) },
+  { detect: withLeader(heldCalls) },
   { detect: withLeader((leader, observed) => silentReplicas(observed, leader)) },
   { detect: missingVotes },
   { detect: overloadedServices },

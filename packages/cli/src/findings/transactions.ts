@@ -10,7 +10,16 @@ import {
   type TroubleCode,
   type TroubleKind,
 } from '@verdict/protocol'
-import { count, type Finding, lateMs, list, manualFinishWarning, recoverAdvice, urgentBranchMs } from './finding.ts'
+import {
+  count,
+  type Finding,
+  lateMs,
+  list,
+  manualFinishWarning,
+  recoverAdvice,
+  urgentBranchMs,
+  urgentCallMs,
+} from './finding.ts'
 import { callsOf, type Observation } from './observation.ts'
 
 const { maxUnacknowledged, deliveryWindow } = defaultSettings
@@ -74,7 +83,7 @@ export function unaccounted({ unaccounted: branches = [] }: StatusReport): reado
       summary: `The group was restored and has no outcome for ${count(branches.length, 'transaction')}.`,
       sinceMs: Math.max(...branches.map(({ ageMs }) => ageMs)),
       data: 'At risk until you decide, because clients may already have received an outcome.',
-      blocked: `The rows that these transactions changed in ${list(holders, 'and')} stay locked.`,
+      blocked: `The rows that these transactions changed in ${list(holders, 'and')} stay locked, and other transactions there abort.`,
       recovery: 'Running services report what they have committed within two minutes.',
       action: 'Start all services and their databases. Then decide the remaining transactions:',
       command: {
@@ -167,7 +176,9 @@ export function stuck({ troubles }: StatusReport): readonly Finding[] {
         quote: { by: participant ?? 'coordinator', text: note },
         blocked:
           `The rows that ${others.length === 0 ? 'it has' : 'they have'} changed${participant === undefined ? '' : ` in ${participant}`} stay locked. ` +
-          'Other transactions continue.',
+          (participant === undefined
+            ? 'Other transactions continue.'
+            : `Other transactions in ${participant} abort, unless a leader reports that ${others.length === 0 ? 'it has' : 'they have'} not committed.`),
         ...adviceByKind[kind](participant ?? '', id, ageMs),
         ...(cause && { action: cause.action }),
         ...((first.code === 'held' || first.code === 'unreachable') && { isSymptom: true }),
@@ -225,7 +236,7 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
       summary: `The ${participant} service ${isRunning ? 'is behind' : 'does not answer'}. ${description}`,
       sinceMs: isRunning ? oldestMs : (silentMs ?? oldestMs),
       data: `Safe. ${isOne ? 'It is' : 'All are'} decided, and ${participant} commits or rolls back when it is back.`,
-      blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'Other services are not affected.'}`,
+      blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked, and an unapplied commit makes other transactions there abort. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'Its deferred calls wait too.'}`,
       recovery: `The group resends the outcomes every 5 s. Once ${participant} is back, ${waits > 10_000 ? `it catches up, ${deliveryWindow} at a time.` : `${isOne ? 'the transaction finishes' : 'the transactions finish'} within seconds.`}`,
       ...lateOutcomeAdvice(participant, isRunning, isUrgent),
       warning: manualFinishWarning,
@@ -307,6 +318,34 @@ export function lateVotes({ collecting = [] }: StatusReport): readonly Finding[]
         about: { kind: 'transaction', name: id },
       },
       manual: 'docs/operate/runbooks/not-decided.md',
+    }
+  })
+}
+
+/** Deferred calls that wait until every service has applied the commit of their transaction (rule R39). */
+export function heldCalls({ inDoubt }: StatusReport, { instances = [] }: Observation): readonly Finding[] {
+  const held = instances.flatMap(({ participant, calls }) => (calls?.held ? [{ participant, ...calls.held }] : []))
+  const oldestFirst = held.toSorted((one, other) => other.heldMs - one.heldMs)
+  return groups(oldestFirst, ({ participant }) => `held calls ${participant}`).map(([key, [first]]) => {
+    const { participant, id, heldMs } = first
+    const awaited = inDoubt.find((record) => record.id === id)?.waitingFor ?? []
+    return {
+      key,
+      services: [participant],
+      level: heldMs > urgentCallMs ? 'act' : 'wait',
+      summary: `A deferred call of ${participant} waits until ${awaited.length === 0 ? 'every service' : list(awaited, 'and')} ${awaited.length > 1 ? 'have' : 'has'} applied the commit of its transaction.`,
+      sinceMs: heldMs,
+      data: 'Safe. The call waits in the database, and uses up no attempts.',
+      blocked: 'The work of this call is not done. Calls of other transactions continue.',
+      recovery: 'The call starts within seconds after the commit is applied.',
+      action:
+        'Start the service that it waits for, or its database. If that service is gone for good, run `verdict service retire`. To see the transaction:',
+      command: {
+        text: `verdict txn show ${id}`,
+        effect: 'Changes nothing. Shows the transaction, and the services that it waits for.',
+        about: { kind: 'transaction', name: id },
+      },
+      manual: 'docs/operate/runbooks/calls-waiting.md',
     }
   })
 }

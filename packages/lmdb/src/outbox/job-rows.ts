@@ -248,7 +248,7 @@ export function beginTry({ tries }: CallStatus, leaseMs: number, nowMs: number):
 /** The change that deletes the arguments of a discarded job and those of its compensation. */
 export const withoutArguments: Partial<CallRow> = { input: new Uint8Array() as Payload, undo: undefined }
 
-export function endTry({ tries: own, isCounted }: CallTry, to: CallState, nowMs: number): Partial<CallRow> {
+export function endTry({ tries: own, forgiven, isCounted }: CallTry, to: CallState, nowMs: number): Partial<CallRow> {
   const dueMs = nowMs + (to.state === 'waiting' ? to.pauseMs : 0)
   const isTry = to.state !== 'discarded' && !('isStopped' in to)
   const tries = isTry || isCounted ? own : own - 1
@@ -258,6 +258,7 @@ export function endTry({ tries: own, isCounted }: CallTry, to: CallState, nowMs:
     dueMs,
     state: to.state,
     reason: to.reason,
+    ...('isPostponed' in to && { forgiven: forgiven + 1 }),
     ...(to.state === 'discarded' && withoutArguments),
   }
 }

@@ -233,6 +233,7 @@ async function recordUnlessLocked(
     const pauseMs = to.state === 'waiting' ? to.pauseMs : 0
     await connection.query(
       `update verdict_call force index (primary) set tries = ?, begun = false, state = ?, reason = ?, due = ${now} + interval ? microsecond
+        ${'isPostponed' in to ? ', forgiven = forgiven + 1' : ''}
         ${to.state === 'discarded' ? `, input = '', otherwise = null` : ''}
         where participant = ? and call_key = ?`,
       [

@@ -148,6 +148,7 @@ export class InstanceReporter {
           dueForMs: Math.round(calls.dueForMs),
           due: calls.due,
           ...(failing && { failing }),
+          ...(calls.held && { held: calls.held }),
         },
       }),
     })

@@ -1,30 +1,23 @@
 import { groupOf, type TransactionId } from '@verdict/protocol'
-import { BoundedMap, backoffMs, inRootContext, invariant, withTimeLimit } from '@verdict/runtime/internal'
+import type { HeldCall } from '@verdict/protocol/internal'
+import { BoundedMap, inRootContext, withTimeLimit } from '@verdict/runtime/internal'
 import type { OutboxHost } from './host.ts'
 
-/** How long jobs wait for other services. An email must still leave while one of them is down. */
-export const confirmWithinMs = 5_000
+/** How long jobs wait in memory, before they wait in their rows. It is below the lease of a new job. */
+const inMemoryMs = 5_000
 
-/** How long jobs wait in memory for their own database. It is below the lease of a new job. */
-const maxWaitMs = 12_000
-
-/** The pause before a question is repeated, and the longest wait of a stopping instance. */
+/** The pause before a question is repeated. It is also the whole wait of a job that returns from its row. */
 const repeatMs = 500
 
-/** The first pause between two lists of the prepared branches. */
-const firstPauseMs = 10
-
-/** For this long after a wait has timed out, further jobs of the same transaction do not wait again. */
-const timedOutForMs = 30_000
+/** A transaction is no longer reported if none of its jobs has waited for this long. They may have been discarded. */
+const forgetAfterMs = 60_000
 
 /** Far more branches than a database can hold prepared. */
 const maxListed = 1_000_000
 
-const unconfirmed =
-  'The group has not confirmed that every service has applied this commit. Its deferred call starts anyway, and may read old data in other services. Run `verdict status`.'
-
 /** The wait that the jobs of one transaction share. */
 export interface Wait {
+  /** When the first wait for this transaction began. */
   readonly beganAtMs: number
   // The packed declarations include this type, and `PromiseWithResolvers` would not compile for targets before ES2024.
   readonly ended: { readonly promise: Promise<void>; readonly resolve: () => void }
@@ -35,49 +28,65 @@ export class Confirmations {
   readonly #host: OutboxHost
   readonly #groups: ReadonlySet<string>
   readonly #waits = new Map<TransactionId, Wait>()
-  /** The result of each recent wait: a confirmation, or the time at which the wait timed out. */
-  readonly #results: BoundedMap<TransactionId, 'confirmed' | number>
+  readonly #confirmed: BoundedMap<TransactionId, true>
+  /** The transactions whose waits have ended without a confirmation, the oldest first. */
+  readonly #overdue = new Map<TransactionId, { readonly beganAtMs: number; readonly endedAtMs: number }>()
   /** The waits that have ended, until a job of their transaction starts. */
   readonly #untraced: BoundedMap<TransactionId, readonly [beganAtMs: number, endedAtMs: number]>
-  #lastList: Promise<unknown> = Promise.resolve()
-  #nextList: Promise<ReadonlySet<TransactionId> | undefined> | undefined
-  /** Whether a wait has timed out since the last reply of a leader. */
-  isSilent = false
   isDraining = false
 
   /** @param groups those that the instance knows. An operator may have moved a job from a group that is gone. */
   constructor(host: OutboxHost, groups: ReadonlySet<string>) {
     this.#host = host
     this.#groups = groups
-    this.#results = new BoundedMap(host.settings.maxNotes)
+    this.#confirmed = new BoundedMap(host.settings.maxNotes)
     this.#untraced = new BoundedMap(host.settings.maxNotes)
   }
 
+  /** The transaction whose jobs have waited longest in their rows. */
+  get oldestOverdue(): HeldCall | undefined {
+    const nowMs = this.#host.world.clock.nowMs()
+    for (const [id, { beganAtMs, endedAtMs }] of this.#overdue) {
+      if (nowMs - endedAtMs < forgetAfterMs && this.#canConfirm(id))
+        return { id, heldMs: Math.round(nowMs - beganAtMs) }
+      this.#overdue.delete(id)
+    }
+    return undefined
+  }
+
+  /** When the oldest of the waits in memory began. */
+  get waitsSinceMs(): number {
+    return this.#waits.values().next().value?.beganAtMs ?? Infinity
+  }
+
   /**
-   * Begins or joins the wait for a transaction. Returns undefined if its jobs need not wait, or if there is no room.
+   * Begins or joins the wait for a transaction. Returns undefined if a wait would be useless, or if there is no room.
    */
   wait(id: TransactionId): Wait | undefined {
-    const nowMs = this.#host.world.clock.nowMs()
-    const result = this.#results.get(id) ?? -Infinity
-    if (result === 'confirmed' || nowMs < result + timedOutForMs) return undefined
+    if (this.#confirmed.has(id) || !this.#canConfirm(id)) return undefined
     if (this.#waits.has(id) || this.#waits.size >= this.#host.settings.maxNotes) return this.#waits.get(id)
-    const wait = { beganAtMs: nowMs, ended: Promise.withResolvers<void>() }
+    const nowMs = this.#host.world.clock.nowMs()
+    const overdue = this.#overdue.get(id)
+    const wait = { beganAtMs: overdue?.beganAtMs ?? nowMs, ended: Promise.withResolvers<void>() }
     this.#waits.set(id, wait)
-    void inRootContext(() => this.#watch(id, wait))
+    void inRootContext(() => this.#watch(id, wait, nowMs + (overdue ? repeatMs : inMemoryMs)))
     return wait
   }
 
   confirm(id: TransactionId): void {
-    this.#results.set(id, 'confirmed')
+    this.#confirmed.set(id, true)
+    this.#overdue.delete(id)
     this.#end(id)
   }
 
-  /** The last check before an attempt. It counts a job that starts without a confirmation. */
+  /** The last check before an attempt. If no confirmation can come, the job's own database must show the commit. */
   async mayStart(id: TransactionId): Promise<boolean> {
-    const isConfirmed = (): boolean => this.#results.get(id) === 'confirmed'
-    if (!isConfirmed() && (await this.#mayBePreparedHere(id))) return isConfirmed()
-    if (!isConfirmed() && this.#groups.has(groupOf(id))) this.#host.stoppedWaiting(id, 'deferred call', unconfirmed)
-    return true
+    if (this.#confirmed.has(id)) return true
+    if (this.#canConfirm(id)) return false
+    const { world, resource } = this.#host
+    // The sweep for branches in doubt runs the same query, and reports its errors.
+    const listing = withTimeLimit(world.clock, inMemoryMs, () => resource.inDoubt(0, maxListed))
+    return (await listing.catch(() => undefined))?.every((row) => row.id !== id) === true
   }
 
   /** Adds the wait for a transaction to the active span, which is that of its first job. */
@@ -88,18 +97,11 @@ export class Confirmations {
   }
 
   stop(): void {
-    for (const id of this.#waits.keys()) this.#timeOut(id)
+    for (const id of this.#waits.keys()) this.#end(id)
   }
 
-  /** Never throws, because nothing awaits `#watch`, and `stop` must end the waits of the other transactions too. */
-  #timeOut(id: TransactionId): void {
-    this.#end(id)
-    try {
-      invariant(this.#results.get(id) !== 'confirmed', 'a confirmation is final')
-      this.#results.set(id, this.#host.world.clock.nowMs())
-    } catch (error) {
-      this.#host.emit({ kind: 'failed', id, what: 'waiting for the commit of a deferred call', error })
-    }
+  #canConfirm(id: TransactionId): boolean {
+    return this.#groups.has(groupOf(id)) && !this.#host.isOfLostGroup(id)
   }
 
   #end(id: TransactionId): void {
@@ -109,36 +111,16 @@ export class Confirmations {
     this.#waits.delete(id)
   }
 
-  /** Asks the leader until it replies. Without a reply, waits at least for the branch in this database. */
-  async #watch(id: TransactionId, { beganAtMs, ended }: Wait): Promise<void> {
-    const { clock } = this.#host.world
-    const pause = (ms: number) => withTimeLimit(clock, ms, () => ended.promise)
-    const lasts = (limitMs: number): boolean =>
-      this.#waits.has(id) && clock.nowMs() < beganAtMs + (this.isDraining ? repeatMs / 2 : limitMs)
-    while (lasts(confirmWithinMs) && this.#groups.has(groupOf(id))) {
-      this.#host.askVisible(id)
-      await pause(repeatMs)
-    }
-    for (let looks = 0; lasts(maxWaitMs); looks += 1) {
-      if (await this.#mayBePreparedHere(id)) await pause(backoffMs(firstPauseMs, looks, repeatMs))
-      else if (this.#groups.has(groupOf(id))) break
-      else this.confirm(id)
-    }
-    if (!this.#waits.has(id)) return
-    this.isSilent = true
-    this.#timeOut(id)
-  }
-
-  /** Callers share the next list, because one that is already being read may be older than their branch. */
-  async #mayBePreparedHere(id: TransactionId): Promise<boolean> {
-    const { world, resource } = this.#host
-    const list = async () => new Set((await resource.inDoubt(0, maxListed)).map((row) => row.id))
-    this.#nextList ??= this.#lastList.then(() => {
-      this.#nextList = undefined
-      // The sweep for branches in doubt runs the same query, and reports its errors.
-      return withTimeLimit(world.clock, confirmWithinMs, list).catch(() => undefined)
-    })
-    this.#lastList = this.#nextList
-    return (await this.#nextList)?.has(id) !== false
+  /** Asks the leader until it replies. It may also reply later, and the next claim of the job then finds that. */
+  async #watch(id: TransactionId, { beganAtMs, ended }: Wait, untilMs: number): Promise<void> {
+    const { world, settings, askVisible } = this.#host
+    do {
+      askVisible(id)
+      await withTimeLimit(world.clock, repeatMs, () => ended.promise)
+      if (!this.#waits.has(id)) return
+    } while (world.clock.nowMs() < untilMs && !this.isDraining)
+    if (this.#overdue.has(id) || this.#overdue.size < settings.maxNotes)
+      this.#overdue.set(id, { beganAtMs, endedAtMs: world.clock.nowMs() })
+    this.#end(id)
   }
 }

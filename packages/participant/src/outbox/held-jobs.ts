@@ -1,42 +1,45 @@
 import { type CallKey, parseId, type Reason, reasonCodes, type TransactionId } from '@verdict/protocol'
 import { transactionOfCall } from '@verdict/protocol/internal'
-import { invariant, withTimeLimit } from '@verdict/runtime/internal'
-import type { CallTry } from '../contract/deferred-call-store.ts'
-import { type Confirmations, confirmWithinMs, type Wait } from './confirmations.ts'
+import { backoffMs, withTimeLimit } from '@verdict/runtime/internal'
+import type { CallTry, DeferredCallStore } from '../contract/deferred-call-store.ts'
+import type { Confirmations, Wait } from './confirmations.ts'
 import type { OutboxHost } from './host.ts'
 
 /** How long a claimed job keeps its slot while it waits. Otherwise, the worker would claim a whole backlog at once. */
 const inSlotMs = 200
 
+/** The same while some commit is late, so that the waits of many jobs do not add up. */
+const brieflyInSlotMs = 10
+
 /** Limit on the claimed jobs without a slot. A crash costs each of them an attempt. */
 const maxClaims = 100
 
+/** The range of the pause of a job that waits in its row. */
+const firstPauseMs = 500
+const longestPauseMs = 5_000
+
 const postponed: Reason = {
   code: reasonCodes.lockTimeout,
-  message: 'The call has not started, because it waits until every service has applied the commit of its transaction.',
+  message:
+    'The call has not started, because it waits until every service has applied the commit of its transaction, and its own database all earlier commits. Run `verdict status`.',
   retryable: true,
+}
+
+/**
+ * Ends a claim without using up an attempt, so that the job waits in its row.
+ * @returns the pause until the job is due again, unless another attempt has begun
+ */
+export async function postpone(store: DeferredCallStore, claim: CallTry): Promise<number | undefined> {
+  const pauseMs = backoffMs(firstPauseMs, claim.forgiven, longestPauseMs)
+  return (await store.settle(claim, { state: 'waiting', pauseMs, reason: postponed, isPostponed: true }))
+    ? pauseMs
+    : undefined
 }
 
 /** The transaction from which a job descends. The id of a schedule's run has the epoch 0, and names none. */
 export function originOf(key: CallKey): TransactionId | undefined {
   const id = transactionOfCall(key)
   return parseId(id).epoch === 0 ? undefined : id
-}
-
-interface HeldJob {
-  readonly hasWaitEnded: boolean
-  readonly hasWaited: boolean
-  readonly hasOneAttempt: boolean
-  /** Whether `maxClaims` jobs already wait in memory. */
-  readonly isFull: boolean
-}
-
-/** Where a claimed job waits after its first `inSlotMs`. Only a job that waits in its row gives up its claim. */
-function whereToWait(job: HeldJob): 'nowhere' | 'row' | 'slot' | 'memory' {
-  if (job.hasWaitEnded || job.hasWaited) return 'nowhere'
-  // A crash would fail a job with one attempt if it kept its claim.
-  if (job.hasOneAttempt) return 'row'
-  return job.isFull ? 'slot' : 'memory'
 }
 
 /** Keeps the jobs that wait for their commit out of the worker's slots, so that they delay no others (rule R39). */
@@ -65,42 +68,29 @@ export class HeldJobs {
 
   /**
    * Lets a job wait after its claim, because a poll does not reveal its transaction.
+   * @param mayKeepClaim whether the job may wait in memory. Otherwise its attempt postpones it.
    * @param resume called when a job that has kept its claim needs a slot again
-   * @returns whether the job may start now, or has left its slot to wait elsewhere
+   * @returns whether the wait is over, or the job has left its slot to wait in memory
    */
-  async holdClaimed(
-    claim: CallTry,
-    { isPolled, hasOneAttempt }: { readonly isPolled: boolean; readonly hasOneAttempt: boolean },
-    resume: () => void,
-  ): Promise<'ready' | 'left'> {
+  async holdClaimed(claim: CallTry, mayKeepClaim: boolean, resume: () => void): Promise<'over' | 'left'> {
     const { clock } = this.#host.world
     const id = originOf(claim.key)
-    const isFull = (): boolean => this.claims.size >= maxClaims
-    // While the group is silent, the waits of a large backlog must not add up.
-    const { isSilent } = this.#confirmations
-    const wait = id && !(isSilent && isFull()) && this.#confirmations.wait(id)
-    if (!wait) return 'ready'
-    // New jobs and retries have had their wait, and ask only so that they are not counted by mistake.
-    const hasWaited = !isPolled || claim.tries > 1
-    const leftMs = isSilent && !hasWaited && !hasOneAttempt ? 0 : wait.beganAtMs + inSlotMs - clock.nowMs()
-    const hasEnded = await withTimeLimit(clock, Math.max(0, leftMs), () => wait.ended.promise.then(() => true))
-    const where = whereToWait({ hasWaitEnded: hasEnded === true, hasWaited, hasOneAttempt, isFull: isFull() })
-    if (where === 'nowhere') return 'ready'
-    if (where === 'row' && (await this.giveBack(claim))) return 'left'
-    // A job that could not return to its row stays in its slot too.
-    if (where !== 'memory') return await wait.ended.promise.then(() => 'ready' as const)
-    invariant(!hasOneAttempt, 'a job that waits in memory has another attempt')
-    invariant(this.claims.size < maxClaims, 'the jobs that wait in memory stay within their limit')
+    const wait = id && this.#confirmations.wait(id)
+    if (!wait) return 'over'
+    const isAnyLate = Math.min(wait.beganAtMs, this.#confirmations.waitsSinceMs) + inSlotMs <= clock.nowMs()
+    const limitMs = isAnyLate ? brieflyInSlotMs : inSlotMs
+    const hasEnded = await withTimeLimit(clock, limitMs, () => wait.ended.promise.then(() => true))
+    if (hasEnded || !mayKeepClaim || this.claims.size >= maxClaims) return 'over'
     this.claims.set(claim.key, claim)
     void this.#resumeAfter(wait, resume)
     return 'left'
   }
 
-  /** Ends a claim without a run, so that the job waits in its row. Returns whether that has succeeded. */
-  async giveBack(claim: CallTry): Promise<boolean> {
+  /** Ends the claim of a job that has waited in memory. If that fails, a poll finds the job as interrupted. */
+  async giveBack(claim: CallTry): Promise<void> {
     this.claims.delete(claim.key)
-    const state = { state: 'waiting', pauseMs: confirmWithinMs, reason: postponed } as const
-    return (await this.#host.facts.calls?.settle(claim, state).catch(() => false)) === true
+    const store = this.#host.facts.calls
+    if (store !== undefined) await postpone(store, claim).catch(() => undefined)
   }
 
   async #resumeAfter({ ended }: Wait, resume: () => void): Promise<void> {

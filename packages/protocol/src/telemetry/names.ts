@@ -104,8 +104,6 @@ export const labels = {
    * known route, and for all routes after the first 100.
    */
   route: 'verdict.route',
-  /** What has stopped waiting for a commit: `transaction` or `deferred call`. */
-  waiter: 'verdict.waiter',
   /** The code of a warning, such as `VERDICT_OUTSIDE_BRANCH`. */
   warning: 'verdict.warning',
   /** Name of the replica. */
@@ -312,7 +310,6 @@ export type MetricKey =
   | 'participantLone'
   | 'participantEndings'
   | 'participantDeadlocks'
-  | 'participantStoppedWaits'
   | 'participantBranches'
   | 'participantInDoubt'
   | 'participantInDoubtAge'
@@ -439,11 +436,6 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
     '{branch}',
     'Branches that Verdict rolled back to break a deadlock. Deadlocks that the database breaks by itself are not counted.',
   ),
-  participantStoppedWaits: amount(
-    'verdict.participant.stopped_waits',
-    '{wait}',
-    'Transactions and deferred calls that continued without an earlier commit, and may have read old data.',
-  ),
   participantBranches: amount(
     'verdict.participant.branches',
     '{branch}',
@@ -475,7 +467,7 @@ export const metrics: Readonly<Record<MetricKey, MetricDefinition>> = {
   participantDueCallsAge: amount(
     'verdict.participant.calls.due.age',
     's',
-    'How long the oldest due deferred call has been waiting for an instance to run it.',
+    'How long the oldest due deferred call has been waiting for an instance to run it, or for its commit to be applied.',
   ),
   participantStrandedCallsAge: amount(
     'verdict.participant.calls.stranded.age',

@@ -7,15 +7,20 @@ import { until } from './store-fixture.ts'
 /** Rules of the contract for `watchStatements`. The method is optional. */
 export const statementHookRules: readonly Rule[] = [
   {
-    sentence: 'watchStatements: a change of an existing row is reported as a lock before its result',
+    sentence: 'watchStatements: a statement is reported before its result',
     async check(fixture, resource) {
       await fixture.committed(resource, 'a', 'old')
       const branch = await fixture.open(resource)
       if (branch.watchStatements === undefined) return await branch.rollback()
-      const reports: boolean[] = []
-      branch.watchStatements({ beforeStatement: () => undefined, afterStatement: (one) => void reports.push(one) })
-      await fixture.store.write(branch.session, 'a', 'new')
-      assert.ok(reports.includes(true), 'afterStatement(true) was not called')
+      let isReported = false
+      branch.watchStatements({
+        beforeStatement: () => undefined,
+        afterStatement() {
+          isReported = true
+        },
+      })
+      await fixture.store.read(branch.session, 'a')
+      assert.ok(isReported, 'afterStatement was not called')
       await branch.rollback()
     },
   },

@@ -35,7 +35,7 @@ export async function applyLate<T>(stage: Stage<T>, roundMs: number): Promise<vo
       if (failure === undefined) continue
       // If `check` also fails without a delay, the test has probably run out of data.
       if ((await round()) !== undefined) return
-      const warning = `\`check\` failed only when one database applied its commits later than the others. Lock the rows that the code reads, or set waitForCommits: 'always'. Seen: ${failure.seen}`
+      const warning = `\`check\` failed only when one database applied its commits later than the others. Read inside the transaction, at READ COMMITTED, and lock the rows that guard the decision first. Seen: ${failure.seen}`
       stage.warnings.push(warning)
       emitWarning(`rehearse: ${warning}`, { code: 'VERDICT_LATE_COMMIT' })
       return

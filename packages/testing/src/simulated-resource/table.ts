@@ -47,7 +47,7 @@ export function tableOn(
 ): SimulatedTable {
   /** The wait of the latest statement that is not sent yet. Later statements must not overtake it. */
   let lastWait: Promise<unknown> | undefined
-  const requestWatched = async <T>(watcher: StatementHooks, statement: Statement<T>, locks: boolean): Promise<T> => {
+  const requestWatched = async <T>(watcher: StatementHooks, statement: Statement<T>): Promise<T> => {
     const waiting = watcher.beforeStatement()
     if (waiting !== undefined || lastWait !== undefined) {
       const wait = Promise.all([lastWait, waiting])
@@ -59,26 +59,26 @@ export function tableOn(
     try {
       return await connection.request(statement)
     } finally {
-      watcher.afterStatement(locks)
+      watcher.afterStatement()
     }
   }
-  const request = <T>(description: string, statement: Statement<T>, { locks = true } = {}): Promise<T> =>
+  const request = <T>(description: string, statement: Statement<T>): Promise<T> =>
     work.ask(description, async () => {
       check()
       const watcher = hooks()
-      return watcher === undefined ? connection.request(statement) : requestWatched(watcher, statement, locks)
+      return watcher === undefined ? connection.request(statement) : requestWatched(watcher, statement)
     })
   const write = <T>(description: string, statement: Statement<T>): Promise<T> => {
     onWrite()
     return request(description, statement)
   }
   return {
-    peek: (key) => request('a peek', (backend) => backend.peek(key), { locks: false }),
+    peek: (key) => request('a peek', (backend) => backend.peek(key)),
     getForUpdate: (key) => request('a getForUpdate', (backend) => backend.getForUpdate(key)),
     get: (key) => request('a get', (backend) => backend.get(key)),
     put: (key, value) => write('a put', (backend) => backend.put(key, value)),
     add: (key, delta, { min = Number.NEGATIVE_INFINITY } = {}) =>
       write('an add', (backend) => backend.add(key, delta, min)),
-    notify: (text) => request('a notify', (backend) => backend.notify(text), { locks: false }),
+    notify: (text) => request('a notify', (backend) => backend.notify(text)),
   }
 }
