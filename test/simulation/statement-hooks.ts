@@ -1,5 +1,5 @@
-// The mix `hooks=1`, whose resources have the statement hooks of the SQL resources. Their branches wait for earlier
-// commits after a lock (rule R38). The other mixes have no hooks, because the waits would change their histories.
+// The mix `hooks=1`, whose resources have the statement hooks of the SQL resources, so their branches wait for earlier
+// commits (rule R38). In the other mixes, the participants rely on the locks of their stores, as they do with LMDB.
 import type { Simulation } from '@verdict/runtime/simulated'
 import { simulatedResource } from '@verdict/testing'
 import { watchedResource } from '../../packages/testing/src/simulated-resource/resource.ts'
@@ -16,7 +16,14 @@ export function hasHooks(given: readonly (readonly [name: string, value: number]
 }
 
 export function resourceFactory(withHooks: boolean): typeof simulatedResource {
-  return withHooks ? watchedResource : simulatedResource
+  return withHooks ? watchedResource : lockingResource
+}
+
+const lockingResource: typeof simulatedResource = (...args) => {
+  const resource = simulatedResource(...args)
+  const start = resource.start.bind(resource)
+  resource.start = (context) => start(context).then((facts) => ({ ...facts, readsWaitForPrepared: true }))
+  return resource
 }
 
 /** Counts in `reached` the `waitStates` that the messages of a simulation show from now on. */
