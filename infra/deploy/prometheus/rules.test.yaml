@@ -536,8 +536,6 @@ tests:
         values: "1x89 2x10"
       - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_REQUEST"}'
         values: "0x100"
-      - series: 'verdict_participant_stopped_waits_total{job="orders", verdict_participant="orders"}'
-        values: "1x89 2x10"
     alert_rule_test:
       - eval_time: 5m
         alertname: VerdictDataAtRisk
@@ -555,21 +553,4 @@ tests:
           - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_LOST_CALL }
             exp_annotations:
               summary: "orders has caused the warning VERDICT_LOST_CALL, which can mean wrong data or lost work."
-              runbook_url: docs/operate/runbooks/data-at-risk.md
-      - eval_time: 5m
-        alertname: VerdictOldDataRead
-        exp_alerts:
-          - exp_labels: { severity: warning, job: orders, verdict_participant: orders }
-            exp_annotations:
-              summary: "Work in orders has continued without an earlier commit, and may have read old data."
-              runbook_url: docs/operate/runbooks/data-at-risk.md
-      - eval_time: 70m
-        alertname: VerdictOldDataRead
-        exp_alerts: []
-      - eval_time: 95m
-        alertname: VerdictOldDataRead
-        exp_alerts:
-          - exp_labels: { severity: warning, job: orders, verdict_participant: orders }
-            exp_annotations:
-              summary: "Work in orders has continued without an earlier commit, and may have read old data."
               runbook_url: docs/operate/runbooks/data-at-risk.md

@@ -226,15 +226,6 @@ groups:
           summary: "{{ $labels.job }} has caused the warning {{ $labels.verdict_warning }}, which can mean wrong data or lost work."
           runbook_url: docs/operate/runbooks/data-at-risk.md
 
-      - alert: VerdictOldDataRead
-        expr: >-
-          sum by (job, verdict_participant) (increase(verdict_participant_stopped_waits_total[1h]) > 0
-          or (verdict_participant_stopped_waits_total unless last_over_time(verdict_participant_stopped_waits_total[1h] offset 1h))) > 0
-        labels: { severity: warning }
-        annotations:
-          summary: "Work in {{ $labels.verdict_participant }} has continued without an earlier commit, and may have read old data."
-          runbook_url: docs/operate/runbooks/data-at-risk.md
-
       - alert: VerdictLimitMet
         expr: sum by (job, verdict_limit) (rate(verdict_limit_refusals_total[5m])) > 0
         for: 10m

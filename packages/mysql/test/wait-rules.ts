@@ -21,7 +21,7 @@ const read = 'select v from cell where id = 1'
 const leaveTrace = 'insert into waits_log.sent values (1)'
 const refusal = new ResourceRefusal({ code: reasonCodes.lockTimeout, message: 'Waited too long.', retryable: true })
 
-/** How a branch reports its locks, and delays its statements until earlier commits are visible. */
+/** How a branch reports its statements, and delays its statements until earlier commits are visible. */
 export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string): void {
   describe('waiting for commits (R38)', () => {
     let admin: Connection
@@ -78,7 +78,7 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
       expect(vote).toEqual({ kind: 'prepared', locksOnly: true, unchanged })
     })
 
-    test('statements report whether they may have locked a row', async () => {
+    test('statements that use rows call the hooks', async () => {
       const { db, hooks } = await open()
       const client = await db.getConnection()
       const unwatched = ['begin', 'savepoint a', 'rollback to a', 'commit', 'set @a = 1', 'use waits', 'select 1']
@@ -99,19 +99,16 @@ export function describeWaits(kind: 'MySQL' | 'MariaDB', serverUrl: () => string
       ]
       for (const text of [...unwatched, ...plain, ...locking]) {
         await client.query(text)
-        const expected = unwatched.includes(text) ? [] : [[locking.includes(text)]]
+        const expected = unwatched.includes(text) ? [] : [[]]
         expect(hooks.afterStatement.mock.calls.splice(0), text).toEqual(expected)
       }
       expect(hooks.beforeStatement).toHaveBeenCalledTimes(plain.length + locking.length)
     })
 
-    test('a duplicate key and a read at SERIALIZABLE count as locks', async () => {
+    test('a statement that fails is reported too', async () => {
       const { sql, hooks } = await open()
-      await sql.query('set transaction isolation level serializable')
-      await sql.query(read)
-      await sql.execute('insert into cell values (2, 0)')
       await expect(sql.execute('insert into cell values (1, 0)')).rejects.toMatchObject({ errno: 1062 })
-      expect(hooks.afterStatement.mock.calls).toEqual([[true], [false], [true]])
+      expect(hooks.afterStatement).toHaveBeenCalledOnce()
     })
 
     test.each(['begin', 'start transaction with consistent snapshot'])(

@@ -1,19 +1,17 @@
 import type { TransactionId } from '@verdict/protocol'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { CommitWaits, type WaitEvent, type Waiter, type WaitKind } from '../src/visibility/core/commit-waits.ts'
+import { CommitWaits, type WaitEvent, type Waiter } from '../src/visibility/core/commit-waits.ts'
 
 const idOf = (name: string) => name as TransactionId
-const began = (name: string, kind: WaitKind = 'after-locks', limitMs = 60_000): WaitEvent<Waiter> => ({
+const began = (name: string, limitMs = 60_000): WaitEvent<Waiter> => ({
   kind: 'began',
-  waiter: { id: idOf(name), kind, limitMs },
+  waiter: { id: idOf(name), limitMs },
 })
 const listed = (...names: string[]): WaitEvent<Waiter> => ({
   kind: 'listed',
   branches: names.map((name) => ({ id: idOf(name), isLocal: false })),
 })
-const ids = [idOf('stuck')]
-const many = Array.from({ length: 7 }, (_, index) => `undecided-${index}`)
 
 function newWaits() {
   const waits = new CommitWaits()
@@ -36,65 +34,36 @@ test('a waiter ignores its own branch, those that ended during the list, and lat
   expect(at(5, { kind: 'timer' }, listed('a', 'ended', 'later'))).toEqual(['list', 'a caught-up'])
 })
 
-test('a stuck branch delays waiters for one second in total, except strict ones', () => {
+test('a stuck branch makes every waiter give up at its limit, and none catches up (R38)', () => {
   const at = newWaits()
-  at(0, began('a'), listed('stuck'))
-  expect(at(999, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
-  expect(at(1_000, { kind: 'timer' })).toEqual(['a gave-up'])
-  expect(at(2_000, began('b'), listed('stuck'))).toEqual(['list', 'b gave-up', 'inquire'])
-  expect(at(2_000, began('c', 'always', 1_000), listed('stuck'))).toEqual(['list', 'inquire'])
-  expect(at(3_000, { kind: 'timer' })).toEqual(['c gave-up', 'inquire'])
-  expect(at(4_000, { kind: 'leader-changed' }, began('d'), listed('stuck'))).toEqual(['list', 'inquire'])
+  for (const [nowMs, name] of [
+    [0, 'a'],
+    [5_000, 'b'],
+  ] as const) {
+    expect(at(nowMs, began(name, 3_000), listed('stuck'))).toEqual(['list', 'inquire'])
+    expect(at(nowMs + 2_999, { kind: 'timer' }, listed('stuck'))).toEqual(['list', 'inquire'])
+    expect(at(nowMs + 3_000, { kind: 'timer' })).toEqual([`${name} gave-up`])
+  }
 })
 
-test.each([[[]], [many]])('a branch whose inquiries were lost is not written off for good', (others) => {
+test('waiters with the same list share an inquiry', () => {
   const at = newWaits()
-  at(0, began('a', 'after-calls'), listed('stuck', ...others))
-  expect(at(1_000, { kind: 'timer' })).toContain('a gave-up')
-  expect(at(1_100, began('b', 'after-calls'), listed('stuck', ...others))).toEqual(['list', 'b gave-up', 'inquire'])
-  at(1_101, { kind: 'not-committed', inquiry: 1, ids })
-  expect(at(1_200, began('c', 'after-calls'), listed('stuck', ...others))).not.toContain('c gave-up')
+  at(0, began('a'), began('b'), began('c'), listed())
+  expect(at(1, listed('undecided'))).toEqual(['inquire'])
+  expect(at(2, { kind: 'not-committed', inquiry: 3, ids: [idOf('undecided')] })).toEqual(['b caught-up', 'c caught-up'])
 })
 
-test('a stuck branch delays waiters without a lock for a second in total, which leaves the others their second', () => {
+test('a waiter outlasts a list that fails or hangs', () => {
   const at = newWaits()
-  at(0, began('a', 'after-calls'), listed('stuck'))
-  expect(at(999, { kind: 'timer' }, listed('stuck'))).not.toContain('a gave-up')
-  expect(at(1_000, { kind: 'timer' })).toEqual(['a gave-up'])
-  expect(at(1_100, began('b', 'after-calls'), listed('stuck'))).toEqual(['list', 'b gave-up', 'inquire'])
-  at(1_100, began('c'), listed('stuck'))
-  expect(at(2_099, { kind: 'timer' }, listed('stuck'))).not.toContain('c gave-up')
-  expect(at(2_100, { kind: 'timer' })).toEqual(['c gave-up'])
-})
-
-test('a waiter asks the leader at once, unless it has no lock and the group is busy', () => {
-  expect(newWaits()(0, began('a'), listed(...many))).toEqual(['list', 'inquire'])
-  expect(newWaits()(0, began('a', 'always'), listed(...many))).toEqual(['list', 'inquire'])
-  expect(newWaits()(0, began('a', 'after-calls'), listed('undecided'))).toEqual(['list', 'inquire'])
-  expect(newWaits()(0, began('a', 'after-calls'), listed(...many))).toEqual(['list'])
-})
-
-test('a branch that was prepared long ago gets a quarter of a second', () => {
-  const at = newWaits()
-  at(0, began('a'), listed('stuck'))
-  expect(at(249, { kind: 'listed-old', ids })).not.toContain('a gave-up')
-  expect(at(250, { kind: 'listed-old', ids })).toEqual(['a gave-up'])
-})
-
-test('the next waiter asks at once about branches that stay undecided', () => {
-  const at = newWaits()
-  const undecided = { kind: 'not-committed', inquiry: Infinity, ids: many.map(idOf) } as const
-  expect(at(0, began('a'), listed(...many), undecided)).toEqual(['list', 'inquire', 'a caught-up'])
-  expect(at(1, began('b', 'after-calls'), listed(...many), undecided)).toEqual(['list', 'b caught-up'])
-  expect(at(2, began('c', 'after-calls'), listed(...many))).toEqual(['list', 'inquire'])
-})
-
-test('only a strict waiter outlasts a list that fails or hangs', () => {
-  const at = newWaits()
-  expect(at(0, began('a'), began('b', 'always'), { kind: 'list-failed' })).toEqual(['list', 'a gave-up'])
+  expect(at(0, began('a'), { kind: 'list-failed' })).toEqual(['list'])
   expect(at(50, { kind: 'timer' })).toEqual(['list'])
-  expect(at(250, began('d', 'after-calls'))).toEqual([])
-  expect(at(1_050, began('c'), listed())).toEqual(['d gave-up', 'c gave-up', 'b caught-up'])
+  expect(at(2_000, { kind: 'timer' }, listed())).toEqual(['a caught-up'])
+})
+
+test('a waiter that has left causes no further requests', () => {
+  const [at, waiter] = [newWaits(), { limitMs: 3_000 }]
+  at(0, { kind: 'began', waiter }, listed('stuck'), { kind: 'left', waiter })
+  expect(at(3_000, { kind: 'timer' })).toEqual([])
 })
 
 test('a waiter catches up only after earlier commits are applied, however late replies arrive (R38)', () => {
@@ -119,8 +88,7 @@ test('a waiter catches up only after earlier commits are applied, however late r
       if (what === 'prepare' && prepared.size < 2) prepared.add(id)
       if (what === 'decide' && chosen) committed.add(chosen)
       if (what === 'apply' && chosen && prepared.delete(chosen) && n < 25) send({ kind: 'finished', id: chosen })
-      const kind = n < 17 ? 'always' : n < 34 ? 'after-locks' : 'after-calls'
-      if (what === 'begin') send({ kind: 'began', waiter: { id, kind, limitMs: 1e6, needs: [...committed] } })
+      if (what === 'begin') send({ kind: 'began', waiter: { id, limitMs: 1e6, needs: [...committed] } })
       if (what === 'list') send(lists.pop())
       if (what === 'answer') send(answers[n % answers.length])
       if (what === 'tick') send({ kind: 'timer' })

@@ -45,7 +45,7 @@ function useBranches(options: PostgresOptions): void {
         nextWait = undefined
         return wait
       },
-      afterStatement: (mayHaveLocked) => void calls.push(mayHaveLocked ? 'locked' : 'plain'),
+      afterStatement: () => void calls.push('after'),
     })
     pool = branch.session.db
     return () => branch.rollback()
@@ -62,7 +62,7 @@ async function delayed(send: () => Promise<pg.QueryResult>) {
   return { answer, resolve, reject }
 }
 
-describe('which statements count as locks (R38)', () => {
+describe('which statements call the hooks (R38)', () => {
   useBranches({})
 
   test.each([
@@ -84,47 +84,33 @@ describe('which statements count as locks (R38)', () => {
     'do $$ begin end $$',
     'select lock_account()',
     'insert into seat values (lock_account())',
-  ])('«%s» counts', async (text) => {
-    await pool.query(text)
-    expect(calls).toEqual(['before', 'locked'])
-  })
-
-  test.each([
     'select count(*), now(), total() from account',
     "select set_config('app.tenant', 'a', true)",
     'select json_build_array(n::numeric(9, 2)) from account join lateral (select 1) as one(n) on true',
     `INSERT INTO "public"."booking" ("id","update") VALUES (DEFAULT,'delete; Ann (sales)') RETURNING "id";`,
     "insert into account (id, cents) values (gen_random_uuid(), nextval('booking_id_seq')) -- for update",
     'with added as (insert into seat (n) values (1) returning n) select * from added',
-  ])('«%s» does not count', async (text) => {
+  ])('«%s» does', async (text) => {
     await pool.query(text)
-    expect(calls).toEqual(['before', 'plain'])
+    expect(calls).toEqual(['before', 'after'])
   })
 
-  test.each([
-    ["insert into account values ('a1', 1)", '23505', 'locked'],
-    ["insert into booking (during) values ('[2,3)')", '23P01', 'locked'],
-    ['select 1; lock table account', '42601', 'locked'],
-    ["insert into account values ('new', -1)", '23514', 'plain'],
-  ])('«%s» fails with %s, and is reported as %s', async (text, code, report) => {
-    await expect(pool.query(text)).rejects.toMatchObject({ code })
-    expect(calls).toEqual(['before', report])
+  test('a statement that fails does', async () => {
+    await expect(pool.query("insert into account values ('a1', 1)")).rejects.toMatchObject({ code: '23505' })
+    expect(calls).toEqual(['before', 'after'])
   })
 
-  test('a deferred unique violation counts when it is checked', async () => {
+  test('a deferred constraint does when it is checked', async () => {
     await pool.query('insert into seat values (1), (1)')
     await expect(pool.query('set constraints all immediate')).rejects.toMatchObject({ code: '23505' })
-    expect(calls).toEqual(['before', 'plain', 'locked'])
+    expect(calls).toEqual(['before', 'after', 'before', 'after'])
   })
 
-  test.each([
-    ['for update', 'locked'],
-    ['order by id', 'plain'],
-  ])('a fetch from a cursor with «%s» is reported as %s', async (clause, report) => {
-    await pool.query(`declare page cursor for select * from account ${clause}`)
+  test('a fetch from a cursor does', async () => {
+    await pool.query('declare page cursor for select * from account')
     await pool.query('fetch 1 from page')
     await pool.query('close page')
-    expect(calls).toEqual(['before', report, 'before', report])
+    expect(calls).toEqual(['before', 'after', 'before', 'after'])
   })
 
   test("commands that read no data and Verdict's own statements call no hook", async () => {

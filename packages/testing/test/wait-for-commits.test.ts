@@ -1,7 +1,8 @@
 import { connect, type TransactionOptions } from '@verdict/client'
-import { defineParticipant, type ParticipantEvent } from '@verdict/participant'
+import { outside } from '@verdict/context'
+import { defineParticipant } from '@verdict/participant'
 import type { WaitForCommits } from '@verdict/protocol'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { memoryResource, startInProcess } from '../src/index.ts'
 
@@ -11,7 +12,6 @@ interface Options {
   readonly transaction?: WaitForCommits
   readonly joinInCallback?: WaitForCommits
   readonly joinInOperation?: WaitForCommits
-  readonly locks?: true
   readonly reads?: true
 }
 
@@ -27,7 +27,7 @@ async function shopWithStuckPayment(options: Options) {
     name: 'orders',
     resource: memoryResource(),
     operations: {
-      lock: (_: undefined, { table }) => table.add('order', 1),
+      place: (_: undefined, { table }) => table.add('order', 1),
       read: (_: undefined, { table }) => table.peek('order'),
     },
   })
@@ -43,57 +43,45 @@ async function shopWithStuckPayment(options: Options) {
       read: (_: undefined, { table }) => client.join(() => table.peek('payment'), option(options.joinInOperation)),
     },
   })
-  const failures: ParticipantEvent[] = []
-  const onEvent = (event: ParticipantEvent) => event.kind === 'failed' && failures.push(event)
   stack.use(await orders.serve({ world }))
-  stack.use(await payments.serve({ world, onEvent, settings: { lockTimeoutMs: 90 }, ...option(options.service) }))
+  stack.use(await payments.serve({ world, onEvent() {}, settings: { lockTimeoutMs: 90 }, ...option(options.service) }))
   stack.use(vi.spyOn(resource, 'finish').mockResolvedValue('busy'))
   await client.transaction(
-    (tx) => Promise.all([tx.on<typeof orders>('orders').lock(), tx.on<typeof payments>('payments').pay()]),
+    (tx) => Promise.all([tx.on<typeof orders>('orders').place(), tx.on<typeof payments>('payments').pay()]),
     { wait: 'decided', waitForCommits: 'never' },
   )
   const observe = (reading: Promise<unknown>) =>
     reading.then(
-      () => (failures.length === 0 ? 'does not wait' : 'warns'),
+      () => 'does not wait',
       (error) => (error.retryable && /waitForCommits/.test(error.message) ? error.reason.code : error),
     )
   return { client, orders, payments, observe, late }
 }
 
 test.for<readonly [Options, string]>([
-  [{}, 'warns'],
-  [{ transaction: 'after-locks' }, 'does not wait'],
-  [{ client: 'after-locks' }, 'does not wait'],
-  [{ service: 'after-locks' }, 'does not wait'],
-  [{ service: 'never', transaction: 'after-calls' }, 'does not wait'],
-  [{ client: 'never', transaction: 'after-calls' }, 'warns'],
-  [{ locks: true }, 'warns'],
-  [{ locks: true, transaction: 'after-locks', service: 'after-locks' }, 'warns'],
-  [{ locks: true, transaction: 'never' }, 'does not wait'],
-  [{ locks: true, client: 'never' }, 'does not wait'],
-  [{ locks: true, service: 'never' }, 'does not wait'],
-  [{ locks: true, client: 'always', transaction: 'after-locks' }, 'warns'],
+  [{}, 'lock-timeout'],
+  [{ transaction: 'never' }, 'does not wait'],
+  [{ client: 'never' }, 'does not wait'],
+  [{ service: 'never' }, 'does not wait'],
+  [{ client: 'always', transaction: 'never' }, 'does not wait'],
   [{ client: 'always' }, 'lock-timeout'],
   [{ transaction: 'always', service: 'never' }, 'lock-timeout'],
   [{ transaction: 'never', service: 'always' }, 'lock-timeout'],
-  [{ joinInCallback: 'always' }, 'lock-timeout'],
-  [{ joinInOperation: 'always' }, 'lock-timeout'],
+  [{ joinInCallback: 'always', service: 'never' }, 'lock-timeout'],
+  [{ joinInOperation: 'always', transaction: 'never' }, 'lock-timeout'],
 ])('a call with %o beside a stuck commit: %s', async ([options, expected]) => {
-  const { client, orders, payments, observe } = await shopWithStuckPayment(options)
+  const { client, payments, observe } = await shopWithStuckPayment(options)
   const reading = client.transaction(async (tx) => {
-    if (options.locks) await tx.on<typeof orders>('orders').lock()
     await client.join(() => tx.on<typeof payments>('payments').read(), option(options.joinInCallback))
   }, option(options.transaction))
   expect(await observe(reading)).toBe(expected)
 })
 
 test.for<readonly [Options, string]>([
-  [{}, 'does not wait'],
-  [{ reads: true }, 'warns'],
-  [{ reads: true, transaction: 'after-locks' }, 'does not wait'],
-  [{ reads: true, service: 'after-locks' }, 'does not wait'],
-  [{ reads: true, service: 'always', transaction: 'after-calls' }, 'warns'],
-  [{ locks: true }, 'warns'],
+  [{}, 'lock-timeout'],
+  [{ reads: true }, 'lock-timeout'],
+  [{ reads: true, transaction: 'never' }, 'does not wait'],
+  [{ reads: true, service: 'never' }, 'does not wait'],
   [{ transaction: 'always' }, 'lock-timeout'],
   [{ service: 'always' }, 'lock-timeout'],
   [{ transaction: 'never', service: 'always' }, 'does not wait'],
@@ -102,7 +90,6 @@ test.for<readonly [Options, string]>([
   const reading = client.transaction(
     (tx) =>
       tx.local(payments, async ({ table }) => {
-        if (options.locks) await tx.on<typeof orders>('orders').lock()
         if (options.reads) await tx.on<typeof orders>('orders').read()
         await table.peek('payment').catch(() => undefined)
       }),
@@ -111,57 +98,54 @@ test.for<readonly [Options, string]>([
   expect(await observe(reading)).toBe(expected)
 })
 
-test('a call without a statement does not warn', async () => {
+test('a call without a statement succeeds, although the wait that began with it fails', async () => {
   const { client, payments, observe } = await shopWithStuckPayment({})
-  const greeting = client.transaction((tx) => tx.on<typeof payments>('payments').greet())
-  // This wait begins later, so the first has ended by the time it has.
-  const later = greeting.then(() =>
-    client.transaction((tx) => tx.on<typeof payments>('payments').read(), { waitForCommits: 'always' }),
-  )
-  expect(await observe(later.catch(() => undefined))).toBe('does not wait')
-})
-
-test('a late first statement still warns', async () => {
-  const { client, payments, observe, late } = await shopWithStuckPayment({})
-  const reading = client.transaction((tx) => tx.on<typeof payments>('payments').readLate())
-  const strict = () =>
-    client.transaction((tx) => tx.on<typeof payments>('payments').read(), { waitForCommits: 'always' })
-  await expect(strict()).rejects.toThrow('waitForCommits')
-  late.resolve()
-  expect(await observe(reading)).toBe('warns')
-})
-
-test('a local branch that opens after a call waits', async () => {
-  const { client, orders, payments, observe } = await shopWithStuckPayment({})
-  const reading = client.transaction(async (tx) => {
-    await tx.on<typeof orders>('orders').read()
-    await tx.local(payments, ({ table }) => table.peek('payment'))
+  const greeting = client.transaction(async (tx) => {
+    await tx.on<typeof payments>('payments').greet()
+    // This wait begins later, so the first has ended by the time it has.
+    const later = outside(() => client.transaction((other) => other.on<typeof payments>('payments').read()))
+    expect(await observe(later)).toBe('lock-timeout')
   })
-  expect(await observe(reading)).toBe('warns')
+  expect(await observe(greeting)).toBe('does not wait')
 })
 
-test.for<readonly [Options, string]>([
-  [{}, 'does not wait'],
-  [{ client: 'always' }, 'does not wait'],
-  [{ service: 'always' }, 'lock-timeout'],
-])('a submit with %o beside a stuck commit: %s', async ([options, expected]) => {
-  const { client, payments, observe } = await shopWithStuckPayment(options)
-  expect(await observe(client.submit([client.call<typeof payments>('payments').read()]))).toBe(expected)
+test('a first statement after a failed wait waits again', async () => {
+  const { client, payments, observe, late } = await shopWithStuckPayment({})
+  const reading = observe(client.transaction((tx) => tx.on<typeof payments>('payments').readLate()))
+  await expect(client.transaction((tx) => tx.on<typeof payments>('payments').read())).rejects.toThrow('waitForCommits')
+  late.resolve()
+  expect(await reading).toBe('lock-timeout')
 })
 
-test('a value that cannot take effect is refused', async () => {
+describe.for(['one service', 'two services'])('a submit in %s', (size) => {
+  test.for<readonly [Options, string]>([
+    [{}, 'lock-timeout'],
+    [{ transaction: 'never' }, 'does not wait'],
+    [{ service: 'never' }, 'does not wait'],
+    [{ client: 'always', service: 'never' }, 'lock-timeout'],
+    [{ transaction: 'always', service: 'never' }, 'lock-timeout'],
+    [{ transaction: 'never', service: 'always' }, 'lock-timeout'],
+  ])('with %o beside a stuck commit: %s', async ([options, expected]) => {
+    const { client, orders, payments, observe } = await shopWithStuckPayment(options)
+    const others = size === 'one service' ? [] : [client.call<typeof orders>('orders').read()]
+    const calls = [client.call<typeof payments>('payments').read(), ...others]
+    expect(await observe(client.submit(calls, option(options.transaction)))).toBe(expected)
+  })
+})
+
+test.for([true, 'after-calls', 'after-locks'])('the value %s is refused', async (waitForCommits) => {
   await using verdict = await startInProcess()
   const { world } = verdict
   await using client = await connect({ world, owner: 'shop' })
   const stock = defineParticipant({ name: 'stock', resource: memoryResource(), operations: { take: () => 1 } })
-  const bad = { waitForCommits: true } as unknown as Pick<TransactionOptions, 'waitForCommits'>
-  const message = /waitForCommits is true: expected/
+  const bad = { waitForCommits } as unknown as Pick<TransactionOptions, 'waitForCommits'>
+  const message = /waitForCommits is .*: expected 'always' or 'never'. Omit the option/
   await expect(connect({ world, owner: 'shop', ...bad })).rejects.toThrow(message)
   await expect(stock.serve({ world, ...bad })).rejects.toThrow(message)
   await expect(client.transaction(() => 1, bad)).rejects.toThrow(message)
   await expect(client.transaction(() => client.join(() => 1, bad))).rejects.toThrow(message)
   const calls = [client.call<typeof stock>('stock').take()]
-  await expect(client.submit(calls, { waitForCommits: 'always' })).rejects.toThrow(/submit cannot honour/)
+  await expect(client.submit(calls, bad)).rejects.toThrow(message)
 })
 
 test('a misspelled option is not taken for `wait`', async () => {

@@ -159,20 +159,11 @@ describe.skipIf(programs === undefined)('on a server', () => {
         expect(inDoubt).toHaveBeenCalledWith(0, expect.anything())
       })
 
-      test("with 'after-locks', lists them after a lock elsewhere, but not after an insert", async () => {
-        using inDoubt = vi.spyOn(started.service.resource, 'inDoubt')
-        await countAfter(insert, { waitForCommits: 'after-locks' })
-        expect(inDoubt).not.toHaveBeenCalledWith(0, expect.anything())
-        await countAfter(lock, { waitForCommits: 'after-locks' })
-        expect(inDoubt).toHaveBeenCalledWith(0, expect.anything())
-      })
-
-      // The default would give up after a second, which a busy machine can exceed.
       test('sees a commit that its database applies late', async () => {
         const apply = await commitLate()
         expect(await countAfter(lock, { waitForCommits: 'never' })).toBe(0)
         using inDoubt = vi.spyOn(started.service.resource, 'inDoubt')
-        const counting = countAfter(lock, { waitForCommits: 'always' })
+        const counting = countAfter(lock)
         await vi.waitFor(() => expect(inDoubt).toHaveResolvedWith([expect.anything()]))
         apply()
         expect(await counting).toBe(1)
@@ -181,7 +172,7 @@ describe.skipIf(programs === undefined)('on a server', () => {
       // It takes the whole lock timeout, so it runs only with a library that wraps the driver's errors.
       test.runIf(name === 'sequelize')('aborts as retryable if that commit is stuck', async () => {
         await commitLate()
-        await expect(countAfter(lock, { waitForCommits: 'always' })).rejects.toMatchObject({
+        await expect(countAfter(lock)).rejects.toMatchObject({
           reason: { code: 'lock-timeout', retryable: true, message: expect.stringContaining('waitForCommits') },
         })
       })

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { connect, type Transaction, type TransactionOptions, type Verdict } from '@verdict/client'
+import { outside } from '@verdict/context'
 import { joinHttp } from '@verdict/http'
 import { currentSession, defineParticipant, type Resource } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
@@ -196,9 +197,9 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
       })
 
       test('aborts the transaction if it is not awaited', async () => {
-        await commitLate(shop, query, true)
         const work = async (): Promise<void> => {
           await query(read)
+          await outside(() => commitLate(shop, query, true))
           await lockStock()
           void query(read)
         }
@@ -206,29 +207,31 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
       })
     })
 
-    describe("waitForCommits: 'always' beside a stuck commit", () => {
+    describe('a stuck commit', () => {
       serveShop(100)
 
       test('aborts the caller with a retryable lock-timeout, even if it catches the error', async () => {
         await commitLate(shop, query, true)
         const inner = (): Promise<unknown> => pool.transaction(async (session) => void (await session.query(read)))
         for (const code of [() => query(read), inner, () => inner().catch(() => undefined)]) {
-          const aborted = transaction((tx) => asCaller(tx, code), { waitForCommits: 'always' })
+          const aborted = transaction((tx) => asCaller(tx, code))
           await expect(aborted).rejects.toMatchObject({ reason: { code: 'lock-timeout', retryable: true } })
         }
       })
     })
   })
 
-  test('tx.local without a joined pool sees the previous commit after a lock in another service', async () => {
+  test('tx.local without a joined pool sees earlier commits, also after a lock in another service', async () => {
     const resource = postgres({ connectionString: testDb.server.url, capacity: 4 })
     shop = defineService('shop', resource)
     const serving = await serve(shop)
     onTestFinished(() => serving.stop())
     const query = async (text: string): Promise<unknown> => (await currentSession(resource).sql.query(text)).rows
-    const cents = await commitLate(shop, query)
+    const first = await commitLate(shop, query)
     await transaction(async (tx) => {
-      await locally(tx, async () => expect(await query(read)).not.toEqual([{ cents }]))
+      await locally(tx, async () => expect(await query(read)).toEqual([{ cents: first }]))
+      vi.restoreAllMocks()
+      const cents = await outside(() => commitLate(shop, query))
       await lockStock()
       await locally(tx, async () => expect(await query(read)).toEqual([{ cents }]))
     })
@@ -239,15 +242,15 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
     shop = defineService('shop', postgres(pool, { capacity: 4 }))
     const serving = await serve(shop)
     onTestFinished(() => serving.stop())
-    await commitLate(shop, (text) => pool.query(text))
     let cleared: Promise<unknown> | undefined
-    pool.on('release', (_, released) => {
-      cleared = released.query(`select set_config('app.tenant', '', false)`)
-    })
     await transaction(async () => {
       const held = await pool.connect()
       await held.query("insert into account values ('listener', 1)")
+      await outside(() => commitLate(shop, (text) => pool.query(text)))
       await lockStock()
+      pool.once('release', (_, released) => {
+        cleared = released.query(`select set_config('app.tenant', '', false)`)
+      })
       held.release()
     })
     expect(await cleared).toMatchObject({ rowCount: 1 })
@@ -268,25 +271,28 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
       })
     })
 
-  test.each(services)("the README's order sends one list and no inquiry with %s", async (name, make) => {
-    const service = await make(createRequire(import.meta.url), testDb.server.url)
-    shop = defineService('shop', service.resource)
-    const serving = await serve(shop)
-    onTestFinished(async () => void (await serving.stop().then(service.end)))
-    const onList = vi.fn<() => void>()
-    watchLists(shop, onList)
-    watchLists(stock, onList)
-    using publish = vi.spyOn(verdict.world.bus, 'publish')
-    const order = (id: string, options = {}) =>
-      transaction(async (tx) => {
-        await locally(tx, () => service.add(id))
-        await inRoute('stock', () => stockPool.query('update account set cents = cents - 1'))
-      }, options)
-    await order(`${name} (for update)`, { waitForCommits: 'after-locks', wait: 'applied' })
-    expect(onList).not.toHaveBeenCalled()
-    await order(`${name} again`)
-    expect(onList).toHaveBeenCalledOnce()
-    const messages = Buffer.concat(publish.mock.calls.map(([, payload]) => payload))
-    expect([messages.includes('vote'), messages.includes('inquiry')]).toEqual([true, false])
-  })
+  test.each(services)(
+    "the README's order sends one list in each service and no inquiry with %s",
+    async (name, make) => {
+      const service = await make(createRequire(import.meta.url), testDb.server.url)
+      shop = defineService('shop', service.resource)
+      const serving = await serve(shop)
+      onTestFinished(async () => void (await serving.stop().then(service.end)))
+      const onList = vi.fn<() => void>()
+      watchLists(shop, onList)
+      watchLists(stock, onList)
+      using publish = vi.spyOn(verdict.world.bus, 'publish')
+      const order = (id: string, options = {}) =>
+        transaction(async (tx) => {
+          await locally(tx, () => service.add(id))
+          await inRoute('stock', () => stockPool.query('update account set cents = cents - 1'))
+        }, options)
+      await order(`${name} (for update)`, { waitForCommits: 'never', wait: 'applied' })
+      expect(onList).not.toHaveBeenCalled()
+      await order(`${name} again`)
+      expect(onList).toHaveBeenCalledTimes(2)
+      const messages = Buffer.concat(publish.mock.calls.map(([, payload]) => payload))
+      expect([messages.includes('vote'), messages.includes('inquiry')]).toEqual([true, false])
+    },
+  )
 }

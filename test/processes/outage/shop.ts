@@ -29,6 +29,7 @@ const schema = [
 
 /** A service's database, through the service's pool and through one that Verdict does not know. */
 interface Store {
+  readonly url: string
   readonly own: Database
   readonly outside: Database
   readonly proxy: DatabaseProxy
@@ -129,7 +130,7 @@ async function startStore(end: AsyncDisposableStack, kind: Kind): Promise<Store>
   const outside = end.use(openDatabase(url))
   for (const text of schema) await outside.query(text)
   const proxy = end.use(new DatabaseProxy())
-  return { outside, proxy, own: end.use(openDatabase(await proxy.listen(url))) }
+  return { url, outside, proxy, own: end.use(openDatabase(await proxy.listen(url))) }
 }
 
 async function startDatabase(end: AsyncDisposableStack, kind: Kind): Promise<string> {

@@ -1,4 +1,4 @@
-// Gives the oracle invented results, with and without the log lines that excuse a race.
+// Gives the oracle invented results.
 import { describe, expect, test } from 'vitest'
 import { checkRace, failuresOf } from './check.ts'
 import { type Guard, type Program, plainProgram, type Race, valueToWrite } from './programs.ts'
@@ -52,9 +52,6 @@ function runWith(read: number, reported = amountOf(2, read)): Run {
   }
 }
 
-const stopped = (id: string, waiter = 'transaction'): string =>
-  `mysql: the wait of a ${waiter} for earlier commits failed in ${id}: Error: …`
-
 function kindOf({ outcomes, rows }: Run, log: readonly string[], guard: Guard = 'update'): string {
   const byProgram = new Map(Object.entries(outcomes).map(([id, outcome]) => [Number(id), outcome]))
   return checkRace(1, raceWith(guard), { outcomes: byProgram, rows, log }).kind
@@ -66,26 +63,15 @@ test('a serial result passes', () => {
   expect(kindOf(serial, [])).toBe('serial')
 })
 
-test('an old value is excused only in the program that has stopped waiting', () => {
-  for (const [run, waiter] of [
-    [runWith(0), 'transaction'],
-    [runWith(amountOf(1, 0), 0), 'deferred call'],
-  ] as const) {
-    expect(kindOf(run, [stopped('second', waiter)])).toBe('excused')
-    expect(kindOf(run, [stopped('another', waiter)])).toBe('wrong')
-    expect(kindOf(run, [])).toBe('wrong')
-  }
-  expect(kindOf(runWith(0, 0), [stopped('first')])).toBe('wrong')
+test('an old value is wrong in a transaction and in a deferred call, with or without a warning', () => {
+  const warning = 'mysql: the wait of a transaction for earlier commits failed in second: Error: …'
+  for (const run of [runWith(0), runWith(amountOf(1, 0), 0)])
+    for (const log of [[], [warning]]) expect(kindOf(run, log)).toBe('wrong')
 })
 
-describe.for([
-  ['without an excuse', serial, []],
-  ['if a transaction has stopped waiting', runWith(0), [stopped('second')]],
-  ['if a deferred call has stopped waiting', serial, [stopped('second', 'deferred call')]],
-  ['if all have stopped waiting', runWith(0), [stopped('first'), stopped('second')]],
-] as const)('%s', ([, run, log]) => {
-  const { outcomes, rows } = run
-  const kindWith = (changes: Partial<Run>): string => kindOf({ ...run, ...changes }, log)
+describe('in a run with the right reads', () => {
+  const { outcomes, rows } = serial
+  const kindWith = (changes: Partial<Run>): string => kindOf({ ...serial, ...changes }, [])
 
   test('half a commit is wrong, whichever row is missing', () => {
     for (const index of rows.keys()) expect(kindWith({ rows: rows.toSpliced(index, 1) })).toBe('wrong')
@@ -117,20 +103,14 @@ describe.for([
   })
 })
 
-test('nothing excuses two programs that have both inserted the same key', () => {
-  const log = [stopped('first'), stopped('second')]
-  const { outcomes, rows } = runWith(0)
+test('two programs that have both inserted the same key are wrong', () => {
+  const { outcomes, rows } = serial
   const claim: Row = { service: 'postgres-a', table: 'claim', program: 0, amount: 1 }
   const ofBoth = [claim, ...rows.filter(({ table }) => table !== 'guard')]
-  const ofSecond = [counterOf(1), ...ofBoth.filter(({ program }) => program !== 1)]
-  expect(kindOf({ outcomes, rows: ofSecond }, log, 'caught-duplicate')).toBe('excused')
-  expect(kindOf({ outcomes, rows: ofBoth }, log, 'caught-duplicate')).toBe('wrong')
+  expect(kindOf({ outcomes, rows: ofBoth }, [], 'caught-duplicate')).toBe('wrong')
 })
 
-test('a run fails for every wrong or failed race, and if more than a fifth of its races are excused', () => {
-  const failures = (...kinds: ReturnType<typeof checkRace>['kind'][]): string[] =>
-    failuresOf([...kinds, ...Array.from({ length: 8 }, () => 'serial' as const)].map((kind) => ({ kind, text: kind })))
-  expect(failures('wrong', 'failed', 'excused')).toEqual(['wrong', 'failed'])
-  expect(failures('excused', 'excused')).toEqual([])
-  expect(failures('excused', 'excused', 'excused')).toHaveLength(3)
+test('a run fails for every wrong or failed race', () => {
+  const findings = (['wrong', 'serial', 'failed'] as const).map((kind) => ({ kind, text: kind }))
+  expect(failuresOf(findings)).toEqual(['wrong', 'failed'])
 })

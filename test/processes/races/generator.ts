@@ -56,6 +56,14 @@ export function generateRace(seed: number): Race {
   }
 }
 
+/** Keeps two programs, and delays the contested commit for a large part of the time that a branch may wait. */
+export function generateSlowRace(seed: number): Race {
+  const { programs, delaysMs } = generateRace(seed)
+  const slowest = Math.max(...Object.values(delaysMs))
+  const delays = Object.entries(delaysMs).map(([service, ms]) => [service, ms === slowest ? 1_300 : ms])
+  return { programs: programs.slice(0, 2), delaysMs: Object.fromEntries(delays) }
+}
+
 function generateProgram(random: SeededRandom, layout: Layout, id: number): Program {
   const { kind, guardService, dataService, table } = layout
   const anyService = (): ServiceName => random.pick([guardService, dataService, ...serviceNames])

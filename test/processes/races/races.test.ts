@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { checkRaces, failuresOf, seedRange } from './check.ts'
-import { generateRace, guardKinds } from './generator.ts'
+import { generateRace, generateSlowRace, guardKinds } from './generator.ts'
 import { canRunRaces, System } from './system.ts'
 
 /** Three of the races from this seed also fail if a deferred call does not wait. */
@@ -10,7 +10,8 @@ test.skipIf(!canRunRaces())(
   'racing programs have the result of a serial order, with each kind of guard (R38, R39)',
   async () => {
     await using end = new AsyncDisposableStack()
-    const findings = await checkRaces(await System.start(end), seedRange(firstSeed, guardKinds.length), generateRace)
-    expect(failuresOf(findings)).toEqual([])
+    const system = await System.start(end)
+    expect(failuresOf(await checkRaces(system, seedRange(firstSeed, guardKinds.length), generateRace))).toEqual([])
+    expect(failuresOf(await checkRaces(system, seedRange(firstSeed, 3), generateSlowRace))).toEqual([])
   },
 )

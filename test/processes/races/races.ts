@@ -1,7 +1,7 @@
 // The command for any seeds of the races. README.md explains the test.
 import { parseArgs } from 'node:util'
 import { checkRaces, failuresOf, seedRange } from './check.ts'
-import { generateRace, withDefaultWaits } from './generator.ts'
+import { generateRace, generateSlowRace, withDefaultWaits } from './generator.ts'
 import { type OldRelease, System } from './system.ts'
 
 const usage = `npm run races -- [--seeds 100] [--from 1] [--old 0.9.0] [--verbose]
@@ -30,12 +30,13 @@ async function run(seeds: readonly number[]): Promise<void> {
   const findings = await checkRaces(
     system,
     seeds,
-    values.old === '0.8.0' ? (seed) => withDefaultWaits(generateRace(seed)) : generateRace,
+    values.old === '0.8.0'
+      ? (seed) => withDefaultWaits(generateRace(seed))
+      : (seed) => (seed % 10 === 0 && !values.old ? generateSlowRace : generateRace)(seed),
   )
   const failures = failuresOf(findings)
   for (const text of values.verbose ? findings.map((finding) => finding.text) : failures) console.log(text)
-  const excused = findings.filter(({ kind }) => kind === 'excused')
-  console.log(`${findings.length} races, ${failures.length} failed, ${excused.length} excused`)
+  console.log(`${findings.length} races, ${failures.length} failed`)
   if (failures.length > 0) process.exitCode = 1
 }
 

@@ -23,25 +23,11 @@ export function formatResult({ reads, rows }: Result): string[] {
   ].sort()
 }
 
-/** The values that a program and its deferred call have really read. The model uses them instead of its own. */
-interface ExcusedReads {
-  readonly reads: readonly number[] | undefined
-  readonly report: number | undefined
-}
-
-/**
- * Whether some order of the programs has this result.
- * @param excused the programs that may have read any values. Their writes must still follow from those values.
- */
-export function matchesSerialOrder(programs: readonly Program[], result: Result, excused: readonly number[]): boolean {
-  const readsOf = (id: number): ExcusedReads => ({
-    reads: result.reads.get(id),
-    report: result.rows.find(({ table, program }) => table === 'report' && program === id)?.amount,
-  })
-  const excusedReads = new Map(excused.map((id) => [id, readsOf(id)]))
+/** Whether some order of the programs has this result. */
+export function matchesSerialOrder(programs: readonly Program[], result: Result): boolean {
   const actual = formatResult(result).join('\n')
   const orders = permutations(programs.filter(({ throws }) => !throws))
-  return orders.some((order) => formatResult(runInOrder(order, excusedReads)).join('\n') === actual)
+  return orders.some((order) => formatResult(runInOrder(order)).join('\n') === actual)
 }
 
 function permutations<T>(items: readonly T[]): T[][] {
@@ -49,11 +35,9 @@ function permutations<T>(items: readonly T[]): T[][] {
   return items.flatMap((item, index) => permutations(items.toSpliced(index, 1)).map((rest) => [item, ...rest]))
 }
 
-function runInOrder(programs: readonly Program[], excused: ReadonlyMap<number, ExcusedReads>): Result {
+function runInOrder(programs: readonly Program[]): Result {
   const rows = new Set<Row>()
-  const reads = new Map(
-    programs.map((program, index) => [program.id, runProgram(program, rows, index === 0, excused.get(program.id))]),
-  )
+  const reads = new Map(programs.map((program, index) => [program.id, runProgram(program, rows, index === 0)]))
   return { reads, rows: [...rows] }
 }
 
@@ -62,12 +46,7 @@ const incrementsGuard: readonly Action[] = ['update', 'upsert', 'function', 'tri
 const sum = (rows: readonly Row[]): number => rows.reduce((total, { amount }) => total + amount, 0)
 
 /** Changes `rows`, and returns what the program reads. */
-function runProgram(
-  { id: program, owner, steps, job }: Program,
-  rows: Set<Row>,
-  isFirst: boolean,
-  excused?: ExcusedReads,
-): number[] {
+function runProgram({ id: program, owner, steps, job }: Program, rows: Set<Row>, isFirst: boolean): number[] {
   const select = (service: ServiceName, table: Row['table']): Row[] =>
     [...rows].filter((row) => row.service === service && row.table === table)
   const increment = (service: ServiceName, table: Row['table'], program: number): void => {
@@ -76,7 +55,7 @@ function runProgram(
     rows.add({ service, table, program, amount: sum(old) + 1 })
   }
   const reads: number[] = []
-  const read = (found: readonly Row[]): number => reads.push(excused?.reads?.[reads.length] ?? sum(found))
+  const read = (found: readonly Row[]): number => reads.push(sum(found))
   let mayWrite = true
   for (const [service, action] of flatten(owner, steps)) {
     const written = { service, program, amount: valueToWrite({ program, reads, mayWrite }) }
@@ -94,7 +73,7 @@ function runProgram(
     }
   }
   if (job !== undefined) {
-    const amount = excused?.report ?? sum(select(job.reads, 'entry').filter((row) => row.program === program))
+    const amount = sum(select(job.reads, 'entry').filter((row) => row.program === program))
     rows.add({ service: job.service, table: 'report', program, amount })
   }
   return reads

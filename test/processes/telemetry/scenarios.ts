@@ -174,15 +174,12 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     },
     pictured: false,
   },
-  'stopped wait': {
+  'failed wait': {
     settings: { coordinator: { resendMs: pauseMs } },
     happen: async (shop) => {
       shop.bus.lose({ type: 'outcome', of: 'payments' }, { type: 'inquiry' })
       const { receipt } = await order(shop, 70, { wait: 'decided' })
-      await shop.client.transaction(async (tx) => {
-        await tx.on<Inventory>('inventory').reserve({ sku: 'tea' })
-        await tx.on<Payments>('payments').balance({})
-      })
+      await failed(shop.client.transaction((tx) => tx.on<Payments>('payments').balance({}), { budgetMs: 2_000 }))
       shop.bus.lose()
       await shop.settled(receipt.id)
     },

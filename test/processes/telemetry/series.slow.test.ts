@@ -29,10 +29,10 @@ function defineBank() {
 type Bank = ReturnType<typeof defineBank>
 
 /**
- * A busy machine makes these series, sooner or later: of calls that are repeated, of branches that are aborted after
- * their vote, and of waits for earlier commits that reach their time limit.
+ * A busy machine makes these series, sooner or later: of calls that are repeated, and of branches that are aborted
+ * after their vote.
  */
-const ofBusyMachines = /"(busy|maxKeptBytes)"|participant\.apply\.duration .*"aborted"|participant\.stopped_waits /
+const ofBusyMachines = /"(busy|maxKeptBytes)"|participant\.apply\.duration .*"aborted"/
 
 /** All series of all metrics: name and attributes of each. */
 async function seriesOf(recorded: Recorded): Promise<readonly string[]> {

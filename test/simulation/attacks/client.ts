@@ -86,6 +86,7 @@ export interface TransferOptions {
   readonly budgetMs?: number
   readonly wait?: 'decided' | 'applied'
   readonly id?: string
+  readonly waitForCommits?: 'never'
 }
 
 /** The overloads of `transaction` use the type of the options to distinguish a kept id from none. */

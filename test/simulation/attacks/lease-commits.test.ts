@@ -3,12 +3,16 @@ import { describe, expect, test } from 'vitest'
 import type { ServiceContract } from './service.ts'
 import { Stage } from './stage.ts'
 
-/** Commits 110 at alpha and gamma under a lease. Alpha cannot apply that until `repair` is called. */
+/**
+ * Commits 110 at alpha and gamma under a lease. Alpha cannot apply that until `repair` is called. It does not wait for
+ * earlier commits by itself, so that only the holder's client protects the reads.
+ */
 async function afterUnappliedCommit(first: TransactionOptions = {}, isInDoubt = false) {
   let isBroken = true
   const stage = await Stage.set({
     services: {
       alpha: {
+        waitForCommits: 'never',
         adapt(resource) {
           const finish = resource.finish.bind(resource)
           resource.finish = (...args) => (isBroken ? Promise.reject(new Error('The disk is full.')) : finish(...args))
@@ -66,17 +70,17 @@ describe.for(['transaction', 'submit'])('R21: the next %s of a holder', (method)
     expect(stage.wire.sent.slice(sent).filter(({ message }) => message.type === 'look')).toEqual([])
   })
 
-  test('continues in another service, under another lease, or without waits', async () => {
-    const { run, read } = await afterUnappliedCommit()
+  test('continues in another service, or without waits', async () => {
+    const { read } = await afterUnappliedCommit()
     expect(await read(method, 'beta')).toBe(100)
     expect(await read(method, 'gamma')).toBe(110)
-    expect(await read(method, 'alpha', { under: await run((verdict) => verdict.lock('other')) })).toBe(100)
     expect(await read(method, 'alpha', { waitForCommits: 'never' })).toBe(100)
   })
 
-  test('continues after a commit for which the holder did not want to wait', async () => {
-    const { read } = await afterUnappliedCommit({ wait: 'decided' })
-    expect(await read(method, 'alpha')).toBe(100)
+  test('continues under another lease, or after a commit for which the holder did not want to wait', async () => {
+    const { run, read } = await afterUnappliedCommit()
+    expect(await read(method, 'alpha', { under: await run((verdict) => verdict.lock('other')) })).toBe(100)
+    expect(await (await afterUnappliedCommit({ wait: 'decided' })).read(method, 'alpha')).toBe(100)
   })
 })
 

@@ -1,12 +1,4 @@
-import type { ParticipantEvent } from '@verdict/participant'
-import type { TransactionId } from '@verdict/protocol'
 import type { PlannedTransaction, VisibilityPlan } from './visibility-plan.ts'
-
-/** Returns the transaction that has stopped waiting for earlier commits, if the event reports one. */
-export function stoppedWaiters(event: ParticipantEvent): TransactionId[] {
-  const isReport = event.kind === 'failed' && event.what === 'the wait of a transaction for earlier commits'
-  return isReport && event.id !== undefined ? [event.id] : []
-}
 
 interface Miss {
   readonly reader: PlannedTransaction
@@ -17,6 +9,7 @@ interface Miss {
 /**
  * Checks rule R38 from what the transactions observe. It notes every row that a read does not find. That is a violation
  * if the row exists in the end, because only then is it known which of the earlier holders have committed.
+ * Nothing excuses a miss: a transaction that cannot see a commit must abort before it gets a result.
  */
 export class VisibilityChecker {
   readonly reached = new Map<string, number>()
@@ -27,11 +20,7 @@ export class VisibilityChecker {
   readonly #predecessors = new Map<PlannedTransaction, readonly PlannedTransaction[]>()
   /** For each transaction, the commits that it can know of without a lock. */
   readonly #known = new Map<PlannedTransaction, Set<string>>()
-  /** The transactions that have made a call. */
-  readonly #callers = new Set<PlannedTransaction>()
   readonly #committed = new Set<string>()
-  readonly #transactions = new Map<TransactionId, PlannedTransaction>()
-  readonly #stopped: { readonly at: string; readonly waiter: PlannedTransaction | undefined }[] = []
   readonly #misses: Miss[] = []
 
   constructor(plan: VisibilityPlan) {
@@ -46,15 +35,12 @@ export class VisibilityChecker {
     this.reached.set(state, (this.reached.get(state) ?? 0) + 1)
   }
 
-  onBegin(transaction: PlannedTransaction, id: TransactionId): void {
-    this.#transactions.set(id, transaction)
+  onBegin(transaction: PlannedTransaction): void {
     this.#known.set(transaction, new Set(this.#committed))
   }
 
   /** From now on, each read of the transaction must show the commits that are already decided. */
   onCall(transaction: PlannedTransaction): void {
-    if (this.#plan.waitForCommits !== 'after-calls') return
-    this.#callers.add(transaction)
     for (const name of this.#committed) this.#known.get(transaction)?.add(name)
   }
 
@@ -72,25 +58,19 @@ export class VisibilityChecker {
     this.reach(`guard ${guard}`)
   }
 
-  onEvent(at: string, event: ParticipantEvent): void {
-    for (const id of stoppedWaiters(event)) {
-      this.#stopped.push({ at, waiter: this.#transactions.get(id) })
-      this.reach('stopped waiting')
-    }
-  }
-
   /** Reads the rows of all transactions at one service. */
   async read(reader: PlannedTransaction, at: string, peek: (key: string) => Promise<unknown>): Promise<void> {
     const known = this.#known.get(reader)
-    const holders = (this.#predecessors.get(reader) ?? []).map(({ name }) => name)
-    const hasWaited = this.#isStrict(reader, at) || this.#callers.has(reader)
-    const expected = [...holders, ...((hasWaited && known) || [])]
-    if (this.#callers.has(reader) && reader.guard === 'none' && !reader.isStrict) this.reach('read after a call')
+    // The branches of a submit do not wait for each other's locks.
+    const isGuarded = reader.style !== 'submit' || reader.guard === 'lease'
+    const holders = ((isGuarded && this.#predecessors.get(reader)) || []).map(({ name }) => name)
+    const expected = [...holders, ...(known ?? [])]
+    if (reader.guard === 'none' && expected.length > 0) this.reach('read without a guard')
     const names = this.#plan.transactions.map(({ name }) => name)
     const values = await Promise.all(names.map(peek))
     const found = names.filter((_, index) => values[index] !== undefined)
-    if (reader.style !== 'parallel') for (const name of found) if (name !== reader.name) known?.add(name)
-    if (this.#stopped.some((stop) => stop.at === at && stop.waiter === reader)) return
+    const isSequential = reader.style !== 'parallel' && reader.style !== 'submit'
+    if (isSequential) for (const name of found) if (name !== reader.name) known?.add(name)
     for (const writer of expected) if (!found.includes(writer)) this.#misses.push({ reader, at, writer })
   }
 
@@ -101,9 +81,6 @@ export class VisibilityChecker {
       ...this.#misses
         .filter((miss) => hasRow(miss.at, miss.writer) && !this.#hasLockedAgain(miss))
         .map(({ reader, at, writer }) => `R38: a read at ${at} has missed ${writer}: ${JSON.stringify(reader)}`),
-      ...this.#stopped
-        .filter(({ at, waiter }) => !hadFaults || waiter === undefined || this.#isStrict(waiter, at))
-        .map(({ at, waiter }) => `${waiter?.name ?? 'A submit'} has stopped waiting at ${at}.`),
       ...(failures > 0 ? [`${failures} transactions have failed without a fault.`] : []),
     ]
   }
@@ -113,9 +90,5 @@ export class VisibilityChecker {
     const follows = (later: string, earlier: string): boolean =>
       [...this.#predecessors].some(([{ name }, all]) => name === later && all.some((one) => one.name === earlier))
     return follows(reader.name, writer) && follows(writer, reader.name)
-  }
-
-  #isStrict({ isStrict }: PlannedTransaction, at: string): boolean {
-    return isStrict || at === this.#plan.strictService
   }
 }

@@ -4,8 +4,8 @@ import type { Group } from '../attacks/group.ts'
 import { readMessage } from '../read-message.ts'
 import type { Fault, VisibilityPlan } from './visibility-plan.ts'
 
-/** The longest delays: before a waiter inquires, before it applies an outcome, and beyond its patience. */
-const delayLimitsMs = [15, 60, 60, 150, 150, 400, 5_000]
+/** The longest delays: before a waiter applies an outcome, and before and beyond its time limit. */
+const delayLimitsMs = [15, 60, 60, 150, 150, 400, 2_000, 5_000]
 
 /** Injects faults where a commit is applied, and into the lists and inquiries of the waiters. */
 export class VisibilityFaults {

@@ -16,10 +16,9 @@ import { VisibilityService } from './visibility-service.ts'
 export const visibilityStates: readonly string[] = [
   ...styles.map((style) => `style ${style}`),
   ...guards.map((guard) => `guard ${guard}`),
-  'read after a call',
+  'read without a guard',
   'answer pending',
   'answer committed',
-  'stopped waiting',
   'aborted instead of continuing',
 ]
 
@@ -49,8 +48,7 @@ export async function runVisibilityHistory(seed: number, { given, print }: Histo
     const resource = watchedResource(database, { clock: world.clock, instance: world.name })
     const service = new VisibilityService(name, plan, checker)
     const participant = service.define(resource)
-    const waitForCommits = name === plan.strictService ? 'always' : plan.waitForCommits
-    await participant.serve({ world, waitForCommits, onEvent: (event) => checker.onEvent(name, event) })
+    await participant.serve({ world, onEvent() {}, ...(name === plan.strictService && { waitForCommits: 'always' }) })
     const verdict = await connectOwner(simulation, { world, owner: name, group: 'main', leaseTtlMs: 3_000 })
     instances.set(world.name, { runs: [], transact: (series) => service.transact(verdict, participant, series) })
     faults.disturb(resource, world, (downMs) => {

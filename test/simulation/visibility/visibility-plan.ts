@@ -16,7 +16,7 @@ export const styles = [
   'submit',
 ] as const
 
-/** With `none`, only `'after-calls'` or `'always'` protects the reads. */
+/** With `none`, a transaction only has to see the commits that it can know of. */
 export const guards = ['lock', 'update', 'lease', 'none'] as const
 
 /** The highest rate of each fault, for each commit of a branch or for each message. */
@@ -59,9 +59,7 @@ export interface PlannedTransaction {
 
 export interface VisibilityPlan {
   readonly instances: number
-  /** The option of the services. `'after-locks'` shows whether locks are noticed, which the default would hide. */
-  readonly waitForCommits: 'after-calls' | 'after-locks'
-  /** A service that has the option `'always'` instead. */
+  /** A service that has the option `'always'`, with which a wait begins only at a statement. */
   readonly strictService: string | undefined
   readonly transactions: readonly PlannedTransaction[]
   readonly rates: ReadonlyMap<string, number>
@@ -80,15 +78,12 @@ export function drawVisibilityPlan(random: SeededRandom, given: Overrides = []):
     const [style, guardAt] = [random.pick(styles), random.pick(guardsAt)]
     const home = random.pick([guardAt, guardAt, ...services])
     const guard = random.chance(leaseShare) ? 'lease' : random.pick(['lock', 'update', 'update', 'none'] as const)
-    const isStrict = style !== 'submit' && (guard === 'none' || random.chance(0.2))
+    const isStrict = random.chance(0.1)
     const shape = { name: `t${index}`, style, guard, guardAt, isStrict } as const
     const process = `${home}-${random.integer(1, instances)}`
     return { ...shape, process, steps: drawSteps(random, shape), delayMs: random.between(0, spanMs) }
   })
-  const common = { instances, strictService: random.chance(0.3) ? random.pick(services) : undefined, rates }
-  if (random.chance(rates.get('afterLocks') ?? 0.4)) return { ...common, waitForCommits: 'after-locks', transactions }
-  const relaxed = transactions.map((planned) => ({ ...planned, isStrict: planned.isStrict && random.chance(0.3) }))
-  return { ...common, waitForCommits: 'after-calls', transactions: relaxed }
+  return { instances, strictService: random.chance(0.3) ? random.pick(services) : undefined, rates, transactions }
 }
 
 /** Transactions that one process runs in turn. If there are several, they share one lease. */
@@ -105,8 +100,7 @@ function drawSteps(random: SeededRandom, shape: Pick<PlannedTransaction, 'style'
   const { style, guard, guardAt } = shape
   const others = services.filter((service) => service !== guardAt)
   if (random.chance(0.5)) others.reverse()
-  const drawAction = (): Step['action'] =>
-    style === 'submit' ? 'write' : random.pick(['read', 'read-and-write', 'read-and-write'] as const)
+  const drawAction = (): Step['action'] => random.pick(['read', 'read-and-write', 'read-and-write'] as const)
   const first = { at: guardAt, action: guard === 'lock' || guard === 'update' ? guard : drawAction() }
   const steps = [first, ...others.map((at) => ({ at, action: drawAction() }))]
   // A chain cannot visit a service twice. The other styles may open branches before they have the lock.

@@ -4,8 +4,10 @@ import type { Connection } from '../connection/connection.ts'
 import { cachedByText } from './cached-by-text.ts'
 import { firstWord, readsNothing } from './statement.ts'
 
+/** SET CONSTRAINTS runs deferred triggers, and checks unique keys against the commits of others. */
 const usesData = cachedByText((text): boolean => {
   const command = firstWord(text)
+  if (command === 'set' && /\bconstraints\b/i.test(text)) return true
   return command === 'lock' || (command !== 'close' && !readsNothing(text))
 })
 

@@ -196,4 +196,13 @@ export const deferredCallRules: readonly Rule[] = [
     const again = await calls.claim({ ...due(note), isInterrupted: false, leaseMs: 0 })
     assert.deepEqual(again, { key: note.key, tries: 2, forgiven: 1, isCounted: true })
   }),
+  rule('a call that is postponed keeps its attempts', async (fixture, resource, calls) => {
+    const note = await deferred(fixture, resource)
+    for (const tries of [1, 2]) {
+      const claim = await calls.claim({ ...due(note), isInterrupted: false, leaseMs: 60_000 })
+      assert.deepEqual(claim, { key: note.key, tries, forgiven: tries - 1, isCounted: true })
+      assert.equal(await calls.settle(claim, { state: 'waiting', pauseMs: 0, reason, isPostponed: true }), true)
+      assert.equal((await calls.find(note.key))?.tries, 0)
+    }
+  }),
 ]

@@ -43,7 +43,7 @@ const cases = {
   'back-to-back': { ...withVerdict, waits: ['database'], isBackToBack: true },
   key: { ...withVerdict, kind: 'key' },
   'after-lock': { ...withVerdict, kind: 'lock' },
-  'no-wait': { ...withVerdict, kind: 'after-locks' },
+  'no-wait': { ...withVerdict, kind: 'never' },
   'pg-8.20': { ...withVerdict, driver: 'pg-8-20' },
   saga: { ...withoutVerdict, system: 'saga' },
   plain: { ...withoutVerdict, system: 'plain' },

@@ -9,8 +9,8 @@ import type { Pool as MysqlPool, ResultSetHeader } from 'mysql2/promise'
 import type { Pool as PgPool } from 'pg'
 import { take, takeOnce } from '../http/stock-statements.ts'
 
-/** `key` adds an idempotency key, and `after-locks` that option. `lock` updates a row in place of the insert. */
-export type OrderKind = 'default' | 'key' | 'lock' | 'after-locks'
+/** `key` adds an idempotency key, and `never` that value of `waitForCommits`. `lock` updates a row in place of the insert. */
+export type OrderKind = 'default' | 'key' | 'lock' | 'never'
 
 interface Database {
   readonly pool: PgPool | MysqlPool
@@ -68,7 +68,7 @@ async function startOrders(): Promise<(sku: string, kind: OrderKind) => Promise<
   const verdict = await startService({ name: 'orders', database: pool, calls: { stock: STOCK_URL } })
   return (sku, kind) => {
     const order = (): Promise<void> => placeOrder(sku, kind)
-    if (kind === 'after-locks') return verdict.transaction(order, { waitForCommits: kind })
+    if (kind === 'never') return verdict.transaction(order, { waitForCommits: kind })
     return kind === 'key' ? verdict.transaction(order, { idempotencyKey: randomUUID() }) : verdict.transaction(order)
   }
 }
