@@ -40,7 +40,7 @@ export const callerWaitMutants: readonly Mutant[] = [
   {
     fault: 'caller waits: a holder continues without its own commit',
     package: 'client',
-    code: 'locks.alwaysWaitWherePossible()',
+    code: 'tracker.alwaysWait()',
     replacement: 'void 0',
     caughtBy: misses('unapplied'),
   },

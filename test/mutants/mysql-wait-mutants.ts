@@ -26,10 +26,10 @@ export const mysqlWaitMutants: readonly Mutant[] = [
     'a rollback ends the wait, and the delayed statement is never sent',
   ),
   mutant(
-    'does not count a duplicate key as a lock',
-    'let mayHaveLocked = true',
-    'let mayHaveLocked = false',
-    'a duplicate key and a read at SERIALIZABLE count as locks',
+    'does not report its statements',
+    'if (isWatched) this.#hooks?.afterStatement()',
+    'void isWatched',
+    'a statement that fails is reported too',
   ),
   mutant(
     'counts a write behind a view as no change',

@@ -9,10 +9,25 @@ describe.skipIf(!canRunServers())('R38, R42: beside a branch in doubt while no l
   const end = new AsyncDisposableStack()
   let shop: Shop
   let verdict: RunningService<Services>
+  /** Lets a transaction continue that has called `stock` before the outage, and returns its result. */
+  let continueAfterCall: () => Promise<unknown>
 
   beforeAll(async () => {
     shop = await Shop.start(end, 'PostgreSQL')
     verdict = await shop.startOrders()
+    const [called, continued] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const work = async (tx: Transaction<Services>): Promise<void> => {
+      await tx.on('stock').record(0)
+      called.resolve()
+      await continued.promise
+      await shop.book(shop.nextId(), 3)
+    }
+    const early = verdict.transaction(work, { budgetMs: 60_000 }).catch((error: unknown) => error)
+    continueAfterCall = () => {
+      continued.resolve()
+      return early
+    }
+    await called.promise
     const frozen = Promise.withResolvers<void>()
     using _trap = shop.stock.proxy.before(/prepare transaction/i, async () => {
       await until(async () => (await shop.prepared('orders')).length === 1)
@@ -32,6 +47,10 @@ describe.skipIf(!canRunServers())('R38, R42: beside a branch in doubt while no l
     const id = shop.nextId()
     await verdict.transaction((tx) => work(tx, id))
     expect(await shop.ids('orders', table)).toContain(id)
+  })
+
+  test('a transaction that has used another service aborts', async () => {
+    expect(await continueAfterCall()).toMatchObject({ reason: { code: 'lock-timeout', retryable: true } })
   })
 
   test("waitForCommits: 'always' aborts", async () => {

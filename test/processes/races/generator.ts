@@ -14,7 +14,7 @@ import {
   serviceNames,
 } from './programs.ts'
 
-/** Far longer than a call takes on a busy machine, but shorter than the time after which a branch stops waiting. */
+/** Far longer than a call takes on a busy machine, but shorter than the time after which a waiting branch aborts. */
 const slowCommitMs = { afterLock: 200, afterCall: 70 }
 
 /** The seeds take these in turn, so that a short run has all of them. `row` mixes the guards of a row. */
