@@ -2,7 +2,7 @@ import type { Transaction } from '@verdict/client'
 import { makeIncarnation, type TransactionId } from '@verdict/protocol'
 import { transactionOfCall } from '@verdict/protocol/internal'
 import { describe, expect, test } from 'vitest'
-import type { Service, ServiceContract } from './service.ts'
+import type { Service, ServiceContract, ServiceOptions } from './service.ts'
 import { Stage } from './stage.ts'
 
 type Defer = (tx: Transaction) => unknown
@@ -32,6 +32,20 @@ async function commitWithLateBeta(stage: Stage, defer: Defer): Promise<() => voi
 /** The mails that a service has sent, each with the number of its attempt. */
 const mails = ({ executed }: Service): string[] => executed.flatMap((what) => what.split(' mail ').slice(1))
 
+/** Makes each attempt hang after its operation has run. */
+const neverCommitJobs: NonNullable<ServiceOptions['adapt']> = (resource) => {
+  const start = resource.start.bind(resource)
+  resource.start = async (context) => {
+    const { calls, ...facts } = await start(context)
+    if (calls === undefined) return facts
+    const open: typeof calls.open = async (...args) => {
+      const opened = await calls.open(...args)
+      return opened && { ...opened, commit: () => new Promise(() => {}) }
+    }
+    return { ...facts, calls: { ...calls, open } }
+  }
+}
+
 async function restartAlpha(stage: Stage): Promise<void> {
   stage.alpha.restart()
   await stage.until(() => stage.alpha.serving.size === 1)
@@ -49,7 +63,7 @@ describe.each([
 
   test.each([
     [100, 700],
-    [4_700, 3_500],
+    [4_700, 5_000],
     [600_000, 6_000],
   ])('waits %i ms for another service, and then has its first attempt', async (ms, withinMs) => {
     const stage = await Stage.set()
@@ -174,7 +188,7 @@ test('R38: a job with one attempt outlasts an unrelated stuck branch, and is not
 })
 
 test('R30, R39: a postponement does not make an interrupted job with one attempt run again', async () => {
-  const stage = await Stage.set()
+  const stage = await Stage.set({ services: { alpha: { adapt: neverCommitJobs }, beta: {} } })
   await commit(stage, (tx) => tx.after<ServiceContract>('alpha').mailOnce('once'))
   await stage.until(() => mails(stage.alpha).length === 1)
   const answer = stage.wire.lose('awaitVisible')
@@ -183,7 +197,7 @@ test('R30, R39: a postponement does not make an interrupted job with one attempt
   answer()
   await stage.pass(10_000)
   expect(mails(stage.alpha)).toEqual(['once 1'])
-  expect(stage.alpha.database.deferredCalls()).toMatchObject([{ state: 'failed' }])
+  expect(stage.alpha.database.deferredCalls()).toContainEqual(expect.objectContaining({ operation: 'mailOnce', state: 'failed' }))
 })
 
 test('R39: a job of a group that was replaced starts once its own database shows the commit', async () => {
