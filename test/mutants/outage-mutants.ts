@@ -27,14 +27,14 @@ export const outageMutants: readonly Mutant[] = [
   mutant(
     'client',
     "the service's own database counts as remote",
-    'participant === this.#own || !this.isOutage',
-    '!this.isOutage',
+    'participant === this.#own || !(this.isOutage',
+    '!(this.isOutage',
     cutOff('commits in its own database'),
   ),
   mutant(
     'client',
     'a remote call waits for its whole budget',
-    'isFirst ? context.localWork?.check(participant) : undefined',
+    'isFirst ? context.localWork?.check(plan.id, participant) : undefined',
     'undefined',
     remoteCall,
   ),

@@ -15,7 +15,7 @@ export const deferredCallMutants: readonly ProtocolMutant[] = [
     rule: 'R30',
     fault: 'a job uses up its attempts without having run',
     package: 'participant',
-    code: 'this.#hasOpened ? attempts : Math.max(attempts, minAttempts)',
+    code: 'this.#hasOpened ? attempts : Math.max(attempts, defaultAttempts)',
     replacement: 'attempts',
     caughtBy: [test('testing/job-isolation', 'still runs if beginning its transaction fails once')],
   },

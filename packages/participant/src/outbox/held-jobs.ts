@@ -31,9 +31,8 @@ const postponed: Reason = {
  */
 export async function postpone(store: DeferredCallStore, claim: CallTry): Promise<number | undefined> {
   const pauseMs = backoffMs(firstPauseMs, claim.forgiven, longestPauseMs)
-  return (await store.settle(claim, { state: 'waiting', pauseMs, reason: postponed, isPostponed: true }))
-    ? pauseMs
-    : undefined
+  const isStored = await store.settle(claim, { state: 'waiting', pauseMs, reason: postponed, isPostponed: true })
+  return isStored ? pauseMs : undefined
 }
 
 /** The transaction from which a job descends. The id of a schedule's run has the epoch 0, and names none. */

@@ -76,6 +76,7 @@ const loads = {
   'old reads': { wait: 'visible', work: 'read-write' }, // measured on the older checkout
   logged: { wait: 'visible', work: 'logged' },
   'one-phase': { work: 'one-phase' },
+  'old 1-phase': { work: 'one-phase' }, // measured on the older checkout
   deferring: { work: 'deferring' },
 } as const satisfies Readonly<Record<string, Pick<Round, 'wait' | 'work'>>>
 /** What the table calls the rows. JSON keeps their released names. */
@@ -178,10 +179,12 @@ async function bench(levels: readonly number[], measureMs: number, rounds: numbe
     for (const work of requested) await ours.warmUp(warmUp, { work })
     const older = systems.get('before')
     if (values.reads) await older?.warmUp(warmUp, { work: 'read-write' })
+    if (values.calls) await older?.warmUp(warmUp, { work: 'one-phase' })
     const rows: (readonly [Row, System])[] = [...systems]
     for (const load of ['visible', ...requested] as const) {
       if (older !== undefined && load === 'visible') rows.push(['old visible', older])
       if (older !== undefined && load === 'read-write') rows.push(['old reads', older])
+      if (older !== undefined && load === 'one-phase') rows.push(['old 1-phase', older])
       rows.push([load, ours])
     }
     const medians = new Map<Row, Map<number, Figures>>(rows.map(([name]) => [name, new Map()]))
@@ -349,6 +352,7 @@ function report(inFlight: number, measured: ReadonlyMap<Row, readonly Figures[]>
     ['visible', 'old visible', 'before'],
     ['tls', 'verdict', 'verdict'],
     ['read-write', 'old reads', 'before'],
+    ['one-phase', 'old 1-phase', 'before'],
     ['verdict', 'saga', 'saga'],
     ['visible', 'saga', 'saga'],
     ['read-write', 'logged', 'logged'],

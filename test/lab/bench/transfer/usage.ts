@@ -23,7 +23,7 @@ It prints the ratios of rates and of CPU to the saga's.
 the log decides the same ones; and prints the ratios of rates and of CPU between the two. With --before it also compares read-write with the older checkout.
 --calls also measures transactions that write at one service: one-phase, and deferring, which also defer a call of that service. It prints the ratios of
 rates and of CPU between the two, what it costs to keep a call until the next day, and the median time from a commit to the end of a call,
-there and at the other service.
+there and at the other service. With --before it also compares one-phase with the older checkout.
 --contended measures only transfers in both directions between so few accounts per bank, with 16 in flight by default. They deadlock and are retried. It
 prints their rate as a share of the same transfers in an order that cannot deadlock, their 99th percentile and the number that failed.
 --opposite measures only transfers that share no account, from more customers than the banks have slots. It prints the rate in both directions as a share of

@@ -9,7 +9,7 @@ import type { Pool as MysqlPool, ResultSetHeader } from 'mysql2/promise'
 import type { Pool as PgPool } from 'pg'
 import { take, takeOnce } from '../http/stock-statements.ts'
 
-/** `key` adds an idempotency key, and `never` that value of `waitForCommits`. `lock` updates a row in place of the insert. */
+/** `key` adds an idempotency key, `never` sets `waitForCommits`, and `lock` updates a row in place of the insert. */
 export type OrderKind = 'default' | 'key' | 'lock' | 'never'
 
 interface Database {
