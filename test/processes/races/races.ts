@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util'
 import { checkRaces, failuresOf, seedRange } from './check.ts'
 import { generateRace, generateSlowRace, withDefaultWaits } from './generator.ts'
+import type { Race } from './programs.ts'
 import { type OldRelease, System } from './system.ts'
 
 const usage = `npm run races -- [--seeds 100] [--from 1] [--old 0.9.0] [--verbose]
@@ -27,13 +28,11 @@ const { values } = parseArgs({
 async function run(seeds: readonly number[]): Promise<void> {
   await using end = new AsyncDisposableStack()
   const system = await System.start(end, values.old as OldRelease | undefined)
-  const findings = await checkRaces(
-    system,
-    seeds,
-    values.old === '0.8.0'
-      ? (seed) => withDefaultWaits(generateRace(seed))
-      : (seed) => (seed % 10 === 0 && !values.old ? generateSlowRace : generateRace)(seed),
-  )
+  const raceOf = (seed: number): Race => {
+    if (values.old === '0.8.0') return withDefaultWaits(generateRace(seed))
+    return seed % 10 === 0 ? generateSlowRace(seed) : generateRace(seed)
+  }
+  const findings = await checkRaces(system, seeds, raceOf)
   const failures = failuresOf(findings)
   for (const text of values.verbose ? findings.map((finding) => finding.text) : failures) console.log(text)
   console.log(`${findings.length} races, ${failures.length} failed`)
