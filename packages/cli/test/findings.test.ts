@@ -26,14 +26,14 @@ The coordinator is running. Any 1 of the 3 replicas may fail.
 None.`,
   'no majority': `act: Transactions across several services cannot commit: 2 of 3 replicas do not answer.
 Safe. Transactions that were reported as committed stay committed.
-These transactions are blocked, and their rows stay locked. Transactions within a single service continue.
+These transactions are blocked, and their rows stay locked. Transactions within a single service continue, unless it has a prepared branch and lacks the option duringOutage.
 Once one of them answers, a leader is elected within a second and transactions continue.
 Start n2 or n3.
 $ systemctl start verdict-replica@n2
 ${warning} Do not create a new group either.`,
   'no leader': `act: Transactions across several services cannot commit: the replicas cannot elect a leader.
 Safe. Transactions that were reported as committed stay committed.
-These transactions are blocked, and their rows stay locked. Transactions within a single service continue.
+These transactions are blocked, and their rows stay locked. Transactions within a single service continue, unless it has a prepared branch and lacks the option duringOutage.
 Once a majority of the replicas can reach each other over NATS, they elect a leader within a second.
 Run the readiness check on the machine of n1:
 $ curl http://127.0.0.1:8081/readyz?verbose
@@ -52,7 +52,7 @@ If no NATS server is running at tls://nats.example.com, start it. No repair is n
 ${warning}`,
   'a service down': `wait: The payments service does not answer. 3 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
-The rows that they have changed in payments stay locked. Other services are not affected.
+The rows that they have changed in payments stay locked. Its other transactions abort while a commit is unfinished. The deferred calls of that commit wait.
 The group resends the outcomes every 5 s. Once payments is back, the transactions finish within seconds.
 Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. This finding remains after that command.
 ${warning}`,
@@ -64,7 +64,7 @@ If orders is connected to the wrong database, correct its address, and the prepa
 $ verdict txn resolve ${id(1)} --participant orders --by NAME --because TEXT`,
   'a full disk': `act: The payments service cannot finish 12 transactions: its disk is full.
 Safe. The outcome is decided, and the changes wait in the database.
-The rows that they have changed in payments stay locked. Other transactions continue.
+The rows that they have changed in payments stay locked. Its other transactions abort while a commit is unfinished.
 The service retries every 2 seconds by default.
 Free up space on the disk of its database. Nothing else is needed.
 ${warning}`,
@@ -76,7 +76,7 @@ Correct the address, or mount the missing volume. If you have already done so, t
 $ verdict store moved payments --by NAME --because TEXT`,
   '200,000 in doubt': `act: The payments service does not answer. 200,000 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.
-The rows that they have changed in payments stay locked. Once 250,000 are waiting, new transactions with this service are refused.
+The rows that they have changed in payments stay locked. Its other transactions abort while a commit is unfinished. Once 250,000 are waiting, new transactions with this service are refused.
 The group resends the outcomes every 5 s. Once payments is back, it catches up, 512 at a time.
 Start payments or its database. If both are running, check the service's log for the cause, such as a missing NATS permission. If payments cannot start, free its rows by running \`verdict service recover payments --database URL\` with its token. This finding remains after that command. If the database is permanently lost, follow the runbook to resolve the transactions. To list them:
 $ verdict txn list --in-doubt

@@ -14,6 +14,7 @@ import {
 } from '@verdict/protocol'
 import { type ActivitySummary, type KnownService, type RecentFailures, retiredKey } from '@verdict/protocol/internal'
 import { describe, expect, test } from 'vitest'
+import { makeNote } from '../../participant/test/make-note.ts'
 import type { DoctorReport } from '../src/commands/doctor.ts'
 import type { ServiceStatus } from '../src/commands/service-status.ts'
 import type { GroupStatus } from '../src/commands/status.ts'
@@ -71,6 +72,9 @@ const { branches: _, ...earlier } = instance()
 
 const retried = (tries: number): ReportedServices =>
   running({ calls: { failed: 0, dueForMs: 0, failing: { key: 'k.1', operation: 'send', tries, code: 'timeout' } } })
+
+const held = (heldMs: number): ReportedServices =>
+  running({ calls: { failed: 0, dueForMs: 0, held: { id: makeNote().id, heldMs } } })
 
 function overloaded(count: number, more: Partial<ActivitySummary> = {}): ReportedServices {
   const overloads = [{ owner: ownerName(participant), route: 'POST /pay/:id', count }]
@@ -189,6 +193,8 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
   'a call that has failed twice': [retried(2), 'healthy'],
   'a call that is retried': [retried(3), 'degraded', 'wait retried call payments'],
   'a call that keeps failing': [retried(8), 'unhealthy', 'act retried call payments'],
+  'a call that waits for its commit': [held(6_000), 'degraded', 'wait held calls payments'],
+  'a call that has waited long for its commit': [held(3_600_000), 'unhealthy', 'act held calls payments'],
   'a failed call': [running({ calls: { failed: 1, dueForMs: 0 } }), 'unhealthy', 'act calls payments'],
   'an overdue call': [running({ calls: { failed: 0, dueForMs: 3_600_000 } }), 'unhealthy', 'act late calls payments'],
   'an instance that does not count its branches': [service([earlier]), 'unknown', 'wait unchecked payments'],

@@ -55,7 +55,7 @@ describe('a branch that receives a request to end if it has only read', () => {
       await env.advance()
     }
     expect(env.endReadOnlyAnswers).toEqual([{ kind: 'read-only' }, { kind: 'read-only' }])
-    expect(env.store.log).toEqual(['inDoubt', 'open', 'endReadOnly'])
+    expect(env.store.log).toEqual(['inDoubt', 'inDoubt', 'open', 'endReadOnly'])
     expect([env.store.open.size, env.store.rows.size, env.groupMessages.length]).toEqual([0, 0, 0])
   })
 

@@ -46,7 +46,8 @@ describe('a first call with a kept id (rule R17)', () => {
     const env = await TestEnvironment.set()
     leavePrepared(env, id)
     for (let n = 0; n <= env.store.capacity; n += 1) await call(env, id)
-    await env.filled()
+    // No leader answers here, so the calls would wait for the prepared branch.
+    for (let n = 1; n <= env.store.capacity; n += 1) await env.opened('a', { id: idOf(n), waitForCommits: 'never' })
     expect(env.store.open.size).toBe(env.store.capacity)
   })
 

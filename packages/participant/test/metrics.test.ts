@@ -65,6 +65,11 @@ test('a call is measured from its arrival to its reply, by operation and error',
 
 test('votes are counted by kind, and preparing is measured', async () => {
   const env = await set()
+  env.prepare(oneShotList([{ name: 'read', args: writing('a').args }]), {
+    id: idOf(4),
+    operations: [{ name: 'read', args: writing('a').args }],
+  })
+  await env.advance()
   const token = await env.opened('a')
   const release = env.store.hold('prepare')
   env.prepare(calledList(env.instance(), token, 1), { to: env.instance() })
@@ -73,10 +78,6 @@ test('votes are counted by kind, and preparing is measured', async () => {
   await env.advance()
   env.prepare(calledList(env.instance(), token, 2), { to: env.instance(), id: idOf(2) })
   env.prepare(calledList(instanceOf(9), token, 2), { id: idOf(3) })
-  env.prepare(oneShotList([{ name: 'read', args: writing('a').args }]), {
-    id: idOf(4),
-    operations: [{ name: 'read', args: writing('a').args }],
-  })
   await env.advance()
   expect(await counted('verdict.participant.votes')).toEqual(
     expect.arrayContaining(

@@ -19,7 +19,7 @@ describe('a branch with a request for a one-phase commit', () => {
     env.commitOnePhase(list, { to: env.instance() })
     await env.advance()
     expect(env.decided).toEqual([committed()])
-    expect(env.store.log).toEqual(['inDoubt', 'open', 'commit'])
+    expect(env.store.log).toEqual(['inDoubt', 'inDoubt', 'open', 'commit'])
     expect(env.store.rows.get(id)).toEqual({ state: 'committed', mode: 'lone', digest: digestOf(id, list), token })
     expect(env.store.effects).toEqual(['a'])
     expect(env.groupMessages).toEqual([])

@@ -97,7 +97,7 @@ describe('R16: an outcome that the resource refuses to apply', () => {
       maxStuckRetryMs: 1_000,
       inquireAfterMs: 3_600_000,
     })
-    const other = await env.opened('b', { id: idOf(2) })
+    const other = await env.opened('b', { id: idOf(2), waitForCommits: 'never' })
     const otherList = calledList(env.instance(), other, 1)
     env.prepare(otherList, { to: env.instance(), id: idOf(2) })
     await env.advance()

@@ -178,7 +178,7 @@ export function stuck({ troubles }: StatusReport): readonly Finding[] {
           `The rows that ${others.length === 0 ? 'it has' : 'they have'} changed${participant === undefined ? '' : ` in ${participant}`} stay locked. ` +
           (participant === undefined
             ? 'Other transactions continue.'
-            : `Other transactions in ${participant} abort, unless a leader reports that ${others.length === 0 ? 'it has' : 'they have'} not committed.`),
+            : 'Its other transactions abort while a commit is unfinished.'),
         ...adviceByKind[kind](participant ?? '', id, ageMs),
         ...(cause && { action: cause.action }),
         ...((first.code === 'held' || first.code === 'unreachable') && { isSymptom: true }),
@@ -236,7 +236,7 @@ export function lateOutcomes(leader: StatusReport, atMs: number): readonly Findi
       summary: `The ${participant} service ${isRunning ? 'is behind' : 'does not answer'}. ${description}`,
       sinceMs: isRunning ? oldestMs : (silentMs ?? oldestMs),
       data: `Safe. ${isOne ? 'It is' : 'All are'} decided, and ${participant} commits or rolls back when it is back.`,
-      blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked, and an unapplied commit makes other transactions there abort. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'Its deferred calls wait too.'}`,
+      blocked: `The rows that ${isOne ? 'it has' : 'they have'} changed in ${participant} stay locked. Its other transactions abort while a commit is unfinished. ${waits > maxUnacknowledged / 3 ? `Once ${maxUnacknowledged.toLocaleString('en')} are waiting, new transactions with this service are refused.` : 'The deferred calls of that commit wait.'}`,
       recovery: `The group resends the outcomes every 5 s. Once ${participant} is back, ${waits > 10_000 ? `it catches up, ${deliveryWindow} at a time.` : `${isOne ? 'the transaction finishes' : 'the transactions finish'} within seconds.`}`,
       ...lateOutcomeAdvice(participant, isRunning, isUrgent),
       warning: manualFinishWarning,
