@@ -243,14 +243,15 @@ export function testVisibility(isIncluded: (library: string) => boolean): void {
     const serving = await serve(shop)
     onTestFinished(() => serving.stop())
     let cleared: Promise<unknown> | undefined
+    pool.on('release', (_, released) => {
+      cleared = released.query(`select set_config('app.tenant', '', false)`)
+    })
     await transaction(async () => {
       const held = await pool.connect()
       await held.query("insert into account values ('listener', 1)")
       await outside(() => commitLate(shop, (text) => pool.query(text)))
       await lockStock()
-      pool.once('release', (_, released) => {
-        cleared = released.query(`select set_config('app.tenant', '', false)`)
-      })
+      cleared = undefined
       held.release()
     })
     expect(await cleared).toMatchObject({ rowCount: 1 })

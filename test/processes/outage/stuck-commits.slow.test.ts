@@ -1,7 +1,9 @@
 // A commit that stays stuck stops the transactions of its service (rule R38). So each cause must end by itself, or the
 // error and `verdict status` must lead to one command. test/simulation/attacks/visibility.test.ts has further causes.
+import { mysql } from '@verdict/mysql'
+import type { Resource } from '@verdict/participant'
 import { postgres } from '@verdict/postgres'
-import { makeId, makeIncarnation, parseId, participantName, transactionId } from '@verdict/protocol'
+import { makeId, makeIncarnation, parseId, participantName, type TransactionId, transactionId } from '@verdict/protocol'
 import type { RunningService } from 'verdict'
 import { describe, expect, test } from 'vitest'
 import { canRunServers } from '../../../infra/servers/cluster.ts'
@@ -37,6 +39,16 @@ function countEntries(shop: Shop, verdict: RunningService<Services>): Promise<nu
     )
 }
 
+async function leavePrepared(kind: Kind, url: string, id: TransactionId): Promise<void> {
+  const resource: Resource<{ readonly sql: { query(text: string): Promise<unknown> } }> =
+    kind === 'PostgreSQL' ? postgres({ connectionString: url }) : mysql({ uri: url })
+  await resource.start({ participant: participantName('orders') })
+  const branch = await resource.open({ lockTimeoutMs: 1_000 })
+  await branch.session.sql.query('insert into entry values (2, 0)')
+  expect(await branch.prepare({ ...makeNote(), id })).toMatchObject({ kind: 'prepared' })
+  await resource.stop()
+}
+
 describe.skipIf(!canRunServers())('R38: a stuck commit', () => {
   describe.for((['PostgreSQL', 'MySQL', 'MariaDB'] as const).filter(isInstalled))('on %s', (kind) => {
     test('on a slow disk only delays the next transaction', async () => {
@@ -64,27 +76,30 @@ describe.skipIf(!canRunServers())('R38: a stuck commit', () => {
       }
       await until(hasEnded, 120_000)
     })
-  })
 
-  test.for([
-    ['a copy in staging, or a reset of verdict dev', makeIncarnation(Buffer.alloc(8, 7))],
-    ['a killed test', makeTestIncarnation()],
-  ] as const)('of another group, as after %s, ends with the command that the status names', async ([, incarnation]) => {
-    await using end = new AsyncDisposableStack()
-    const { shop, verdict, operate, status } = await start(end)
-    await verdict.transaction((tx) => shop.order(tx, 1))
-    const resource = postgres({ connectionString: shop.orders.url })
-    await resource.start({ participant: participantName('orders') })
-    const branch = await resource.open({ lockTimeoutMs: 1_000 })
-    await branch.session.sql.query('insert into entry values (2, 0)')
-    const id = makeId({ ...parseId(transactionId(verdict.newId())), incarnation, mark: 'once' }, new Uint8Array(12))
-    expect(await branch.prepare({ ...makeNote(), id })).toMatchObject({ kind: 'prepared' })
-    await resource.stop()
-
-    expect(await countEntries(shop, verdict)).toMatch(/of another group.*run `verdict status`/)
-    await expect.poll(status).toContain('verdict group reconcile --apply')
-    await operate('group', 'reconcile', '--apply', '--abort-unapplied', ...signature)
-    expect(await countEntries(shop, verdict)).toBe(1)
+    // A copy in staging and a reset of `verdict dev` leave the same: a branch of another group with the same name.
+    test('of another group, or of a killed test, ends with the statement that the status names', {
+      timeout: 180_000,
+    }, async () => {
+      await using end = new AsyncDisposableStack()
+      const { shop, verdict, status } = await start(end, kind)
+      await verdict.transaction((tx) => shop.order(tx, 1))
+      const incarnations = [makeIncarnation(Buffer.alloc(8, 7)), makeTestIncarnation()]
+      for (const incarnation of incarnations) {
+        const parts = { ...parseId(transactionId(verdict.newId())), incarnation, mark: 'once' } as const
+        await leavePrepared(kind, shop.orders.url, makeId(parts, new Uint8Array(12)))
+      }
+      for (const _ of incarnations) {
+        expect(await countEntries(shop, verdict)).toMatch(/of another group.*run `verdict status`/)
+        const prepared = await shop.prepared('orders')
+        const findStatement = async (): Promise<string | undefined> => {
+          const [statement, name = ''] = /(?:ROLLBACK PREPARED|XA ROLLBACK) '([^']+)'/.exec(await status()) ?? []
+          return prepared.includes(name) ? statement : undefined
+        }
+        await shop.orders.outside.query(await until(findStatement, 120_000))
+      }
+      expect(await countEntries(shop, verdict)).toBe(1)
+    })
   })
 
   test('R39: holds a job, which the status explains, until its service is retired', async () => {

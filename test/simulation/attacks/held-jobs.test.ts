@@ -197,7 +197,9 @@ test('R30, R39: a postponement does not make an interrupted job with one attempt
   answer()
   await stage.pass(10_000)
   expect(mails(stage.alpha)).toEqual(['once 1'])
-  expect(stage.alpha.database.deferredCalls()).toContainEqual(expect.objectContaining({ operation: 'mailOnce', state: 'failed' }))
+  expect(stage.alpha.database.deferredCalls()).toContainEqual(
+    expect.objectContaining({ operation: 'mailOnce', state: 'failed' }),
+  )
 })
 
 test('R39: a job of a group that was replaced starts once its own database shows the commit', async () => {

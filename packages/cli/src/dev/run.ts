@@ -122,7 +122,7 @@ function resetGroup(home: DevFolder, { err }: Terminal): void {
   if (lost === undefined) return
   err(
     `Starting fresh: the group ${lost} and all its recorded outcomes are deleted. If a service still has a branch prepared for that group, ` +
-      'the branch holds its locks until you finish it manually (in PostgreSQL, with ROLLBACK PREPARED).\n',
+      'its transactions abort until you roll that branch back. `verdict status` shows how.\n',
   )
   home.deleteGroup()
 }

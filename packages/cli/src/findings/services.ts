@@ -1,4 +1,4 @@
-import { parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
+import { type OldBranches, parseKey, type RunningInstance, reasonCodes } from '@verdict/protocol'
 import { type FailureCause, isLockConflict, type KnownService, type RecentFailures } from '@verdict/protocol/internal'
 import { describeAffected, describeAffectedByDatabase } from './affected-instances.ts'
 import { copyAdvice, count, type Finding, list, manualFinishWarning, recoverAdvice } from './finding.ts'
@@ -244,6 +244,9 @@ function orphaned({ participant, instances }: ObservedService): readonly Finding
   // All instances list the same branches of their database.
   const [orphans] = instances.flatMap((instance) => instance.orphans ?? []).toSorted((a, b) => b.count - a.count)
   if (orphans === undefined) return []
+  const rollback = rollbackOf(
+    instances.flatMap(({ condition }) => condition?.old ?? []).find(({ group }) => group === orphans.group),
+  )
   return [
     {
       key: `service orphans ${participant}`,
@@ -252,15 +255,23 @@ function orphaned({ participant, instances }: ObservedService): readonly Finding
       data: 'At risk. Other services may have committed their parts of these transactions.',
       blocked: `The rows of these transactions stay locked, and all other transactions in ${participant} abort.`,
       recovery: `None, unless ${orphans.group} runs again. This group cannot decide its transactions.`,
-      action: `${copyAdvice} Otherwise start ${orphans.group}. If its stores are lost, restore it from a backup. If nothing is left of it, as after a killed test or a reset of \`verdict dev\`, run:`,
-      command: {
-        text: 'verdict group reconcile --apply',
-        effect: 'Asks every service, and shows how to finish these transactions. Changes nothing without `--yes`.',
-      },
-      warning: manualFinishWarning,
+      action: `${copyAdvice} Otherwise start ${orphans.group}. If its stores are lost, restore it from a backup, or run \`verdict group reconcile --apply\`. In a copy, or after a killed test or a reset of \`verdict dev\`, roll the transactions back${rollback ? ':' : '. This report shows the statement once they are a minute old.'}`,
+      ...(rollback && {
+        command: {
+          text: rollback,
+          effect: `Run it in the database of ${participant}. It undoes that service's part of the oldest transaction, even if other services have committed theirs.`,
+        },
+      }),
+      warning: `Do not finish these transactions manually while ${orphans.group} can still run or be restored, unless this database is a copy.`,
       manual: 'docs/operate/runbooks/in-doubt.md',
     },
   ]
+}
+
+/** Only the names of PostgreSQL contain the id of their transaction. A name that needs quoting is not Verdict's. */
+function rollbackOf(old: OldBranches | undefined): string | undefined {
+  if (old === undefined || !/^[\w-]+$/.test(old.name)) return undefined
+  return `${old.name.includes(old.group) ? 'ROLLBACK PREPARED' : 'XA ROLLBACK'} '${old.name}'`
 }
 
 function lacking(service: ObservedService): readonly Finding[] {
