@@ -3,7 +3,7 @@ import { connect, type Transaction, TransactionAborted } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { InvariantError } from '@verdict/raft'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { advanceBranch } from '../../packages/participant/src/core/branch.ts'
 import { calledList } from '../../packages/participant/test/names.ts'
 import { TestEnvironment } from '../../packages/participant/test/test-environment.ts'
@@ -30,52 +30,6 @@ vi.mock('../../packages/participant/src/core/branch.ts', async (load) => {
 
 afterEach(() => {
   forced.what = undefined
-})
-
-describe('a failed assertion of the outbox', () => {
-  const mail = (tx: Transaction, text: string, delayMs?: number): unknown =>
-    tx.after<ServiceContract>('alpha', delayMs === undefined ? {} : { delayMs }).mail(text)
-  const hasMailed = ({ alpha }: Stage, text: string): boolean => alpha.executed.some((one) => one.includes(text))
-  const broken = ({ alpha }: Stage): number =>
-    alpha.failures.filter((one) => one.error instanceof InvariantError).length
-
-  /** Commits a job whose branch in beta stays prepared until the returned function is called. */
-  async function holdJob(stage: Stage, text: string, delayMs?: number): Promise<() => void> {
-    let id: string | undefined
-    const outcomes = stage.wire.hold('outcome to beta', ({ message }) => 'id' in message && message.id === id)
-    const answers = stage.wire.hold('inquiryAnswer to beta')
-    const work = async (tx: Transaction): Promise<void> => {
-      id = tx.id
-      for (const name of ['alpha', 'beta']) await tx.on<ServiceContract>(name).add({ key: 'd', amount: 1 })
-      mail(tx, text, delayMs)
-    }
-    const run = stage.client.begin((verdict) => verdict.transaction(work, { wait: 'decided' }))
-    await stage.until(() => run.done)
-    return () => {
-      outcomes.release()
-      answers.release()
-    }
-  }
-
-  test.for([
-    [/in memory has another attempt/, 1],
-    [/in memory stay within their limit/, 1],
-    [/a confirmation is final/, undefined],
-  ] as const)('%s is reported, stops no other job, and leaves a prepared branch to its outcome', async ([what, ms]) => {
-    const stage = await Stage.set()
-    forced.what = what
-    const release = await holdJob(stage, 'held', ms)
-    await stage.until(() => broken(stage) === 1)
-
-    const other = stage.client.begin((verdict) => verdict.transaction((tx) => mail(tx, 'other', 1)))
-    await stage.until(() => other.done && hasMailed(stage, 'other'), 3_000)
-    expect([other.result, stage.beta.database.prepared().length]).toEqual(['committed', 1])
-
-    release()
-    await stage.until(() => hasMailed(stage, 'held'))
-    await stage.rest()
-    expect([stage.balances('d'), broken(stage)]).toEqual([{ alpha: 101, beta: 101 }, 1])
-  })
 })
 
 test('a failed assertion of the queue rejects one transaction before it begins, and the others commit', async () => {

@@ -59,6 +59,13 @@ class Scene {
     this.machine.start()
     const database = new SimulatedDatabase({ clock: this.machine.world.clock, random: this.machine.world.random })
     const leaders = this.simulation.process('groups', ({ bus }) => {
+      for (const group of [main, second])
+        bus.subscribe(on.vote(group, books), ({ payload }) => {
+          const { message } = decodePacket(payload)
+          if (message.type !== 'awaitVisible' || !this.groups.includes(group)) return
+          const reply = encodePacket({ request: 0, message: { type: 'visible', id: message.id, horizon: 0 as Epoch } })
+          bus.publish(on.controlInstance(group, books, message.instance), reply)
+        })
       bus.subscribe(on.recall('*'), ({ payload }) => {
         const { message } = decodePacket(payload)
         // A group does not reply to the periodic check of a store that it accepts.

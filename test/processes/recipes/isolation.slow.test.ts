@@ -31,7 +31,7 @@ const savings = `
   await startService({ name: 'savings', database: pool, operations: { ${operations} } })
   ${serveScripts({ level: "return query('select @@tx_isolation as level')" })}`
 
-advice('docs/guides/isolation.md', "such as `pg_advisory_xact_lock(customer_id)`, and set `waitForCommits: 'always'`")
+advice('docs/guides/isolation.md', 'one agreed lock, such as `pg_advisory_xact_lock(customer_id)`')
 advice('docs/guides/isolation.md', 'Throw an error if it has changed no row')
 const withTx = (code: string): string => `let tx\n${code.replace('() =>', '(current) => (tx = current) &&')}`
 const bank = `
@@ -48,7 +48,7 @@ const bank = `
         if ((await tx.on('checking').total(round)) + (await tx.on('savings').total(round)) < cents) return
         await tx.on('savings').add([round, -cents])
       }
-      ${withTx(block('docs/guides/isolation.md', "{ waitForCommits: 'always'"))}`,
+      ${withTx(block('docs/guides/isolation.md', "{ retry: 'contention' }"))}`,
     serializable: `
       const cents = 100
       async function withdraw() {
@@ -71,14 +71,14 @@ const bank = `
         if ((await tx.on('checking').total(-1)) !== 0) return
         await tx.on('checking').add([-1, -100])
         await tx.on('savings').add([-1, 100])
-      }, { waitForCommits: 'always', signal: cancel.signal, budgetMs: 60_000 })`,
+      }, { signal: cancel.signal, budgetMs: 60_000 })`,
     cancel: 'cancel.abort()',
     most: 'return mostActive',
     total: `${block('docs/guides/snapshots.md', 'verdict.snapshot(')} return total`,
   })}`
 
 const withdrawal: Recipe = {
-  promise: "one agreed lock and waitForCommits: 'always' prevent an overdraft",
+  promise: 'one agreed lock prevents an overdraft',
   writes: ['checking', 'savings'],
   isRepeated: true,
   prepare: ({ system, round }) => system.database('checking').query(`insert into entries values (${round}, 100)`),

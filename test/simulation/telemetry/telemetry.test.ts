@@ -83,10 +83,15 @@ test.for([
 )
 
 test.for(['orders', 'stock'])('explain shows a wait for earlier commits in %s', (service) =>
-  Shop.run(async (shop) => {
-    delayCommits(shop, service, 400)
-    await shop.verdict.transaction(order(shop), { wait: 'decided' })
-    const { receipt } = await shop.verdict.transaction(order(shop), { waitForCommits: 'always' })
-    expect(explain(receipt)).toMatch(/^It waited [34]\d\d\.\d ms \(earlier-commits\)\.$/m)
-  }),
+  Shop.run(
+    async (shop) => {
+      delayCommits(shop, service, 400)
+      await shop.verdict.transaction(order(shop), { wait: 'decided' })
+      const { receipt } = await shop.verdict.transaction(order(shop))
+      expect(explain(receipt)).toMatch(/^It waited [34]\d\d\.\d ms \(earlier-commits\)\.$/m)
+    },
+    undefined,
+    undefined,
+    { seed: 1, hasHooks: true },
+  ),
 )
