@@ -1,6 +1,7 @@
 // An object that was loaded before the transaction keeps the changes of a lost attempt, so a retry would pay twice:
 //   user.balance -= 30
 // Undoing the change is no remedy, because the callback may remember that it has made it, and not make it again.
+import { types } from 'node:util'
 import { type Attempt, currentAttempt, withLine } from '@verdict/context'
 import { timers } from '@verdict/runtime'
 
@@ -30,9 +31,9 @@ export function noteChange(attempt: Attempt, object: object, field: string, befo
 }
 
 /** Like `noteChange`, for all fields that differ from those of the row. */
-export function noteChanges(attempt: Attempt, object: object, stored: Fields): void {
-  for (const [field, before] of Object.entries(stored))
-    noteChange(attempt, object, field, before, Reflect.get(object, field))
+export function noteChanges(attempt: Attempt, object: object, fields: Fields, stored: Fields): void {
+  for (const field of Object.keys(stored))
+    noteChange(attempt, object, field, readField(stored, field), readField(fields, field))
 }
 
 /** Called when an object has been read from the database again. */
@@ -48,20 +49,25 @@ export function checkChanges(object: object, name: string, fields: Fields, store
   const attempt = changes.has(object) ? currentAttempt() : undefined
   if (attempt === undefined) return
   for (const [field, { attempt: lost, before, after }] of changes.get(object) ?? []) {
-    if (lost === attempt || lost.series !== attempt.series || (stored && amountOf(stored[field]) !== before)) continue
-    const amount = amountOf(fields[field])
+    if (lost === attempt || lost.series !== attempt.series) continue
+    if (stored && amountOf(readField(stored, field)) !== before) continue
+    const amount = amountOf(readField(fields, field))
     if (!Number.isFinite(amount) || amount === before || amount === after || isTimestamp(amount)) continue
     const cause = withLine(
       `It has saved ${name}.${field}, which both it and the lost attempt had changed in memory, so the change may count twice. Load a new object inside the callback, or reload this one there.`,
     )
-    if (attempt.isSerializable) attempt.refuse(cause)
-    else attempt.warn(cause)
+    attempt.refuse(cause)
   }
+}
+
+/** Returns undefined for a getter or a proxy, whose code may fail or have effects. */
+function readField(object: object, field: string): unknown {
+  return types.isProxy(object) ? undefined : Object.getOwnPropertyDescriptor(object, field)?.value
 }
 
 /** Returns NaN for dates and texts, which may differ in each attempt. Drivers return decimal columns as strings. */
 function amountOf(value: unknown): number {
-  if (Array.isArray(value)) return value.length
+  if (Array.isArray(value)) return Number(readField(value, 'length'))
   if (typeof value === 'string') return /^-?\d+(?:\.\d+)?$/.test(value) ? Number(value) : Number.NaN
   return typeof value === 'number' || typeof value === 'bigint' ? Number(value) : Number.NaN
 }
