@@ -36,10 +36,21 @@ export class Validation {
     if (rollbackReason?.code === reasonCodes.notSerializable) return rollbackReason
     if (rollbackReason?.retryable) return state.serializationFailure
     // A branch that is validated before another one has ended its reads proves nothing.
-    await this.#calls.drained()
+    await this.#calls.drained((participant) => this.#isAbandoned(participant))
     if (state.serializationFailure !== undefined) return state.serializationFailure
     const reasons = await Promise.all([...state.branches.byParticipant.values()].map((one) => this.#validate(one)))
     return reasons.find((reason) => reason?.retryable)
+  }
+
+  /**
+   * Whether a participant has only a first call, on whose reads the failure cannot rest. Such a call has no result yet,
+   * so its data can have left it only in a delegated call that has failed.
+   */
+  #isAbandoned(participant: ParticipantName): boolean {
+    const { byParticipant, rollbackReason } = this.#state.branches
+    const branch = byParticipant.get(participant)
+    if (branch?.answered !== 0 || this.#calls.own.has(participant)) return false
+    return branch.opening === undefined || rollbackReason?.participant === undefined
   }
 
   async #validate(branch: OpenedBranch): Promise<Reason | undefined> {
