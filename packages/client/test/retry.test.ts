@@ -1,4 +1,5 @@
 import {
+  connect,
   InDoubt,
   type PlannedCall,
   type RetryPolicy,
@@ -165,6 +166,82 @@ describe('a transaction with a policy', () => {
     )
     expect(failure).toMatchObject({ reason: { code: 'lock-timeout' } })
     expect(peers.calls).toHaveLength(1)
+  })
+})
+
+describe("the client's option retry", () => {
+  /** Returns how often a transaction calls a participant whose first call times out on a lock. */
+  async function countCalls(options: (verdict: Verdict) => object): Promise<number> {
+    const peers = new ScriptedPeers()
+    peers.participant('payments', (_, nth) => (nth === 0 ? refusal(locked) : { value: 'done' }))
+    await peers.run(async (_, world) => {
+      const verdict = await connect({ world, owner: 'checkout', retry: 'contention' })
+      await verdict.transaction((tx) => tx.on<Payments>('payments').debit(input), options(verdict)).catch(String)
+    })
+    return peers.calls.length
+  }
+
+  test('is the default of a transaction, unless that has its own or an id', async () => {
+    expect(await countCalls(() => ({}))).toBe(2)
+    expect(await countCalls(() => ({ retry: 'never' }))).toBe(1)
+    expect(await countCalls((verdict) => ({ id: verdict.newId() }))).toBe(1)
+  })
+
+  test('is checked at the start', async () => {
+    const starting = new ScriptedPeers().run((_, world) => connect({ world, owner: 'checkout', retry: true as never }))
+    await expect(starting).rejects.toThrow("retry is true: expected 'never', 'contention' or 'retryable'.")
+  })
+})
+
+test('isolationLevel retries a one-shot, which has no callback', async () => {
+  const peers = new ScriptedPeers()
+  peers.onCommit = (_, nth) =>
+    nth === 0 ? { kind: 'aborted', reason: locked } : { kind: 'committed', applied: true, hazards: [] }
+  await peers.run((verdict) => verdict.submit(twoCalls(verdict), { isolationLevel: 'serializable' }))
+  expect(peers.commits).toHaveLength(2)
+})
+
+describe('a serializable callback that goes on after its conflict', () => {
+  const options = { isolationLevel: 'serializable', retry: 'contention', budgetMs: 10_000 } as const
+
+  /** Returns the result, and when the runs of a callback begin whose first run goes on for this long. */
+  async function lingerFor(lingerMs: number, signal?: (peers: ScriptedPeers) => AbortSignal) {
+    const peers = new ScriptedPeers()
+    peers.participant('payments', (_, nth) => (nth === 0 ? refusal(deadlock) : { value: 'done' }))
+    const begunAtMs: number[] = []
+    const work = async (tx: Transaction): Promise<void> => {
+      begunAtMs.push(peers.simulation.nowMs)
+      const linger = () => new Promise<void>((resolve) => peers.simulation.plan(lingerMs, resolve))
+      await tx.on<Payments>('payments').debit(input).catch(linger)
+    }
+    return await peers.run(async (verdict) => {
+      const result = await verdict
+        .transaction(work, { ...options, ...(signal && { signal: signal(peers) }) })
+        .catch(String)
+      const [firstMs = 0] = begunAtMs
+      return { result, runs: begunAtMs.map((ms) => ms - firstMs), tookMs: peers.simulation.nowMs - firstMs }
+    })
+  }
+
+  test('is retried when it has ended', async () => {
+    const { result, runs } = await lingerFor(4_000)
+    expect(result).toMatchObject({ outcome: 'committed' })
+    expect(runs).toEqual([0, expect.closeTo(4_000, -2)])
+  })
+
+  test('is not retried after half of the remaining budget', async () => {
+    const { result, runs, tookMs } = await lingerFor(7_000)
+    expect(result).toMatch(/the callback is still running.*deadlock/s)
+    expect([runs, tookMs]).toEqual([[0], expect.closeTo(5_500, -3)])
+  })
+
+  test("is not awaited after the caller's signal has aborted", async () => {
+    const { runs, tookMs } = await lingerFor(7_000, ({ simulation }) => {
+      const ending = new AbortController()
+      simulation.plan(2_000, () => ending.abort())
+      return ending.signal
+    })
+    expect([runs, tookMs]).toEqual([[0], expect.closeTo(2_000, -2)])
   })
 })
 

@@ -15,6 +15,7 @@ import { defineParticipant, refuse } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { getVerdictToken, InjectVerdict, VerdictModule } from '../src/index.ts'
+import { startApplication } from './applications.ts'
 
 /** What happened, in this order. */
 const steps: string[] = []
@@ -208,4 +209,18 @@ test('two imports with the same options are one module if Nest compares their me
   })
   await app.close()
   expect(steps).toEqual(['1 left at the start'])
+})
+
+test("the module's option retry is the default of the service's transactions", async () => {
+  await using _verdict = await startInProcess()
+  let calls = 0
+  const take = (): number => {
+    if (++calls === 1) throw refuse('stocktaking', 'Please try again.', { retryable: true })
+    return calls
+  }
+  const stock = defineParticipant({ name: 'stock', resource: memoryResource(), operations: { take } })
+  await using _served = await stock.serve()
+  const imports = [VerdictModule.forRoot({ name: 'orders', retry: 'retryable' })]
+  await using app = await startApplication<{ stock: typeof stock }>({ imports })
+  expect(await app.verdict.transaction((tx) => tx.on('stock').take())).toMatchObject({ value: 2 })
 })

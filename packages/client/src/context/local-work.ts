@@ -84,7 +84,7 @@ export class LocalBranches {
       ended = Promise.withResolvers()
       this.#state.localCallbacks += 1
       try {
-        returned = { value: await work(context) }
+        returned = { value: await (this.#state.attempt?.series.track(() => work(context)) ?? work(context)) }
       } catch (error) {
         thrown = { error }
         throw error

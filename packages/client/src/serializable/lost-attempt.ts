@@ -9,7 +9,7 @@ const recheckMs = 25
 
 /**
  * Ends a serializable attempt whose first failure is a conflict, even if its callback goes on (rule R40). A callback
- * that only cleans up gets time to finish, so that it does not overlap with the next attempt.
+ * that only cleans up gets time to finish, so that it does not overlap with what its caller does next.
  */
 export function endLostAttempt(state: TransactionState, own: OwnBranches): void {
   const reason = state.branches.rollbackReason

@@ -1,30 +1,38 @@
 import { hash } from 'node:crypto'
+import { types } from 'node:util'
 
-/** Deeper parts are left out. It also ends a value that contains itself. */
+/** A longer parameter or result is not compared, because each byte costs time. */
+export const maxPrintedLength: number = 4 * 1024 * 1024
+
+/** The same for a deeper one. It also ends a value that contains itself. */
 const maxDepth = 32
 
 /**
- * Returns a text that is equal for equal parameters or results. JSON has no bigint, and is several times slower for
- * dates and bytes. The text ends soon after it has passed `maxLength`.
+ * Returns a text that is equal for equal parameters or results. It calls no getter, `toJSON` or other code of the
+ * application, and so returns undefined for a value that only such code could read, as for one that is too large.
  */
-export function printValue(value: unknown, maxLength: number, depth = 0): string {
-  if (typeof value === 'string') return `${value.length}:${value}`
+export function printValue(value: unknown, maxLength: number = maxPrintedLength, depth = 0): string | undefined {
+  if (typeof value === 'string') return value.length > maxLength ? undefined : `${value.length}:${value}`
+  if (typeof value === 'function') return '' // some decimals have their constructor as a field
   if (typeof value !== 'object' || value === null) return String(value)
-  if (depth === maxDepth) return ''
-  if (value instanceof Date) return String(value.getTime())
+  if (depth === maxDepth || types.isProxy(value)) return undefined
+  if (types.isDate(value)) return String(Date.prototype.getTime.call(value))
   if (ArrayBuffer.isView(value)) return hash('sha256', value as Uint8Array)
+  const names = Object.keys(value)
+  const isList = Array.isArray(value)
+  if (names.length === 0 && !isList && !isPlain(value)) return undefined // it may have private fields
   let text = '['
-  for (const part of partsOf(value)) {
-    if (text.length > maxLength) break
-    text += `${printValue(part, maxLength - text.length, depth + 1)},`
+  for (const name of names) {
+    const field = Object.getOwnPropertyDescriptor(value, name)
+    const part = field?.get ? undefined : printValue(field?.value, maxLength - text.length, depth + 1)
+    if (part === undefined || text.length > maxLength) return undefined
+    text += isList ? `${part},` : `${name}=${part},`
   }
   return `${text}]`
 }
 
-function partsOf(value: object): Iterable<unknown> {
-  if (Array.isArray(value) || value instanceof Map || value instanceof Set) return value
-  // A decimal or a time may keep its content in private fields.
-  if ('toJSON' in value && typeof value.toJSON === 'function') return [value.toJSON()]
-  const names = Object.keys(value)
-  return names.length === 0 ? [Object(value).toString?.()] : [names.join(), ...Object.values(value)]
+/** It does not compare with `Object.prototype`, of which Jest has a second one. */
+function isPlain(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value)
+  return prototype === null || Object.getPrototypeOf(prototype) === null
 }
