@@ -35,8 +35,8 @@ async function withdrawTwice(customer: string, options: TransactionOptions) {
 
 console.log('By default, both withdrawals see a total of 100, and overdraw it.')
 await withdrawTwice('first', {})
-console.log("\nWith isolationLevel: 'serializable', one of them runs again and finds nothing left.")
-await withdrawTwice('second', { isolationLevel: 'serializable' })
+console.log("\nWith isolationLevel: 'serializable' and retry, one of them runs again and finds nothing left.")
+await withdrawTwice('second', { isolationLevel: 'serializable', retry: 'contention' })
 
 // The service that begins the transactions stops first, because they need both databases.
 await verdict.stop()

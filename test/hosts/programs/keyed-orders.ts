@@ -32,7 +32,11 @@ app.post('/orders/stock/:id', async ({ params }, response) => {
         for (const service of ['orders', 'stock']) tx.after<Notifying>(service).notify(newNotice(id))
       return { id, placedAt: new Date(), ...(isSerializable && { hasWon: await takePrize(id) }) }
     },
-    { idempotencyKey: `order-${id}`, fingerprint: { id }, ...(isSerializable && { isolationLevel: 'serializable' }) },
+    {
+      idempotencyKey: `order-${id}`,
+      fingerprint: { id },
+      ...(isSerializable && { isolationLevel: 'serializable', retry: 'contention' }),
+    },
   )
   response.status(201).json({ value, replayed })
 })

@@ -78,7 +78,7 @@ noteChanges('Import')
 const verdict = await startService({ name: 'orders', database: pool, calls: { stock: 'http://stock.test' } })
 await verdict.transaction(() => pool.query('select 1'))
 noteChanges('Start')
-await verdict.transaction(() => pool.query('select 1'), { isolationLevel: 'serializable' })
+await verdict.transaction(() => pool.query('select 1'), { isolationLevel: 'serializable', retry: 'contention' })
 noteChanges('First transaction that may be retried')
 const refused = Promise.withResolvers<unknown>()
 const leaveQuery = (): never => {

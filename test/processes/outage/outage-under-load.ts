@@ -77,6 +77,7 @@ class Load {
     if (work === 'serializable') {
       await verdict.transaction(() => shop.bookFromRead(id, account), {
         isolationLevel: 'serializable',
+        retry: 'contention',
         budgetMs: 30_000,
       })
     } else if (work === 'key') {

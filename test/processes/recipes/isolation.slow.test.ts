@@ -55,7 +55,7 @@ const bank = `
         if ((await tx.on('checking').total(round)) + (await tx.on('savings').total(round)) < cents) return
         await tx.on('savings').add([round, -cents])
       }
-      ${withTx(block('docs/guides/isolation.md', "{ isolationLevel: 'serializable' }"))}`,
+      ${withTx(block('docs/guides/isolation.md', "{ isolationLevel: 'serializable', retry"))}`,
     order: `
       const [sku, cart] = [String(round), {}]
       async function placeOrder() {

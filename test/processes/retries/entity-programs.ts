@@ -72,7 +72,6 @@ export const trackedEntityPrograms: readonly Program<ReloadingOrm>[] = [
     async run({ db, transaction, reserve }) {
       const user = await db.load()
       const pay = once(async () => {
-        await db.find(['ben'])
         user.owner = await outside(() => Promise.resolve('paid'))
       })
       return await transaction(async () => {
@@ -88,9 +87,9 @@ export const trackedEntityPrograms: readonly Program<ReloadingOrm>[] = [
     run: debitAndSaveLater,
   },
   {
-    title: "a retry that debits the request's user again commits with a warning if it is not serializable",
-    options: { retry: 'contention' },
-    outcome: { commits: {}, warning: /account\.cents/i },
+    title: "a retry that debits the request's user again is refused, also if it is not serializable",
+    options: {},
+    outcome: refusedForEntity,
     run: debitAndSaveLater,
   },
 ]

@@ -25,6 +25,18 @@ export function withdraw(
   })
 }
 
+function withdrawInInnerTransaction(
+  { db, transaction, letWinnerCommit }: Tools<Library>,
+  loader: () => DataLoader<string, Account>,
+): Promise<unknown> {
+  return transaction(async () => {
+    await loader().load('ben')
+    const { cents } = firstOf(await db.find(['anna']))
+    await letWinnerCommit()
+    await db.setCentsInTransaction(cents - 30)
+  })
+}
+
 export const loaderPrograms: readonly Program[] = [
   {
     title: 'a retry with a loader for each attempt commits, although only the first attempt has set-up queries',
@@ -42,17 +54,18 @@ export const loaderPrograms: readonly Program[] = [
     },
   },
   {
-    title: 'a retry that takes an unchanged row from a loader, and writes in an inner transaction, commits',
+    title: 'a retry that writes in an inner transaction commits',
     winner: [take30],
     outcome: { commits: { cents: 40 } },
-    run({ db, transaction, letWinnerCommit }) {
-      const loader = createLoader(db)
-      return transaction(async () => {
-        await loader.load('ben')
-        const { cents } = firstOf(await db.find(['anna']))
-        await letWinnerCommit()
-        await db.setCentsInTransaction(cents - 30)
-      })
+    run: (tools) => withdrawInInnerTransaction(tools, () => createLoader(tools.db)),
+  },
+  {
+    title: "a retry that takes a row from the request's loader is refused, even if the row has not changed",
+    winner: [take30],
+    outcome: refusedForCache,
+    run(tools) {
+      const loader = createLoader(tools.db)
+      return withdrawInInnerTransaction(tools, () => loader)
     },
   },
 ]
@@ -71,9 +84,9 @@ export const batchPrograms: readonly Program<Prisma>[] = [
       withdraw(tools, async () => firstOf(await Promise.all(['anna', 'ben'].map((id) => findUnique(tools.db, id))))),
   },
   {
-    title: 'a retry commits if a cache has taken an unchanged row out of its batch',
+    title: 'a retry is refused if a cache has taken a row out of its batch',
     winner: [take30],
-    outcome: { commits: { cents: 40 } },
+    outcome: refusedForCache,
     run(tools) {
       const findBen = once(() => findUnique(tools.db, 'ben'))
       return withdraw(tools, async () => firstOf(await Promise.all([findUnique(tools.db, 'anna'), findBen()])))

@@ -39,8 +39,8 @@ export interface Data {
 }
 
 export type Outcome =
-  /** A retry commits. It causes no warning but the one that is named. */
-  | { readonly commits: Partial<Data>; readonly warning?: RegExp }
+  /** A retry commits. */
+  | { readonly commits: Partial<Data> }
   /** The transaction aborts as retryable, and its message has this remedy. */
   | { readonly refusedWith: RegExp }
 
@@ -53,7 +53,7 @@ export interface Program<L extends Library = Library> {
   readonly blocksWinner?: boolean
   /** How many calls of `reserve` lose. The default is 1. */
   readonly conflicts?: number
-  /** The default is `isolationLevel: 'serializable'`. */
+  /** Further options beside `retry`. The default is `isolationLevel: 'serializable'`. */
   readonly options?: TransactionOptions & Partial<IdempotencyOptions>
   readonly outcome: Outcome
   readonly run: (tools: Tools<L>) => Promise<unknown>

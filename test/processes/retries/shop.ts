@@ -56,9 +56,6 @@ export type TestPrograms = <L extends Library>(
   programs: readonly Program<NoInfer<L>>[],
 ) => void
 
-/** A process gets each warning only once, so a program may find its warning among those of earlier programs. */
-const warningsOfProcess: string[] = []
-
 /** Starts the servers for the current suite. The shop's database is PostgreSQL, unless `mysql` is given. */
 export function useShop(mysql?: MysqlPrograms): TestPrograms {
   const end = new AsyncDisposableStack()
@@ -92,7 +89,7 @@ export function useShop(mysql?: MysqlPrograms): TestPrograms {
               await beginAttempt(++attempts)
               await callback()
             },
-            { wait: 'applied', ...(program.options ?? { isolationLevel: 'serializable' }) },
+            { wait: 'applied', retry: 'contention', ...(program.options ?? { isolationLevel: 'serializable' }) },
           )
         const run = (): Promise<unknown> => program.run({ db, transaction, ...conflict })
         await checkOutcome(servers, program, () => db.inRequest?.(run) ?? run())
@@ -176,10 +173,9 @@ async function checkOutcome(
   const dataOfWinner = await readData(admin)
   await Promise.all([runAll(admin, firstRows), stock.reset()])
 
-  using warnings = collectWarnings('VERDICT_RETRY_DIFFERS', 'VERDICT_RESPONSE_DIFFERS')
+  using warnings = collectWarnings('VERDICT_RESPONSE_DIFFERS')
   const [result] = await Promise.allSettled([run()])
   await setImmediate() // a response reports its end in a later turn
-  warningsOfProcess.push(...warnings.messages)
 
   if ('refusedWith' in outcome) {
     expect(await readData(admin)).toEqual(dataOfWinner)
@@ -190,8 +186,6 @@ async function checkOutcome(
     return
   }
   if (result.status === 'rejected') throw result.reason
-  const { commits, warning } = outcome
-  expect(await readData(admin)).toMatchObject(commits)
-  expect(warnings.messages.filter((message) => !warning?.test(message))).toEqual([])
-  if (warning !== undefined) expect(warningsOfProcess).toContainEqual(expect.stringMatching(warning))
+  expect(await readData(admin)).toMatchObject(outcome.commits)
+  expect(warnings.messages).toEqual([])
 }

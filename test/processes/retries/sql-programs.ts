@@ -88,6 +88,31 @@ const repetitions: readonly Program<Driver>[] = [
 
 const otherPaths: readonly Program<Driver>[] = [
   {
+    title: 'a retry that leaves out a write because a read in outside has another result commits',
+    winner: [changeSetting],
+    outcome: { commits: { cents: 70, entries: [] } },
+    run: ({ db, transaction, reserve }) =>
+      transaction(async () => {
+        if ((await outside(() => readSetting(db))) === 1) await addEntry(db, 1)
+        await db.query(take30)
+        await reserve()
+      }),
+  },
+  {
+    title: 'a retry that leaves out a write because a query without a table has another result commits',
+    outcome: { commits: { cents: 70, entries: [] } },
+    run({ db, transaction, reserve }) {
+      let first: number | undefined
+      return transaction(async () => {
+        const number = await db.nextNumber()
+        first ??= number
+        if (number === first) await addEntry(db, 1)
+        await db.query(take30)
+        await reserve()
+      })
+    },
+  },
+  {
     title: 'a retry that finds the order paid, and so leaves out the payment, commits',
     winner: [take30, 'insert into entry values (1)'],
     outcome: { commits: { cents: 70, entries: [1] } },
@@ -126,10 +151,11 @@ const otherPaths: readonly Program<Driver>[] = [
   },
 ]
 
+/** Verdict cannot tell these from the stale caches, unless they are filled in `outside`. */
 const harmlessCaches: readonly Program<Driver>[] = [
   {
-    title: 'a retry that remembers a payment which it has made in outside commits',
-    outcome: { commits: { cents: 70 } },
+    title: 'a retry that remembers a payment, and so leaves out the read before it, is refused',
+    outcome: refusedForCache,
     run({ db, transaction, reserve }) {
       const pay = once(async () => {
         await readSetting(db)
@@ -156,8 +182,8 @@ const harmlessCaches: readonly Program<Driver>[] = [
     },
   },
   {
-    title: 'a retry that remembers a GET whose response has not changed commits',
-    outcome: { commits: { cents: 70 } },
+    title: 'a retry that remembers a GET is refused, even if its response has not changed',
+    outcome: refusedForCache,
     run({ db, transaction, callStock, reserve }) {
       const readSeats = once(() => callStock('GET', '/seats'))
       return transaction(async () => {
@@ -168,8 +194,8 @@ const harmlessCaches: readonly Program<Driver>[] = [
     },
   },
   {
-    title: 'a retry that has cached a row which only its own write changes commits',
-    outcome: { commits: { cents: 70 } },
+    title: 'a retry that has cached a row which only its own write changes is refused',
+    outcome: refusedForCache,
     run(tools) {
       const readCached = once(() => readAnna(tools.db))
       return debitAsOwner(tools, readCached, tools.reserve)
@@ -194,10 +220,10 @@ const harmlessCaches: readonly Program<Driver>[] = [
     },
   },
   {
-    title: 'a retry that has cached a changed row commits if the transaction is not serializable',
+    title: 'a retry that has cached a changed row is refused, also if the transaction is not serializable',
     winner: [takeAll],
-    options: { retry: 'contention' },
-    outcome: { commits: { cents: -30 } },
+    options: {},
+    outcome: refusedForCache,
     run(tools) {
       const readCached = once(() => readAnna(tools.db))
       return debitAsOwner(tools, readCached, tools.reserve)
@@ -323,11 +349,10 @@ const staleCaches: readonly Program<Driver>[] = [
   },
 ]
 
-/** Each program leaves out a write to another table, so that it has a warning of its own. */
 const skippedWrites: readonly Program<Driver>[] = [
   {
-    title: 'a retry that leaves out an optional write commits with a warning',
-    outcome: { commits: { cents: 70 }, warning: /update setting/i },
+    title: 'a retry that leaves out an optional write is refused',
+    outcome: { refusedWith: /not sent «update setting/ },
     run({ db, transaction, reserve }) {
       let attempts = 0
       return transaction(async () => {
@@ -338,8 +363,8 @@ const skippedWrites: readonly Program<Driver>[] = [
     },
   },
   {
-    title: 'a retry that remembers the id of a row which was rolled back commits with a warning',
-    outcome: { commits: { entries: [expect.any(Number)] }, warning: /insert into note/i },
+    title: 'a retry that remembers the id of a row which was rolled back is refused',
+    outcome: refusedForCache,
     run({ db, transaction, reserve }) {
       const findOrAddTag = once(async () => {
         const [tag] = await db.query<{ id: number }>("select id from note where words = 'tag'")
@@ -352,8 +377,8 @@ const skippedWrites: readonly Program<Driver>[] = [
     },
   },
   {
-    title: 'a retry whose iterator the lost attempt has used up commits with a warning',
-    outcome: { commits: {}, warning: /insert into entry/i },
+    title: 'a retry whose iterator the lost attempt has used up is refused',
+    outcome: { refusedWith: /not sent «insert into entry.* iterator inside the callback/ },
     run({ db, transaction, reserve }) {
       const ids = [1, 2, 3].values()
       return transaction(async () => {
@@ -365,7 +390,6 @@ const skippedWrites: readonly Program<Driver>[] = [
   },
 ]
 
-/** The programs that warn come last, because a warning that has been given would not be seen in another program. */
 export const sqlPrograms: readonly Program<Driver>[] = [
   ...repetitions,
   ...otherPaths,

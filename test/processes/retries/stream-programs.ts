@@ -14,7 +14,7 @@ import { addEntry } from './sql-programs.ts'
 const refusedForStream: Outcome = { refusedWith: /Read the (stream|body) before the transaction/ }
 const importsAll: Outcome = { commits: { entries: [1, 2, 3] } }
 const addsOne: Outcome = { commits: { entries: [1] } }
-const respondLater = /Respond after the transaction/i
+const refusedForResponse: Outcome = { refusedWith: /Respond after the transaction/ }
 
 type Lines = Iterable<string> | AsyncIterable<string>
 
@@ -128,7 +128,7 @@ const uploads: readonly Program<Driver>[] = [
   },
   {
     title: 'a retry that pipes the upload again is refused, even if it is not serializable',
-    options: { retry: 'contention' },
+    options: {},
     outcome: refusedForStream,
     run: (tools) => postToExpress((request) => importLines(tools, () => request.pipe(createParser()))),
   },
@@ -192,8 +192,8 @@ const responses: readonly Program<Driver>[] = [
       }),
   },
   {
-    title: 'a retry commits with a warning if the lost attempt has replied with the id of its row in Fastify',
-    outcome: { commits: { notes: ['order'] }, warning: respondLater },
+    title: 'a retry is left out if the lost attempt has replied with the id of its row in Fastify',
+    outcome: refusedForResponse,
     run: ({ db, transaction, reserve }) =>
       postToFastify((reply) =>
         transaction(async () => {
@@ -203,13 +203,13 @@ const responses: readonly Program<Driver>[] = [
       ),
   },
   {
-    title: 'a retry commits with a warning if the lost attempt has replied with a constant in Fastify',
-    outcome: { ...addsOne, warning: respondLater },
+    title: 'a retry is left out if the lost attempt has replied with a constant in Fastify',
+    outcome: refusedForResponse,
     run: (tools) => postToFastify((reply) => addOne(tools, () => void reply.send('ok'))),
   },
   {
     title: 'a retry that responds again in Express is refused',
-    outcome: { refusedWith: respondLater },
+    outcome: refusedForResponse,
     run: (tools) =>
       postToExpress(async (request, response) => {
         await text(request)

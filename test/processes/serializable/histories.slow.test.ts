@@ -14,7 +14,7 @@ test
     const system = await System.start(end, names)
     const without = await system.run({ seed, options: {}, commits: 300, hasFaults: false })
     expect(without.anomalies).toEqual([expect.stringContaining('cycle')])
-    const options = { isolationLevel: 'serializable' } as const
+    const options = { isolationLevel: 'serializable', retry: 'contention' } as const
     expect((await system.run({ seed, options, commits: 60, hasFaults: true })).anomalies).toEqual([])
   },
 )

@@ -75,7 +75,7 @@ export async function runTransaction(
       const request: Request = appends ? { ...rest, item: newItem() } : rest
       if (request.item !== undefined) items.push(request.item)
       steps.push(stepOf(service, request, await send(caller, tx, service, request)))
-      // If an attempt ends directly after a read, any new read of its retry may replace it, and Verdict only warns.
+      // If an attempt ends directly after a read, any new read of its retry may stand in for it.
       for (const [list, content] of loaded) cache.set(list, content)
     }
     if (plan.throws) throw refusal
