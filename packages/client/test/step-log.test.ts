@@ -1,8 +1,8 @@
 import { serialize } from 'node:v8'
 import { expect, test, vi } from 'vitest'
 import { AttemptSeries, maxLogs } from '../src/retries/attempt-series.ts'
-import { printValue } from '../src/retries/core/print-value.ts'
 import { maxRecordedSteps } from '../src/retries/core/step-log.ts'
+import { printValue } from '../src/retries/print-value.ts'
 
 test('printing a value calls none of its code, and gives up if only such code could read it', () => {
   const code = vi.fn()
@@ -25,7 +25,7 @@ test('printing a value calls none of its code, and gives up if only such code co
 
 test('values that differ are printed differently', () => {
   const values = [1, '1', [1], { a: 1 }, { b: 1 }, {}, null, ['a,b'], ['a', 'b'], new Date(5), Buffer.from('1'), 2n]
-  expect(new Set(values.map((value) => printValue(value) ?? printValue(1))).size).toBe(values.length)
+  expect(new Set(values.map((value) => printValue(value))).size).toBe(values.length)
 })
 
 test('a transaction keeps less than 4 MiB, however many attempts read however much', () => {
@@ -37,10 +37,9 @@ test('a transaction keeps less than 4 MiB, however many attempts read however mu
       const sent = log.add(`service-${attempt}`, {
         kind: 'read',
         label: 'y'.repeat(60),
-        text: large,
-        values: [large, n],
+        text: `${large} ${n}`,
       })
-      log.answer(sent, [large])
+      log.answer(sent, large)
     }
   }
   expect(series.logs.map(({ steps }) => steps.length)).toEqual(Array(maxLogs).fill(maxRecordedSteps))

@@ -96,7 +96,7 @@ test('the callbacks of an attempt that lost a lock are dropped', async () => {
   const work = async (tx: Tx) => {
     attempt += 1
     afterCommit(note(`attempt ${attempt}`))
-    if (attempt === 1) await tx.on('stock').busy()
+    if (outside(() => attempt === 1)) await tx.on('stock').busy()
   }
   await verdict.client.transaction(work, { retry: 'contention' })
   expect(ran).toEqual(['attempt 2'])

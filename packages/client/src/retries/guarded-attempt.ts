@@ -13,6 +13,7 @@ import type { EnlistedBranches } from '../core/enlisted-branches.ts'
 import type { AttemptSeries } from './attempt-series.ts'
 import { findSkipped } from './core/step-comparison.ts'
 import type { StepLog } from './core/step-log.ts'
+import { printValue } from './print-value.ts'
 
 const remedy =
   'Create every cache, DataLoader and iterator inside the callback. If parallel tasks have changed their order, run them one after another. If the clock or another system decides on the step, read it in outside(() => …).'
@@ -57,11 +58,12 @@ export class GuardedAttempt implements Attempt {
     const log = this.#log
     const { phase, branches } = this.#state
     if (log.isFull || phase !== 'running' || branches.rollbackReason !== undefined) return send()
-    const sent = log.add(participant, step)
+    const { kind, label, text, values } = step
+    const sent = log.add(participant, { kind, label, text: kind === 'read' ? `${text} ${printValue(values)}` : text })
     if (retryChecks.rehearsals > 0) sent.lines = escapes.checks?.rememberLines()
     const answer = send()
     // This runs before the library can change the rows.
-    answer.then((result) => log.answer(sent, step.contentOf(result))).catch(() => log.fail(sent))
+    answer.then((result) => log.answer(sent, printValue(step.contentOf(result)))).catch(() => log.fail(sent))
     return answer
   }
 
