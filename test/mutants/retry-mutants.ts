@@ -44,7 +44,7 @@ export const retryMutants: readonly Mutant[] = [
     'a retry overlaps with the code of tx.local',
     'this.#state.attempt?.series.track(() => work(context)) ?? ',
     '',
-    conflict('a retry waits for the code of tx.local'),
+    conflict('a retry waits for the code of tx.local, even if the callback has not'),
   ),
   mutant(
     'participant',
@@ -58,7 +58,7 @@ export const retryMutants: readonly Mutant[] = [
     'a failure waits for an abandoned first call',
     'this.#isAbandoned(participant))',
     'false)',
-    conflict('a first call that the callback abandons releases its locks'),
+    conflict('releases its locks, although the operation goes on'),
   ),
   mutant(
     'client',
@@ -79,14 +79,14 @@ export const retryMutants: readonly Mutant[] = [
     'a later read of another row stands in for a skipped one',
     ' && isInTime(one, reachedAt)',
     '',
-    memory('is not excused by a read of another row'),
+    memory('is not excused by a read of another row that the lost attempt has not reached'),
   ),
   mutant(
     'client',
     'a smaller batch stands in for a whole one',
     'one.size <= again.size && ',
     '',
-    memory('refuses a retry with a smaller batch'),
+    memory('because a loader may have cached the rest'),
   ),
   mutant(
     'client',
@@ -142,7 +142,7 @@ export const retryMutants: readonly Mutant[] = [
     'a check calls a getter',
     'Object.getOwnPropertyDescriptor(object, field)?.value',
     'Reflect.get(object, field)',
-    inFile('test/processes/libraries/retries', 'the checks call no getter'),
+    inFile('test/processes/libraries/retries', 'the checks call no getter of a TypeORM entity'),
   ),
   mutant(
     'client',
