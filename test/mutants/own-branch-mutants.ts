@@ -19,6 +19,13 @@ export const ownBranchMutants: readonly Mutant[] = [
     caughtBy: [test('client/own-branches', 'gets the reason deadlock')],
   },
   {
+    fault: 'connect does not know the request that its transaction answers',
+    package: 'client',
+    code: '  trackRoutes()\n  let ignoreShutdown',
+    replacement: '  let ignoreShutdown',
+    caughtBy: [test('service/parts.http', 'does not retry a callback while a multipart form is arriving')],
+  },
+  {
     fault: 'a shutdown does not wait for the transactions of connect',
     package: 'client',
     code: 'if (defaultsFor(options).world === undefined)\n    ignoreShutdown',

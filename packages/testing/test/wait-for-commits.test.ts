@@ -155,3 +155,20 @@ test('a misspelled option is not taken for `wait`', async () => {
   await client.transaction(() => 1, { waitForCommit: 'always' } as TransactionOptions)
   expect(JSON.stringify(warn.mock.calls)).toContain('Did you mean waitForCommits?')
 })
+
+test('a lock timeout of 0 does not abort a transaction whose database needs time to list its branches', async () => {
+  await using verdict = await startInProcess()
+  const { world } = verdict
+  const resource = memoryResource()
+  const stock = defineParticipant({
+    name: 'stock',
+    resource,
+    operations: { take: (_: undefined, { table }) => table.add('mug', 1) },
+  })
+  await using _ = await stock.serve({ world, settings: { lockTimeoutMs: 0 } })
+  const list = resource.inDoubt.bind(resource)
+  const roundTrip = () => new Promise<void>((resolve) => world.clock.after(20, resolve))
+  using _slow = vi.spyOn(resource, 'inDoubt').mockImplementation((...call) => roundTrip().then(() => list(...call)))
+  await using client = await connect({ world, owner: 'shop' })
+  expect((await client.transaction((tx) => tx.on<typeof stock>('stock').take())).value).toBe(1)
+})

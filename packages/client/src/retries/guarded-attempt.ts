@@ -16,7 +16,7 @@ import type { StepLog } from './core/step-log.ts'
 import { printValue } from './print-value.ts'
 
 const remedy =
-  'Create every cache, DataLoader and iterator inside the callback. If parallel tasks have changed their order, run them one after another. If the clock or another system decides on the step, read it in outside(() => …).'
+  'Create every cache, DataLoader and iterator inside the callback. If parallel tasks have changed their order, run them one after another. If the clock, a generated id or another system decides on the step, get that value in outside(() => …).'
 
 /** The `next` of a middleware runs its handler only once. */
 const middlewareRemedy = "If the callback calls a middleware's next(), begin the transaction in the handler instead."
