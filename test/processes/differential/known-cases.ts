@@ -1,5 +1,5 @@
-// The documented cases in which Verdict does worse than a pool. Each needs both its shape and its message, so that a new
-// case fails the test. Add one only together with its row in the manual.
+// The documented cases in which Verdict does worse than a pool. Each needs both its shape and its message, so that a
+// new case fails the test. Add one only together with its row in the manual.
 
 import { contains, everyStep, type Program } from './programs.ts'
 

@@ -56,8 +56,8 @@ export const createQueueIndex: string = `create index ${queueIndex} on verdict_c
 export const addQueueIndex: string = `alter table verdict_call add index ${queueIndex} ${queueColumns}, algorithm = inplace, lock = none`
 
 /**
- * The tables that were added after schema version 1. They have no version, so each start creates those that are missing.
- * All times are in UTC. The index `verdict_call_due` orders the calls of each group by their due time.
+ * The tables that were added after schema version 1. They have no version, so each start creates those that are
+ * missing. All times are in UTC. The index `verdict_call_due` orders the calls of each group by their due time.
  */
 export const laterTables: readonly string[] = [
   `create table if not exists verdict_call (
