@@ -40,7 +40,7 @@ export const heldJobMutants: readonly ProtocolMutant[] = [
     replacement: '',
     caughtBy: [
       attack('held-jobs', 'waits 600000 ms for another service, and then has its first attempt'),
-      lateBranches,
+      histories('jobs whose transactions have a late branch', 70),
     ],
   },
   {

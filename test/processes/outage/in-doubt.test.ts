@@ -1,4 +1,4 @@
-import type { RunningService, Transaction } from 'verdict'
+import { outside, type RunningService, type Transaction } from 'verdict'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { canRunServers } from '../../../infra/servers/cluster.ts'
 import { until } from '../../../infra/servers/until.ts'
@@ -38,7 +38,13 @@ describe.skipIf(!canRunServers())('R38, R42: beside a branch in doubt while no l
     verdict.transaction((tx) => shop.order(tx, shop.nextId())).catch(() => undefined)
     await frozen.promise
   })
-  afterAll(() => end.disposeAsync())
+  afterAll(() => endOutage().finally(() => end.disposeAsync()))
+
+  async function endOutage(): Promise<void> {
+    shop.cluster.member('a').thaw()
+    await continueAfterCall()
+    await until(async () => verdict.isReady && (await shop.prepared('orders')).length === 0)
+  }
 
   test.each<[string, 'entry' | 'record', (tx: Transaction<Services>, id: number) => Promise<unknown>]>([
     ['a query', 'entry', (_, id) => shop.book(id, 1)],
@@ -65,8 +71,7 @@ describe.skipIf(!canRunServers())('R38, R42: beside a branch in doubt while no l
     const id = shop.nextId()
     const work = async (tx: Transaction<Services>): Promise<void> => {
       await shop.book(id, 1)
-      shop.cluster.member('a').thaw()
-      await until(async () => verdict.isReady && (await shop.prepared('orders')).length === 0)
+      await outside(endOutage)
       await tx.on('stock').record(id)
     }
     const reason = { retryable: true, message: expect.stringContaining('cannot use another service') }
@@ -75,6 +80,7 @@ describe.skipIf(!canRunServers())('R38, R42: beside a branch in doubt while no l
   })
 
   test('once a leader answers again, local work does not pass a stuck commit', async () => {
+    await endOutage()
     const released = Promise.withResolvers<'send'>()
     using _trap = shop.orders.proxy.before(/commit prepared/i, () => released.promise)
     await verdict.transaction((tx) => shop.order(tx, shop.nextId(), 2), { wait: 'decided' })
