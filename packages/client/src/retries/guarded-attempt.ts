@@ -8,7 +8,7 @@ import {
   type Step,
   withLine,
 } from '@verdict/context'
-import { describeError, type Reason, refusingStatus } from '@verdict/protocol'
+import { describeError, type Reason } from '@verdict/protocol'
 import type { EnlistedBranches } from '../core/enlisted-branches.ts'
 import type { AttemptSeries } from './attempt-series.ts'
 import { findSkipped } from './core/step-comparison.ts'
@@ -91,16 +91,18 @@ export class GuardedAttempt implements Attempt {
     this.#state.interrupt({ ...series.conflict, retryable: true })
   }
 
-  /** Runs the callback, and then checks the steps that it has skipped. */
+  /**
+   * Runs the callback, and then checks the steps that it has skipped.
+   * @param isLookup whether the attempt has found its idempotency key taken, and so has run no code of the application
+   */
   async run<T>(callback: () => Promise<T> | T, isLookup: (() => boolean) | undefined): Promise<T> {
     let value: T
     try {
       value = await this.series.track(callback)
     } catch (error) {
-      if (this.series.conflict !== undefined) this.#checkError(error)
+      if (this.series.conflict !== undefined && !isLookup?.()) this.#checkError(error)
       throw error
     }
-    // An attempt that finds its idempotency key taken does not run the application's callback.
     if (!isLookup?.()) this.#checkSteps(this.#log.isFull, remedy)
     return value
   }
@@ -111,7 +113,7 @@ export class GuardedAttempt implements Attempt {
       this.refuse('The lost attempt had sent the response. Respond after the transaction.')
     if (error instanceof TypeError && usedWebStream.test(error.message))
       this.refuse('It has read a body that the lost attempt had consumed. Read the body before the transaction.')
-    if (this.#log.steps.length > 0 || refusingStatus(error) !== undefined) this.#checkSteps(true, remedy)
+    if (this.#log.steps.length > 0) this.#checkSteps(true, remedy)
     else this.#checkSteps(false, `${remedy} ${middlewareRemedy} The callback threw: ${describeError(error)}`)
   }
 

@@ -15,6 +15,9 @@ const ignoredWords: ReadonlySet<string | undefined> = new Set(['close', 'discard
 /** The type ids of timestamp, timestamptz and uuid. */
 const freshTypes: ReadonlySet<number> = new Set([1114, 1184, 2950])
 
+/** Matches `id`, `order_id` and `orderId`. */
+const idColumn = /(?:^|_)id$|Id$/
+
 const kindOf = cachedByText((text): Step<unknown>['kind'] => {
   const first = firstWord(text)
   if (readsNothing(text) || transactionCommand(text) !== undefined || ignoredWords.has(first)) return 'other'
@@ -40,6 +43,6 @@ function rowsOf({ rows, rowCount }: QueryResult<object>): unknown {
 function newRowsOf(result: QueryResult<object>): unknown {
   const { fields, columns = fields ?? [] } = Object(result)
   const isKept = (_: unknown, at: number): boolean =>
-    columns[at]?.name !== 'id' && !freshTypes.has(columns[at]?.dataTypeID)
+    !idColumn.test(columns[at]?.name) && !freshTypes.has(columns[at]?.dataTypeID)
   return [result.rowCount, result.rows.map((row) => Object.values(row).filter(isKept))]
 }
