@@ -161,6 +161,13 @@ describe('R7: a branch that holds only locks', () => {
     expect(acknowledge(delivery, p)).toEqual([recipientDone(p), { kind: 'settled' }])
   })
 
+  test('does not receive a commit that it has acknowledged after its own inquiry', () => {
+    const delivery = newDelivery(guarded)
+    wake(delivery, 0)
+    expect(sentTo(acknowledge(delivery, p))).toEqual([])
+    expect(acknowledge(delivery, s)).toEqual([recipientDone(s), { kind: 'settled' }])
+  })
+
   test('waits only until the outcome is resent to a silent participant', () => {
     const delivery = newDelivery(guarded)
     wake(delivery, 0)

@@ -63,7 +63,7 @@ test.for<readonly [Options, string]>([
   [{ transaction: 'never' }, 'does not wait'],
   [{ client: 'never' }, 'does not wait'],
   [{ service: 'never' }, 'does not wait'],
-  [{ client: 'always', transaction: 'never' }, 'does not wait'],
+  [{ client: 'always', transaction: 'never' }, 'lock-timeout'],
   [{ client: 'always' }, 'lock-timeout'],
   [{ transaction: 'always', service: 'never' }, 'lock-timeout'],
   [{ transaction: 'never', service: 'always' }, 'lock-timeout'],
@@ -84,7 +84,7 @@ test.for<readonly [Options, string]>([
   [{ reads: true, service: 'never' }, 'does not wait'],
   [{ transaction: 'always' }, 'lock-timeout'],
   [{ service: 'always' }, 'lock-timeout'],
-  [{ transaction: 'never', service: 'always' }, 'does not wait'],
+  [{ transaction: 'never', service: 'always' }, 'lock-timeout'],
 ])('a local read with %o beside a stuck commit, whose error is caught: %s', async ([options, expected]) => {
   const { client, orders, payments, observe } = await shopWithStuckPayment(options)
   const reading = client.transaction(
@@ -123,6 +123,7 @@ describe.for(['one service', 'two services'])('a submit in %s', (size) => {
     [{ transaction: 'never' }, 'does not wait'],
     [{ service: 'never' }, 'does not wait'],
     [{ client: 'always', service: 'never' }, 'lock-timeout'],
+    [{ client: 'always', transaction: 'never' }, 'lock-timeout'],
     [{ transaction: 'always', service: 'never' }, 'lock-timeout'],
     [{ transaction: 'never', service: 'always' }, 'lock-timeout'],
   ])('with %o beside a stuck commit: %s', async ([options, expected]) => {

@@ -1,4 +1,5 @@
 import type { BranchList, Found, LogOperation, TransactionId } from '@verdict/protocol'
+import { strongerWait } from '@verdict/protocol/internal'
 import { BoundedMap } from '@verdict/runtime/internal'
 import { graceMs, type Plan } from './options.ts'
 
@@ -22,7 +23,7 @@ export class LeaseCommits {
 
   /** Returns the commits that a transaction has to see. */
   before({ id, holds, waitForCommits }: Plan, clientOption: Plan['waitForCommits']): LeaseCommit[] {
-    if ((waitForCommits ?? clientOption) === 'never') return []
+    if (strongerWait(waitForCommits, clientOption) === 'never') return []
     const isShared = (other: LogOperation): boolean => holds.some((hold) => isSameLease(hold, other))
     return [...this.#commits.values()].filter((commit) => commit.id !== id && commit.holds.some(isShared))
   }
