@@ -154,20 +154,23 @@ describe('the option outbox', () => {
   })
 })
 
-test.each([{ callsAtOnce: 1 }, { totalCallsAtOnce: 1 }])('%j alone limits all operations together', async (settings) => {
-  let [running, most, done] = [0, 0, 0]
-  const work = async () => {
-    running += 1
-    most = Math.max(most, running)
-    await sleep(5)
-    running -= 1
-    done += 1
-  }
-  const { defer } = await serve({ one: work, other: work }, { settings })
-  await Promise.all([defer('one', 5), defer('other', 5)])
-  await eventually(() => expect(done).toBe(10))
-  expect(most).toBe(1)
-})
+test.each([{ callsAtOnce: 1 }, { totalCallsAtOnce: 1 }])(
+  '%j alone limits all operations together',
+  async (settings) => {
+    let [running, most, done] = [0, 0, 0]
+    const work = async () => {
+      running += 1
+      most = Math.max(most, running)
+      await sleep(5)
+      running -= 1
+      done += 1
+    }
+    const { defer } = await serve({ one: work, other: work }, { settings })
+    await Promise.all([defer('one', 5), defer('other', 5)])
+    await eventually(() => expect(done).toBe(10))
+    expect(most).toBe(1)
+  },
+)
 
 describe('the log', () => {
   test('has a line for the first failure of every job', async () => {
