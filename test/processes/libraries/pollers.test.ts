@@ -22,7 +22,7 @@ describe.each(places)('a poller that is started in: %s', (place) => {
     const work = async (): Promise<void> => {
       await poll()
       inPoller = AsyncLocalStorage.snapshot()
-      inOutside = outside(AsyncLocalStorage.snapshot)
+      inOutside = outside(() => AsyncLocalStorage.snapshot())
       if (how === 'throws') throw new Error('The card was declined.')
     }
     expect((await run(place, work, { aborts: how !== 'throws' })).outcome).not.toBe('committed')

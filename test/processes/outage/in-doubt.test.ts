@@ -38,7 +38,10 @@ describe.skipIf(!canRunServers())('R38, R42: beside a branch in doubt while no l
     verdict.transaction((tx) => shop.order(tx, shop.nextId())).catch(() => undefined)
     await frozen.promise
   })
-  afterAll(() => endOutage().finally(() => end.disposeAsync()))
+  afterAll(async () => {
+    await using _ = end
+    await endOutage()
+  })
 
   async function endOutage(): Promise<void> {
     shop.cluster.member('a').thaw()
