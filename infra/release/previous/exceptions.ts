@@ -37,4 +37,10 @@ export const exceptions: readonly Exception[] = [
     titles: ['a call with one attempt is not repeated after its database crashed'],
     step: 'The words "for good"',
   },
+  {
+    subject: 'examples',
+    file: 'test/processes/readme/bank-example.slow.test.ts',
+    titles: ['the bank is overdrawn only without isolationLevel'],
+    step: 'the retry that `isolationLevel` implied',
+  },
 ]
