@@ -232,7 +232,7 @@ describe.each(recordings.filter((each) => each.has('messages.json')))('messages 
       const written: unknown = new Unpackr({ useRecords: false, mapsAsObjects: true }).unpack(
         bytesOf(hex).subarray(bodyAt),
       )
-      // Every branch waits for earlier commits, so nobody reads the field that asked for less.
+      // Every branch waits for earlier commits, so this release ignores `onlyAfterLocks`.
       const { onlyAfterLocks: _, ...fields } = Object(written)
       expect(message).toMatchObject(fields)
       expect(message.type).toBe(type)

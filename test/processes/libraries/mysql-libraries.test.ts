@@ -217,6 +217,7 @@ describe.skipIf(programs === undefined)('on a server', () => {
       name === 'Knex' ? mysql(knex, { allowRepeatableRead: true }) : mysql(sequelize, { allowRepeatableRead: true })
     const participant = defineParticipant({ name: `changing-${name.toLowerCase()}`, resource })
     const serving = await participant.serve({ world: verdict.world, onEvent() {} })
+    await Promise.all([resource.inDoubt(0, 1), resource.inDoubt(0, 1)]) // opens both lookup sessions as the old user
     await other.query(`drop user '${name}-old'`)
     user = `${name}-new`
     await client.transaction((tx) =>
