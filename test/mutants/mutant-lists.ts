@@ -7,6 +7,7 @@ import { chainToolMutants } from './chain-tool-mutants.ts'
 import { changedStoreMutants } from './changed-store-mutants.ts'
 import { clientKeyMutants } from './client-key-mutants.ts'
 import { consoleMutants } from './console-mutants.ts'
+import { databaseRefusalMutants } from './database-refusal-mutants.ts'
 import { dumpMutants } from './dump-mutants.ts'
 import { escapeMutants } from './escape-mutants.ts'
 import { followMutants } from './follow-mutants.ts'
@@ -90,6 +91,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...followMutants,
     ...prismaMutants,
     ...readReplicaMutants,
+    ...databaseRefusalMutants,
   ],
   chains: chainMutants,
   http: httpMutants,

@@ -1,5 +1,4 @@
 import { postgres } from '@verdict/postgres'
-import { DataSource } from 'typeorm'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { payments, TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { warningCounts } from '../../../packages/protocol/src/warning.ts'
@@ -39,22 +38,6 @@ test('SET CONSTRAINTS warns only of a write under a mode that an inner commit ha
   expect(warnings()).toEqual([])
   await run('begin', immediate, 'commit', 'begin', write, 'commit')
   expect(warnings()).toEqual([expect.stringContaining('SET CONSTRAINTS … DEFERRED')])
-  expect(warningCounts.get('VERDICT_DIFFERS_FROM_POOL')).toBe(0)
-})
-
-test('a DataSource warns only if it has both a query cache and a local search_path', async () => {
-  const warnings = watchWarnings()
-  const run = async (cache: boolean, name: string) => {
-    const source = await new DataSource({ type: 'postgres', url: testDb.server.url, cache }).initialize()
-    onTestFinished(() => source.destroy())
-    postgres(source)
-    await source.transaction((manager) => manager.query(`select set_config('${name}', quote_ident($1), true)`, ['ann']))
-  }
-  await run(false, 'search_path')
-  await run(true, 'app.tenant')
-  expect(warnings()).toEqual([])
-  await run(true, 'search_path')
-  expect(warnings()).toEqual([expect.stringContaining('has the option cache')])
   expect(warningCounts.get('VERDICT_DIFFERS_FROM_POOL')).toBe(0)
 })
 

@@ -1,0 +1,19 @@
+import { inFile, type Mutant } from './mutant.ts'
+
+/** The rules by which a database gives the right result or refuses, where it could commit a wrong one. */
+export const databaseRefusalMutants: readonly Mutant[] = [
+  {
+    fault: "database: a transaction reads TypeORM's cache",
+    package: 'sql',
+    code: "['getFromCache', 'storeInCache'] as const",
+    replacement: "['storeInCache'] as const",
+    caughtBy: [inFile('test/processes/libraries/typeorm-cache', 'reads the present rows and stores none')],
+  },
+  {
+    fault: "database: a transaction fills TypeORM's cache",
+    package: 'sql',
+    code: "['getFromCache', 'storeInCache'] as const",
+    replacement: "['getFromCache'] as const",
+    caughtBy: [inFile('test/processes/libraries/typeorm-cache', 'reads the present rows and stores none')],
+  },
+]
