@@ -16,4 +16,18 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: "['getFromCache'] as const",
     caughtBy: [inFile('test/processes/libraries/typeorm-cache', 'reads the present rows and stores none')],
   },
+  {
+    fault: 'database: a refusal cannot be stored in LATIN1',
+    package: 'postgres',
+    code: "json.replaceAll(notAscii, '?')",
+    replacement: 'json',
+    caughtBy: [inFile('packages/postgres/test/encodings', 'LATIN1 stores the records of a call with any text')],
+  },
+  {
+    fault: 'database: the tracestate of a request fails a commit in LATIN1',
+    package: 'postgres',
+    code: 'tracestate.search(notAscii) < 0 ? trace : { traceparent }',
+    replacement: 'trace',
+    caughtBy: [inFile('packages/postgres/test/encodings', 'LATIN1 stores the records of a call with any text')],
+  },
 ]
