@@ -30,4 +30,13 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: 'trace',
     caughtBy: [inFile('packages/postgres/test/encodings', 'LATIN1 stores the records of a call with any text')],
   },
+  {
+    fault: 'database: a service starts although a changed library can make data wrong',
+    package: 'protocol',
+    code: 'throw new effect.Refusal(describe(effect.result))',
+    replacement: 'return',
+    caughtBy: [
+      inFile('test/processes/libraries/changed-members', 'each change that can make data wrong refuses the start'),
+    ],
+  },
 ]

@@ -1,6 +1,6 @@
 import { Catch, type ExecutionContext, type Type, UseFilters } from '@nestjs/common'
 import { type ApplicationConfig, Reflector } from '@nestjs/core'
-import { warnOfChange } from '@verdict/protocol/internal'
+import { reportChange } from '@verdict/protocol/internal'
 
 /** The key under which `@UseFilters` stores its arguments. */
 const filtersKey = '__exceptionFilters__'
@@ -14,7 +14,7 @@ export function checkFilterKeys(): void {
   const sample = (): void => {}
   for (const decorate of [Catch(), UseFilters()]) decorate(sample)
   for (const key of [filtersKey, classesKey])
-    if (!reflector.get(key, sample)) warnOfChange('NestJS', key, "exception filters may miss Verdict's errors")
+    if (!reflector.get(key, sample)) reportChange('NestJS', key, "exception filters may miss Verdict's errors")
 }
 
 /** Returns the classes that the exception filters of a handler name in `@Catch`. */

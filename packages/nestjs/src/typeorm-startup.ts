@@ -1,6 +1,6 @@
 import type { InjectionToken } from '@nestjs/common'
 import type { ModulesContainer } from '@nestjs/core'
-import { expectMembers, warnOfChange } from '@verdict/protocol/internal'
+import { expectMembers, reportChange } from '@verdict/protocol/internal'
 
 /** The token under which `TypeOrmModule` provides the options of its DataSource. */
 const optionsToken = 'TypeOrmModuleOptions'
@@ -48,7 +48,7 @@ export function checkContainer(modules: ModulesContainer, starting: InjectionTok
   for (const { name, providers } of modules.values()) {
     if (providers.has(starting))
       expectMembers('NestJS', providers.get(starting), ['settlementSignal.asPromise'], effect)
-    if (name === 'TypeOrmCoreModule' && !providers.has(optionsToken)) warnOfChange('NestJS', optionsToken, effect)
+    if (name === 'TypeOrmCoreModule' && !providers.has(optionsToken)) reportChange('NestJS', optionsToken, effect)
   }
 }
 

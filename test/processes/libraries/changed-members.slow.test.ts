@@ -5,36 +5,48 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 
-/** A part of the path of a package's files, the member, and how the warning names it if that differs. */
-const changes: readonly (readonly [path: string, member: string, part?: string])[] = [
+/** A part of the path of a package's files, the member, and how the message names it if that differs. */
+type Change = readonly [path: string, member: string, part?: string]
+
+const harmless: readonly Change[] = [
   ['/pg-pool/', '_pendingQueue', 'the queue of its pool'],
   ['/pg/', '_pulseQueryQueue'],
-  ['/pg/', '_rowMode'],
-  ['/mysql2/', '_removeConnection'],
   ['/mysql2/', '_pool'],
   ['/mysql2/', 'parseUrl'],
-  ['/knex/', '__knex__disposed'],
-  ['/typeorm/', 'databaseConnection'],
   ['/typeorm/', 'executeEntitiesAndRawResults'],
-  ['/@mikro-orm/', 'replicas'],
-  ['/@prisma/client/', '_globalOmit'],
-  ['/undici/', 'factory'],
   ['/@nestjs/', '__exceptionFilters__'],
   ['/@nestjs/', 'settlementSignal', 'settlementSignal.asPromise'],
 ]
 
-test.each([
-  ['unchanged packages cause no warning', []],
-  ['each renamed member causes one warning, and the service still starts', changes],
+const unsafe: readonly Change[] = [
+  ['/mysql2/', '_removeConnection'],
+  ['/knex/', '__knex__disposed'],
+  ['/typeorm/', 'databaseConnection'],
+  ['/@mikro-orm/', 'replicas'],
+  ['/@prisma/client/', '_globalOmit'],
+  ['/undici/', 'factory'],
+]
+
+const partsOf = (changes: readonly Change[]): string[] => changes.map(([, member, part = member]) => part).toSorted()
+
+const partsIn = (output: string): string[] =>
+  [...output.matchAll(/Verdict relies on \((.*?)\)/g)].map(([, part = '']) => part).toSorted()
+
+test.each<[string, readonly Change[], readonly Change[]]>([
+  ['unchanged packages cause no warning', [], []],
+  ['each harmless change causes one warning, and the service still starts', harmless, []],
+  ['each change that can make data wrong refuses the start', [], unsafe],
+  ['a change of pg that can make data wrong refuses every start on it', [], [['/pg/', '_rowMode']]],
 ])(
   '%s',
-  async (_, renamed) => {
+  async (_, warned, refused) => {
     await using database = await TestDatabase.make()
     const program = join(import.meta.dirname, 'programs/renamed-members.ts')
-    const args = ['--conditions=@verdict/source', program, database.server.url, JSON.stringify(renamed)]
-    const { stderr } = await promisify(execFile)(process.execPath, args, { timeout: 170_000 })
-    const parts = [...stderr.matchAll(/\[VERDICT_LIBRARY_CHANGED\].*?\((.*?)\)/g)].map(([, part = '']) => part)
-    expect(parts.toSorted()).toEqual(renamed.map(([, member, part = member]) => part).toSorted())
+    const args = ['--conditions=@verdict/source', program, database.server.url, JSON.stringify([...warned, ...refused])]
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { timeout: 170_000 })
+    expect(partsIn(stderr)).toEqual(partsOf(warned))
+    expect([...new Set(partsIn(stdout))]).toEqual(partsOf(refused))
+    if (refused.length === 0) expect(stdout).toBe('')
   },
   180_000,
 )

@@ -1,6 +1,6 @@
 // Decides at startup whether the sessions of a resource send groups of statements (see statement-group.ts).
 import type { Socket } from 'node:net'
-import { warnOfChange } from '@verdict/protocol/internal'
+import { reportChange } from '@verdict/protocol/internal'
 import { attempt, within } from '@verdict/sql'
 import type { Connection } from './connection.ts'
 import { errorNumber } from './server-error.ts'
@@ -24,7 +24,7 @@ export async function findObstacleToGroups(connection: Connection): Promise<stri
   const { client } = connection
   // Compressed packets have a second sequence number, and the debug output knows only the driver's own commands.
   if (client.config.compress || client.config.debug) return 'the pool has the option compress or debug'
-  if (!hasGroupMembers(client)) return reportChange()
+  if (!hasGroupMembers(client)) return explainChange()
   // A driver that has changed may never call back.
   const closed = new Promise<false>((resolve) => connection.onClose(() => resolve(false)))
   try {
@@ -35,7 +35,7 @@ export async function findObstacleToGroups(connection: Connection): Promise<stri
     })
   } catch {
     connection.destroy()
-    return reportChange()
+    return explainChange()
   }
 }
 
@@ -74,7 +74,7 @@ async function findProxy(connection: Connection): Promise<string | undefined> {
   return 'the server sees another port than the service has, so a proxy or NAT is in between'
 }
 
-function reportChange(): string {
-  warnOfChange('mysql2', 'its queue of commands', 'transactions need more round trips')
+function explainChange(): string {
+  reportChange('mysql2', 'its queue of commands', 'transactions need more round trips')
   return 'this version of mysql2 has changed its queue of commands'
 }

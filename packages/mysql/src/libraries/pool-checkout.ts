@@ -3,9 +3,11 @@
 // A subclass, a wrapper or a bound copy of `getConnection` ends in the driver's own method, which has no hook. That
 // method passes its callback on in only one place: it puts the callback into a queue if the pool is full. So the pool
 // appears full to a request that may belong to a branch, and the queue diverts it.
+
 import { AsyncResource } from 'node:async_hooks'
 import { outside } from '@verdict/context'
 import { expectInClass, expectMembers } from '@verdict/protocol/internal'
+import { unsafe } from '@verdict/sql'
 import { type CallerBranch, takeClient } from '../branch/branch-pool.ts'
 import { firstOwnerOf, isUnchanged, type Method } from '../branch/driver-methods.ts'
 import type { BranchSession } from '../branch/session.ts'
@@ -40,8 +42,13 @@ const full: PropertyDescriptorMap = {
 
 /** Makes the driver's own `getConnection` lend a client of the caller's branch. Check `canJoinCheckout` first. */
 export function joinCheckout(pool: object, branch: CallerBranch): void {
-  expectMembers('mysql2', pool, ['_removeConnection'], 'a waiting query may join the wrong transaction')
-  expectMembers('mysql2', pool, ['config.connectionConfig.clientFlags'], "transactions may ignore the pool's options")
+  expectMembers('mysql2', pool, ['_removeConnection'], unsafe('a waiting query may join the wrong transaction'))
+  expectMembers(
+    'mysql2',
+    pool,
+    ['config.connectionConfig.clientFlags'],
+    unsafe("transactions may ignore the pool's options"),
+  )
   expectInClass('mysql2', pool, '_pool', 'a custom releaseConnection may block transactions')
   const releaseConnection: Method = Reflect.get(pool, 'releaseConnection')
   const hasCustomRelease = !isUnchanged(pool, 'releaseConnection')

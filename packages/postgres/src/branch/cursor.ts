@@ -4,6 +4,7 @@
 
 import { EventEmitter } from 'node:events'
 import { expectMembers } from '@verdict/protocol/internal'
+import { unsafe } from '@verdict/sql'
 import type pg from 'pg'
 import type { Statement } from '../connection/connection.ts'
 
@@ -38,7 +39,7 @@ export function serveCursor(
 ): void {
   // As `pg` does for each query, so that the type parsers of the service's pool apply.
   const result = Reflect.get(cursor, '_result') as { _types?: unknown } | undefined
-  expectMembers('pg-cursor', cursor, ['_result._types'], 'cursors may ignore custom type parsers')
+  expectMembers('pg-cursor', cursor, ['_result._types'], unsafe('cursors may ignore custom type parsers'))
   if (result) result._types ??= client
   const count = (cursorCounts.get(branch) ?? 0) + 1
   cursorCounts.set(branch, count)

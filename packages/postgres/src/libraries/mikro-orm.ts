@@ -3,7 +3,7 @@
 
 import { ResourceUnfitError } from '@verdict/participant'
 import { expectMembers } from '@verdict/protocol/internal'
-import { type DatabaseLibrary, databaseLibrary, type FindSource } from '@verdict/sql'
+import { type DatabaseLibrary, databaseLibrary, type FindSource, unsafe } from '@verdict/sql'
 import type pg from 'pg'
 import type { CallerBranch } from '../branch/branch-pool.ts'
 import { type ClientSource, isPool, noteParameters } from '../connection/address.ts'
@@ -33,8 +33,8 @@ interface Connection {
 function joinMikroOrm({ em, config }: MikroOrm, branch: CallerBranch): FindSource<ClientSource> {
   joinManagers(em)
   const driver = em.getDriver()
-  expectMembers('MikroORM', driver, ['replicas'], 'reads from replicas may bypass transactions')
-  expectMembers('MikroORM', em, ['getContext'], 'a retry may see the entities of an aborted attempt')
+  expectMembers('MikroORM', driver, ['replicas'], unsafe('reads from replicas may bypass transactions'))
+  expectMembers('MikroORM', em, ['getContext'], unsafe('a retry may see the entities of an aborted attempt'))
   const connections = [driver.getConnection(), ...(driver.replicas ?? [])]
   const joined = connections.map((connection) => {
     return connection.getKnex ? joinKnex(connection.getKnex(), branch) : joinOnceConnected(connection, branch)

@@ -3,7 +3,7 @@
 // This file joins that pool. In a branch, it also turns off Prisma's cursors and its checks of connections.
 
 import { currentContext, currentUnit, outside, type UnitOfWork } from '@verdict/context'
-import { warnOfChange } from '@verdict/protocol/internal'
+import { reportChange } from '@verdict/protocol/internal'
 import {
   behindProxy,
   type DatabaseLibrary,
@@ -11,6 +11,7 @@ import {
   type FindSource,
   isBranchClient,
   noteTransactions,
+  unsafe,
 } from '@verdict/sql'
 import type pg from 'pg'
 import { CallerBranch } from '../branch/branch-pool.ts'
@@ -44,7 +45,7 @@ function joinPrisma8(db: Prisma8, branch: CallerBranch): FindSource<ClientSource
   join().catch(() => undefined) // the start tries again, and reports the error
   const hasJoined = (unit: UnitOfWork): boolean => pool !== undefined && joinedPools.get(unit)?.has(pool) === true
   if (Array.isArray(runtime.middleware)) runtime.middleware = delayFinalizedHooks(runtime.middleware, hasJoined)
-  else warnOfChange('Prisma', 'middleware', 'activityFinalized may run before the commit')
+  else reportChange('Prisma', 'middleware', unsafe('activityFinalized may run before the commit'))
   noteTransactions(db, 'db.transaction')
   return async () => {
     await prepare().catch(() => undefined) // if the pool cannot connect now, the first query repeats the check

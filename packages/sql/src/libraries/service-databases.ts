@@ -3,6 +3,7 @@ import { expectMembers } from '@verdict/protocol/internal'
 import type { DatabaseLibrary, FindSource } from './library.ts'
 import { noteTransactions } from './own-transactions.ts'
 import { findReplicas } from './replicas.ts'
+import { unsafe } from './unsafe-effect.ts'
 
 /** A database object of the service whose work takes part in transactions. */
 export interface JoinedDatabase<Source, Branch> {
@@ -24,7 +25,12 @@ interface Drizzle<Pool> {
 function replicaPoolsOf<Pool>(db: Drizzle<Pool>, isPool: (value: unknown) => value is Pool): readonly Pool[] {
   if (db.$replicas) return db.$replicas.map(({ $client }) => $client)
   if (!db.$primary) return []
-  expectMembers('Drizzle', db.$primary.select(), ['session.client'], 'reads from replicas may bypass transactions')
+  expectMembers(
+    'Drizzle',
+    db.$primary.select(),
+    ['session.client'],
+    unsafe('reads from replicas may bypass transactions'),
+  )
   return findReplicas(() => db.select().session.client).filter(isPool)
 }
 

@@ -1,4 +1,5 @@
-// Starts Verdict on each library, after renaming members in its source. Arguments: a URL, and [path, member][] as JSON.
+// Starts Verdict on each library, after renaming members in its source, and prints the errors. Arguments: a URL, and
+// [path, member][] as JSON.
 import { createRequire, registerHooks } from 'node:module'
 
 const [url = '', changes = '[]'] = process.argv.slice(2)
@@ -19,20 +20,26 @@ const { defineParticipant } = await import('verdict')
 const { startInProcess } = await import('verdict/testing')
 const { joinedServices } = await import('../joined-services.ts')
 const { world } = await startInProcess()
-for (const [name, make] of Object.entries(joinedServices)) {
-  const { resource } = await make(load, url)
-  const serving = await defineParticipant({ name: name.replaceAll('.', '-'), resource }).serve({ world })
-  await serving.stop()
-}
+const start = (work: () => unknown): Promise<unknown> =>
+  Promise.resolve()
+    .then(work)
+    .catch((error: unknown) => console.log(String(error)))
+
+for (const [name, make] of Object.entries(joinedServices))
+  await start(async () => {
+    const { resource } = await make(load, url)
+    const serving = await defineParticipant({ name: name.replaceAll('.', '-'), resource }).serve({ world })
+    await serving.stop()
+  })
 
 const { mysql } = await import('verdict/mysql')
-mysql(load('mysql2').createPool({})) // joins the pool, and opens no connection
+await start(() => mysql(load('mysql2').createPool({}))) // joins the pool, and opens no connection
 
 const { joinDispatcher } = await import('verdict/http')
 const { Agent } = await import('undici')
-joinDispatcher(new Agent())
+await start(() => joinDispatcher(new Agent()))
 
 const { NestFactory } = await import('@nestjs/core')
 const { VerdictModule } = await import('verdict/nestjs')
-await NestFactory.createApplicationContext(VerdictModule.forRoot({ name: 'nest' }))
+await NestFactory.createApplicationContext(VerdictModule.forRoot({ name: 'nest' }), { logger: false })
 setImmediate(() => process.exit())
