@@ -99,7 +99,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a guest replaces the level that an open transaction has named',
     'canChange ? this.#namedLevelOtherThan(requested) : undefined',
     'undefined as string | undefined',
-    'protects both, with a warning: default, serializable, begin',
+    'protects both: default, serializable, begin',
   ),
   rule(
     'a guest takes REPEATABLE READ away, and nothing replaces it',

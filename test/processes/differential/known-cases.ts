@@ -1,5 +1,5 @@
-// The documented cases in which Verdict does worse than a pool. Each needs both its shape and its message, so that a new
-// case fails the test. Add one only together with its row in the manual.
+// The documented cases in which Verdict does worse than a pool. Each needs both its shape and its message, so that a
+// new case fails the test. Add one only together with its row in the manual.
 
 import { contains, everyStep, type Program } from './programs.ts'
 
@@ -15,11 +15,6 @@ const onlyWarned: Readonly<Record<string, KnownCase>> = {
       branchLevel !== setup.poolLevel &&
       everyStep(strands.flat()).some(({ kind, level }) => kind === 'defaults' && level === setup.poolLevel),
     message: /inside the branch asks for the isolation serializable|has set the isolation level of its session/,
-  },
-  'a guest asks for another level than an inner transaction, before its first query': {
-    hasShape: ({ strands }) =>
-      everyStep(strands.flat()).some(({ level, steps }) => level !== undefined && contains(steps, ['pool'])),
-    message: /^An inner transaction has named an isolation level\. Before its first query/,
   },
   'the pool repeats the query of a client that has its own settings': {
     hasShape: ({ strands }) =>

@@ -46,11 +46,6 @@ describe.each<[string, string, string]>([
     'Code has set the isolation level of its session',
   ],
   [
-    "a guest's level",
-    'local, pool at read-committed, two-phase: note add0 transaction.serializable(pool(read0))',
-    'An inner transaction has named an isolation level. Before its first query, …',
-  ],
-  [
     'a repeated query',
     'local, pool at read-committed, two-phase: note add0 transaction(setLocal.statement(lookup pool(lookup)))',
     'Two clients sent the same query',

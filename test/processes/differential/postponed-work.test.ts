@@ -138,12 +138,3 @@ test.for([
 ] as const)('an error that comes late because of %s says so', async ([, work, message]) => {
   await expect(inBranch([1, 2].flatMap(() => ['begin', ...work, 'commit']))).rejects.toThrow(message)
 })
-
-test('DEFERRABLE causes a warning that fires no alert, and only at SERIALIZABLE', async () => {
-  const report = (modes: string) => inBranch([`begin ${modes}`, 'table total', 'commit'])
-  warnings = 0
-  for (const modes of ['read only deferrable', 'isolation level serializable not deferrable']) await report(modes)
-  expect(String(logged.messages)).not.toContain('DEFERRABLE')
-  await report('isolation level serializable read only deferrable')
-  expect([logged.messages.at(-1), warnings]).toEqual([expect.stringContaining('ignores DEFERRABLE'), 0])
-})

@@ -19,7 +19,6 @@ import type { ClientSource } from '../connection/address.ts'
 import { joinPool } from './pg-pool.ts'
 import { findPoolDriver, type HeldConnection, type PoolDriver, type Prisma8, runtimeOf } from './prisma-8-client.ts'
 import { delayFinalizedHooks } from './prisma-8-hooks.ts'
-import { allowPrisma8On } from './prisma-pool.ts'
 
 /** A client of `@prisma/orm-postgres`. Unlike earlier versions of Prisma, it does not merge queries. */
 export const prisma8: DatabaseLibrary<ClientSource, CallerBranch> = databaseLibrary(
@@ -55,7 +54,6 @@ function joinPrisma8(db: Prisma8, branch: CallerBranch): FindSource<ClientSource
 
 function joinDriver(driver: PoolDriver, branch: CallerBranch): pg.Pool {
   const { pool, options } = driver
-  allowPrisma8On(pool)
   joinPool(pool, branch)
   adaptCheckouts(Object.getPrototypeOf(driver))
   // Prisma also uses cursors for INSERT … RETURNING, which the SQL cursors of a branch cannot run.

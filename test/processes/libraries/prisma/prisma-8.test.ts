@@ -5,7 +5,6 @@ import pg from 'pg'
 import { type Contract, outside, type RunningService, startService, type Verdict } from 'verdict'
 import { getVerdictToken, VerdictModule } from 'verdict/nestjs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { collectWarnings } from '../../../../infra/test-runner/warnings.ts'
 import { clientOn, declined, installed, useBank } from './bank.ts'
 import { add, find, loadPrisma8, type Prisma8 } from './prisma-8-client.ts'
 import { testPrisma8 } from './prisma-8-hazards.ts'
@@ -168,12 +167,4 @@ test('a client of Prisma 7 on the same pool is refused, because it would merge q
   const pool = newPool()
   await clientOn(installed, pool).$connect()
   await expect(start(kit.client({ pg: pool }))).rejects.toThrow('Prisma merges the queries')
-})
-
-test("a pool in the client's place causes a warning", async () => {
-  using warn = collectWarnings()
-  const pool = newPool()
-  await using _service = await start(pool)
-  await add(kit.client({ pg: pool }), 'a')
-  expect(JSON.stringify(warn.mock.calls)).toContain('Prisma 8 uses the pool')
 })
