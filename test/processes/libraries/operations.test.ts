@@ -9,6 +9,7 @@ import createSql, { type Sql } from 'postgres'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
+import { collectEscapes } from './rehearsal-checks.ts'
 import { oldShop, type Shop, shops, tables } from './shops.ts'
 
 let testDb: TestDatabase
@@ -136,8 +137,7 @@ test('postgres.js never reports a commit while a statement still waits for its c
 
 const warnings: string[] = []
 const note = (warning: Error & { code?: string }): void => {
-  if (warning.code === 'VERDICT_OUTSIDE_BRANCH' || warning.code === 'VERDICT_NOTHING_SENT')
-    warnings.push(warning.message)
+  if (warning.code === 'VERDICT_OUTSIDE_BRANCH') warnings.push(warning.message)
 }
 beforeEach(() => void process.on('warning', note))
 afterEach(() => {
@@ -145,17 +145,19 @@ afterEach(() => {
   warnings.splice(0)
 })
 
-test('an operation that takes db and sends nothing causes one warning, because an await may be missing', async () => {
-  for (const _ of ['first', 'second']) await once('forgetful', shops.drizzle, () => undefined)
+test('rehearse reports an operation that takes db and sends nothing, because an await may be missing', async () => {
+  const reports = await collectEscapes('sent no statement')
+  await once('forgetful', shops.drizzle, () => undefined)
   for (const [name, db] of Object.entries(shops)) {
     await once(`busy-${name.replaceAll(' ', '-')}`, db, (shop) => shop.take('a1'))
   }
-  expect(warnings).toEqual([
+  expect(reports).toEqual([
     expect.stringMatching(/^forgetful\.work accessed db but sent no statement\. Check for a missing await/),
   ])
 })
 
-test("each line that takes Prisma's client from follow and sends nothing causes a warning", async () => {
+test("rehearse names each line that takes Prisma's client from follow and sends nothing", async () => {
+  const reports = await collectEscapes('sent no statement')
   const database = postgres({ connectionString: testDb.server.url, db: shops.prisma })
   const { shop, end } = oldShop('prisma', testDb.server.url)
   const prisma = follow(database, shop)
@@ -166,11 +168,11 @@ test("each line that takes Prisma's client from follow and sends nothing causes 
     await client.transaction((tx) => tx.local(caller, () => void prisma.take))
   }
   await end()
-  expect(warnings).toEqual([expect.stringMatching(line), expect.stringMatching(line)])
+  expect([...new Set(reports)]).toEqual([expect.stringMatching(line), expect.stringMatching(line)])
 })
 
 const line =
-  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\. \(See docs\/reference\/errors\.md#verdict_nothing_sent\)$/
+  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\.$/
 
 test('code that is deeply nested in an operation finds its session', async () => {
   const database = postgres({ connectionString: testDb.server.url, db: shops.drizzle })

@@ -1,6 +1,7 @@
 // The option `isolationLevel` of a service covers only Verdict's transactions. A transaction that a library begins
 // outside them keeps its own level, and the database does not check it against the serializable ones.
-import { warnOnce } from '@verdict/protocol/internal'
+// Session stores and job queues look the same, so this is only a check of `rehearse`.
+import { announceMistake } from '@verdict/context'
 import { atApplicationLine } from '../connection/application-line.ts'
 
 /** The fields of `OutsideQuery` that are needed here. */
@@ -27,7 +28,7 @@ const ending = /\b(?:commit|end|rollback)\b/i
 const dataChange = /^(?:insert|update|delete|merge|replace|with)\b/i
 const schemaChange = /^(?:create|alter|drop)\b/i
 
-/** Follows a connection's statements outside Verdict, and warns of a transaction that writes below SERIALIZABLE. */
+/** Follows a connection's statements outside Verdict, and reports a transaction that writes below SERIALIZABLE. */
 export function watchLibraryTransaction(connection: object, statement: Statement, defaultLevel?: string): void {
   const { text, label, command, mayWrite } = statement
   const levels = connections.get(connection) ?? { isInTransaction: false }
@@ -37,18 +38,15 @@ export function watchLibraryTransaction(connection: object, statement: Statement
     if (level !== undefined) levels[sessionScope.test(text) ? 'ofSession' : 'ofTransaction'] = level
     if (command !== undefined) levels.isInTransaction = !ending.test(text) // one text may hold a whole transaction
   } else if ((command !== undefined && ending.test(command)) || schemaChange.test(label)) {
-    // A migration is ignored, because it would use up the only warning.
+    // A migration is ignored, because it does not run beside the service's transactions.
     levels.isInTransaction = false
     levels.ofTransaction = undefined
   } else if (levels.isInTransaction && mayWrite && dataChange.test(label)) {
-    if ((levels.ofTransaction ?? levels.ofSession ?? defaultLevel) !== 'serializable') warn(label)
+    if ((levels.ofTransaction ?? levels.ofSession ?? defaultLevel) !== 'serializable') report(label)
   }
 }
 
-function warn(label: string): void {
-  warnOnce(
-    () =>
-      `A transaction of your database library sends «${label}»${atApplicationLine()} outside Verdict, and has not asked for SERIALIZABLE. The option isolationLevel of the service does not cover it, so it can break a rule that serializable transactions check, such as a minimum balance. If they use the same data, run it in verdict.transaction. Only the first such transaction is reported.`,
-    { code: 'VERDICT_ISOLATION_PER_DATABASE', about: 'a library transaction', isHarmless: true },
-  )
+function report(label: string): void {
+  const what = `A transaction of your database library sends «${label}»${atApplicationLine()} outside Verdict, and has not asked for SERIALIZABLE. The option isolationLevel of the service does not cover it, so it can break a rule that serializable transactions check, such as a minimum balance. If they use the same data, run it in verdict.transaction.`
+  announceMistake({ kind: 'escape', what })
 }
