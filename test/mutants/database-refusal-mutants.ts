@@ -39,4 +39,48 @@ export const databaseRefusalMutants: readonly Mutant[] = [
       inFile('test/processes/libraries/changed-members', 'each change that can make data wrong refuses the start'),
     ],
   },
+  {
+    fault: 'database: a write to a second database outlives an abort',
+    package: 'sql',
+    code: '  if (!query.isWrite) return undefined\n  return `to another',
+    replacement: '  if (query) return undefined\n  return `to another',
+    caughtBy: [
+      inFile('test/processes/libraries/second-database', "with nothing committed: insert into log values ('order')"),
+    ],
+  },
+  {
+    fault: 'database: a job of graphile-worker in a second database outlives an abort',
+    package: 'sql',
+    code: ' || writingFunction.test(bare)',
+    replacement: '',
+    caughtBy: [inFile('test/processes/libraries/second-database', "add_job('mail')")],
+  },
+  {
+    fault: "database: allow exempts the service's own database",
+    package: 'sql',
+    code: 'databases.length > 0 ? faultAtOwnDatabase',
+    replacement: 'databases.length > 0 && !overlap(allowedEndpoints(), query.endpoints) ? faultAtOwnDatabase',
+    caughtBy: [inFile('test/processes/libraries/second-database', "nor the service's own")],
+  },
+  {
+    fault: 'database: a transaction commits beside a write of a second postgres.js client',
+    package: 'sql',
+    code: 'else if (query.isWrite)',
+    replacement: 'else if (false)',
+    caughtBy: [inFile('test/processes/libraries/second-database', 'unless its database is allowed')],
+  },
+  {
+    fault: 'database: a service with an address writes through a pool',
+    package: 'sql',
+    code: 'const isRefused = query.isWrite || ',
+    replacement: 'const isRefused = ',
+    caughtBy: [inFile('test/processes/libraries/second-database', 'and allows a read')],
+  },
+  {
+    fault: 'database: a transaction reads from a replica of Prisma that cannot join',
+    package: 'postgres',
+    code: '    refuseInTransactions(replica, error)\n',
+    replacement: '',
+    caughtBy: [inFile('test/processes/libraries/replicas/replicas', 'is refused only in transactions')],
+  },
 ]

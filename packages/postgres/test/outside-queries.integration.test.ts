@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 import { copyOf } from './copies.ts'
 import { TestDatabase } from './test-database.ts'
 
-test('queries outside the branch are reported in development only, in each copy of pg', async () => {
+test('queries outside the branch are checked in each copy of pg, in production too', async () => {
   await using testDb = await TestDatabase.make()
   const copies = [pg.Client.prototype, copyOf('pg').Client.prototype]
   const queries = () => copies.map((prototype) => Reflect.get(prototype, 'query'))
@@ -11,13 +11,11 @@ test('queries outside the branch are reported in development only, in each copy 
   expect(untouched[0]).not.toBe(untouched[1])
   vi.stubEnv('NODE_ENV', 'production')
   await testDb.start()
-  expect(queries()).toEqual(untouched)
   vi.unstubAllEnvs()
-  await testDb.start()
   for (const [n, query] of queries().entries()) expect(query).not.toBe(untouched[n])
 })
 
-test('queries outside the branch are also reported for a copy of pg that is bundled into the service', async () => {
+test('queries outside the branch are also checked for a copy of pg that is bundled into the service', async () => {
   await using testDb = await TestDatabase.make()
   const bundled = copyOf('pg')
   copyOf('pg') // the first one is no module any more

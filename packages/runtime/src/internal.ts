@@ -1,4 +1,4 @@
-export { allowedByOperator } from './allowed-origins.ts'
+export { allowedByOperator, isDatabaseEntry, readDatabaseEntry } from './allowed-origins.ts'
 export { backoffMs } from './backoff.ts'
 export { BoundedMap } from './bounded-map.ts'
 export type { Reach } from './bus.ts'

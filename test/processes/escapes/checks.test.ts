@@ -109,15 +109,6 @@ describe('writes to sockets', async () => {
     expect(await escapesIn(() => send(text))).toHaveLength(count)
   })
 
-  test('a write to a second database is reported each time, with its line', async () => {
-    const connectionString = database.url.replace(/postgres$/, 'template1')
-    const other = running.adopt(new pg.Pool({ connectionString }), (each) => each.end())
-    await other.query('create table notes (note text)')
-    const write = (): Promise<unknown> => other.query(`insert into notes values ('${secret}')`)
-    const expected = report(String.raw`at checks\.test\.ts:\d+ through a separate connection`)
-    expect([await escapesIn(write), await escapesIn(write)]).toEqual([expected, expected])
-  })
-
   test('a server-sent event is reported', async () => {
     const server = createServer()
     const fetching = fetch(`http://127.0.0.1:${await listen(server)}`)

@@ -212,12 +212,12 @@ test('the database is known under any name of its server, and behind a pooler', 
   await testDb.sql('truncate note', urlOf('reports'))
 })
 
-test.each(Object.entries(contexts))('%s may use another database, and its own one outside', async (_, run) => {
+test.each(Object.entries(contexts))('%s may write to another database and to its own one outside', async (_, run) => {
   const own = poolTo(testDb.server.url)
   const reports = poolTo(urlOf('reports'))
   const failing = run(async () => {
     await save('a')
-    await reports.query("insert into note values ('b')")
+    await outside(() => reports.query("insert into note values ('b')"))
     await outside(() => own.query("insert into note (text) values ('c')"))
     await outside(() => save('d'))
     throw new Error('no')
@@ -227,20 +227,15 @@ test.each(Object.entries(contexts))('%s may use another database, and its own on
   await testDb.sql('truncate note', urlOf('reports'))
 })
 
-test('a write of the transaction callback to a database that takes no part causes a warning, unless it uses outside', async () => {
-  const warned = collectWarnings()
+test('a write of the transaction callback to a database that takes no part is refused, unless it uses outside', async () => {
   const reports = poolTo(urlOf('reports'))
-  await client.transaction(async () => {
+  const writing = client.transaction(async () => {
     await reports.query('select text as title from note')
     await outside(() => reports.query("insert into note values ('meant')"))
     await reports.query("insert into note (text) values ('forgotten')")
   })
-  const { messages } = warned
-  warned.mockRestore()
-  expect(messages).toEqual([
-    expect.stringMatching(/insert into note \(text\).*That database is not part of the transaction/s),
-  ])
-  expect(await notes(urlOf('reports'))).toBe('forgotten meant')
+  await expect(writing).rejects.toThrow(/insert into note \(text\).* to another database/s)
+  expect(await notes(urlOf('reports'))).toBe('meant')
   await testDb.sql('truncate note', urlOf('reports'))
 })
 
@@ -310,21 +305,8 @@ test('a timer that an operation has begun uses the service’s own connections o
   expect(await notes()).toBe('a b')
 })
 
-test("others: 'warn' allows other connections, and warns about them in production too", async () => {
-  vi.stubEnv('NODE_ENV', 'production')
-  const [own, other] = [poolTo(urlOf('reports')), poolTo(urlOf('reports'))]
-  const reports = defineParticipant({ name: 'reports', resource: postgres(own, { others: 'warn' }) })
-  await using _serving = await reports.serve({ world: verdict.world, onEvent() {} })
-  const warnings: string[] = []
-  const note = ({ message }: Error): void => void warnings.push(message)
-  process.on('warning', note)
-  await client.transaction((tx) =>
-    tx.local(reports, async () => void (await other.query("insert into note values ('w')"))),
-  )
-  await new Promise(setImmediate)
-  process.off('warning', note)
-  expect(warnings).toEqual([expect.stringContaining('through a separate connection')])
-  expect(await notes(urlOf('reports'))).toBe('w')
+test("others: 'warn' is refused, because a write would outlive an abort", () => {
+  expect(() => postgres(poolTo(urlOf('reports')), { others: 'warn' as never })).toThrow('Remove the option')
 })
 
 test('an object from follow reports that it needs tx.local in the transaction callback', async () => {

@@ -6,7 +6,7 @@ import { follow, type PostgresSession, postgres, postgresJs } from '@verdict/pos
 import { type InProcess, startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import createSql, { type Sql } from 'postgres'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { collectEscapes } from './rehearsal-checks.ts'
@@ -92,24 +92,23 @@ describe.each(Object.entries(shops))('%s', (name, db) => {
     expect(await Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))).toEqual([100, 100])
   })
 
-  test('is reported once if it uses the old pool inside an operation', async () => {
+  test('is refused if it writes through the old pool inside an operation', async () => {
     const { shop: old, end } = oldShop(name, testDb.server.url)
     await old.take('a2') // outside of any
     const participant = name.replaceAll(' ', '-')
-    await once(participant, db, async (shop) => {
+    const error = await once(participant, db, async (shop) => {
       await shop.take('a1')
-      for (const _ of ['first', 'second']) await old.inside((inner) => inner.add(`${name} ${Math.random()}`, 4321))
-    })
+      await old.inside((inner) => inner.add(`${name} ${Math.random()}`, 4321)).catch(() => undefined)
+    }).catch(String)
     await end()
-    expect(warnings).toEqual([
-      expect.stringMatching(new RegExp(`^${participant}.work sends «insert into .*"account" \\(`, 'i')),
-    ])
-    expect(warnings[0]).not.toContain('4321')
+    expect(error).toMatch(new RegExp(`${participant}.work sent «insert into .*"account" \\(`, 'i'))
+    expect(error).not.toContain('4321')
+    expect(await testDb.cents('a1')).toBe(100)
   })
 })
 
 test.each(['drizzle', 'prisma', 'postgres-js'] as const)(
-  'a write on the old client of %s is found in the transaction callback, too',
+  'a write on the old client of %s is refused in the transaction callback, too',
   async (name) => {
     const { shop: old, end } = oldShop(name, testDb.server.url)
     const resource = postgres({ connectionString: testDb.server.url, db: shops[name] })
@@ -117,13 +116,11 @@ test.each(['drizzle', 'prisma', 'postgres-js'] as const)(
     const failing = client.transaction(async () => {
       await old.entries()
       await outside(() => old.take('a1'))
-      await old.add(`${name} function`)
-      throw new Error('no')
+      await old.add(`${name} function`).catch(() => undefined)
     })
-    await expect(failing).rejects.toThrow('no')
+    await expect(failing).rejects.toThrow(/The transaction callback sent «insert .*follow\(/is)
     await end()
-    expect(await testDb.cents(`${name} function`)).toBe(1)
-    expect(warnings).toEqual([expect.stringMatching(/^The transaction callback sends «insert .*follow\(/i)])
+    expect(await testDb.cents(`${name} function`)).toBe(name === 'postgres-js' ? 1 : undefined)
   },
 )
 
@@ -133,16 +130,6 @@ test('postgres.js never reports a commit while a statement still waits for its c
   const run = (sql: Sql) => void sql`update account set cents = 7 where id = 'a1'`.execute()
   await expect(once('till', db, run)).rejects.toMatchObject({ reason: { code: 'operation-failed' } })
   expect(await testDb.cents('a1')).toBe(100)
-})
-
-const warnings: string[] = []
-const note = (warning: Error & { code?: string }): void => {
-  if (warning.code === 'VERDICT_OUTSIDE_BRANCH') warnings.push(warning.message)
-}
-beforeEach(() => void process.on('warning', note))
-afterEach(() => {
-  process.off('warning', note)
-  warnings.splice(0)
 })
 
 test('rehearse reports an operation that takes db and sends nothing, because an await may be missing', async () => {

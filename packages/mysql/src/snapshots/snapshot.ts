@@ -13,7 +13,7 @@ import {
 } from '@verdict/protocol'
 import { timers } from '@verdict/runtime'
 import { processClock, sleep } from '@verdict/runtime/internal'
-import { contextOf, guardForSnapshots, reason } from '@verdict/sql'
+import { contextOf, reason } from '@verdict/sql'
 import type { BranchSession } from '../branch/session.ts'
 import type { Connection } from '../connection/connection.ts'
 import { errorNumber, errorNumbers, isServerError } from '../connection/server-error.ts'
@@ -64,7 +64,6 @@ export class MysqlSnapshot implements BranchSnapshot {
   }
 
   async join(): Promise<void> {
-    guardForSnapshots()
     const connection = this.#use()
     // MariaDB's query cache could answer the read that takes the read view, and its timeouts for idle transactions
     // would replace `wait_timeout`.

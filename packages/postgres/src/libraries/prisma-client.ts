@@ -9,6 +9,8 @@ export interface PrismaClient {
   $replica?(): PrismaClient
   /** The client without extensions, from which all extended clients inherit. */
   readonly _originalClient?: PrismaClient
+  /** Sends a query once it is awaited. */
+  _request?: (...args: readonly unknown[]) => Promise<unknown>
   readonly _engine?: { readonly name?: string }
   readonly _engineConfig?: { readonly adapter?: AdapterFactory }
   readonly _requestHandler?: { readonly dataloader?: Partial<Loader> }

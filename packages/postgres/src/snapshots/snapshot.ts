@@ -3,7 +3,7 @@
 // rollback. The reset after that rollback opens the gate, too.
 import { type BranchSnapshot, ResourceRefusal, type SnapshotFacts } from '@verdict/participant'
 import { type GroupId, type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
-import { attempt, BranchMisuseError, guardForSnapshots, reason } from '@verdict/sql'
+import { attempt, BranchMisuseError, reason } from '@verdict/sql'
 import type { BranchSession } from '../branch/session.ts'
 import type { Connection } from '../connection/connection.ts'
 import { sqlStates } from '../connection/error-reason.ts'
@@ -95,7 +95,6 @@ export class PostgresSnapshot implements BranchSnapshot {
   }
 
   async join(): Promise<void> {
-    guardForSnapshots()
     const connection = this.#use()
     if ((await connection.query({ text: selectGate, values: [gateLock] })).rowCount !== 0) return
     throw refusal(

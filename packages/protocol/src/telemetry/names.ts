@@ -106,7 +106,7 @@ export const labels = {
   route: 'verdict.route',
   /** What has stopped waiting for a commit: `transaction` or `deferred call`. */
   waiter: 'verdict.waiter',
-  /** The code of a warning, such as `VERDICT_OUTSIDE_BRANCH`. */
+  /** The code of a warning, such as `VERDICT_AFTER_COMMIT`. */
   warning: 'verdict.warning',
   /** Name of the replica. */
   replica: 'verdict.replica',

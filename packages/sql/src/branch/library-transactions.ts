@@ -9,7 +9,7 @@ interface Statement {
   readonly text: string
   readonly label: string
   readonly command: string | undefined
-  readonly mayWrite: boolean
+  readonly isWrite: boolean
 }
 
 /** What the statements of a connection have shown so far. */
@@ -30,7 +30,7 @@ const schemaChange = /^(?:create|alter|drop)\b/i
 
 /** Follows a connection's statements outside Verdict, and reports a transaction that writes below SERIALIZABLE. */
 export function watchLibraryTransaction(connection: object, statement: Statement, defaultLevel?: string): void {
-  const { text, label, command, mayWrite } = statement
+  const { text, label, command, isWrite } = statement
   const levels = connections.get(connection) ?? { isInTransaction: false }
   connections.set(connection, levels)
   if (command === 'BEGIN' || command === 'START' || /^set\b/i.test(label)) {
@@ -41,7 +41,7 @@ export function watchLibraryTransaction(connection: object, statement: Statement
     // A migration is ignored, because it does not run beside the service's transactions.
     levels.isInTransaction = false
     levels.ofTransaction = undefined
-  } else if (levels.isInTransaction && mayWrite && dataChange.test(label)) {
+  } else if (levels.isInTransaction && isWrite && dataChange.test(label)) {
     if ((levels.ofTransaction ?? levels.ofSession ?? defaultLevel) !== 'serializable') report(label)
   }
 }

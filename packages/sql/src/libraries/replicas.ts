@@ -6,7 +6,7 @@ const maxReplicas = 256
  * `Math.random` steps through its range, so the result does not depend on chance. The calls are synchronous, so no
  * other code sees those numbers.
  *
- * A custom function may hide a replica. `checkOutsideQuery` then warns when a transaction reads from it.
+ * A custom function may hide a replica. Transactions then read from it, as from a separate pool.
  */
 export function findReplicas<Replica>(pick: () => Replica): readonly Replica[] {
   const { random } = Math

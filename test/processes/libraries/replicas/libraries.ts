@@ -1,6 +1,5 @@
 import { outside, startService } from 'verdict'
 import { expect, onTestFinished, test } from 'vitest'
-import { collectWarnings } from '../../../../infra/test-runner/warnings.ts'
 import { type Servers, staleCents } from './servers.ts'
 
 /** The database object of a library whose reads go to a replica. */
@@ -87,7 +86,6 @@ export function testReplicas(
   test.each(Object.entries(libraries))(
     '%s reads from the branch in a transaction, and from a replica elsewhere',
     async (_, open) => {
-      using warnings = collectWarnings('VERDICT_OUTSIDE_BRANCH')
       await servers().sql('update account set cents = 100')
       const { database, read, write, end } = await open(servers(), load)
       onTestFinished(async () => void (await end()))
@@ -104,7 +102,6 @@ export function testReplicas(
       await service.transaction((tx) => tx.on<typeof service>('bank').take(20))
       await expect.poll(() => servers().sql(selectCents)).toEqual([{ cents: 50 }])
       expect(await balance()).toBe(staleCents)
-      expect(warnings.messages).toEqual([])
     },
   )
 }

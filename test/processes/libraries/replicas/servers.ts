@@ -38,11 +38,10 @@ function useServers(start: (end: AsyncDisposableStack) => Promise<Servers>): () 
  * Runs Verdict, PostgreSQL and a standby during the tests of a suite.
  * @param copies the names of further databases with the same account
  */
-export function usePostgresStandby(copies: readonly string[] = []): () => Servers {
+export function usePostgresStandby(): () => Servers {
   return useServers(async (end) => {
     const primary = end.use(await startPostgres())
     await query(primary, schema)
-    for (const name of copies) await query(primary, `create database ${name} template postgres`)
     const copy = ['--dbname', primary.url, '--write-recovery-conf', '--checkpoint=fast', '--no-sync', '--pgdata']
     const makeData = async (data: string): Promise<void> => {
       execFileSync(join(postgresPrograms(), 'pg_basebackup'), [...copy, data], { cwd: '/', ...unprivilegedAccount() })
