@@ -83,4 +83,18 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [inFile('test/processes/libraries/replicas/replicas', 'is refused only in transactions')],
   },
+  {
+    fault: 'database: two SERIALIZABLE pools commit without the option',
+    package: 'client',
+    code: 'isolated.length < 2',
+    replacement: 'isolated.length < 3',
+    caughtBy: [inFile('test/processes/serializable/anomalies', 'is refused if two pools use serializable')],
+  },
+  {
+    fault: 'database: a serializable service calls another one in a transaction without the option',
+    package: 'participant',
+    code: 'if (branch.isSerializableAlone)',
+    replacement: 'if (false)',
+    caughtBy: [inFile('test/processes/serializable/anomalies', 'unless that service calls another one')],
+  },
 ]

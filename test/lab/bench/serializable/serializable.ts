@@ -110,7 +110,7 @@ function printRow(label: string, turns: readonly Turn[], base: readonly Turn[]):
   console.log(`${label}  ${median(turns.map(({ rate }) => rate)).toFixed(0)}  ${aborted}%  ${ratio}`)
 }
 
-/** The variant `per-database` has its own services on the same databases, because their pools set the level. */
+/** The variant `per-database` has its own services on the same databases, because they set the level. */
 async function startServices(stack: AsyncDisposableStack): Promise<Callers> {
   const { path: folder } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-serializable-')))
   const { cluster } = await startCoordinators(stack, folder, false)
@@ -120,9 +120,9 @@ async function startServices(stack: AsyncDisposableStack): Promise<Callers> {
     await query(server, `create database ${name}`)
     await query({ url }, schemas[name])
     for (const [NAME, LEVEL, checkout] of [
-      [name, 'read\\ committed', '.'],
+      [name, 'read committed', '.'],
       [`${name}-strict`, 'serializable', '.'],
-      [`${name}-before`, 'read\\ committed', values.before],
+      [`${name}-before`, 'read committed', values.before],
     ] as const) {
       if (checkout === undefined) continue
       const environment = { NAME, LEVEL, DATABASE_URL: url, NATS_URL: await cluster.addressFor(NAME) }
