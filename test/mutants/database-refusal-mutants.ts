@@ -97,4 +97,11 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: 'if (false)',
     caughtBy: [inFile('test/processes/serializable/anomalies', 'unless that service calls another one')],
   },
+  {
+    fault: 'database: code that sets the level of its session runs at another one',
+    package: 'postgres',
+    code: 'else this.#shared.check(ignoredSessionLevel)',
+    replacement: '',
+    caughtBy: [inFile('packages/postgres/test/session-state', 'read committed"]')],
+  },
 ]
