@@ -104,4 +104,18 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [inFile('packages/postgres/test/session-state', 'read committed"]')],
   },
+  {
+    fault: 'database: a branch commits although a client had the settings of another one',
+    package: 'sql',
+    code: 'this.#doubt ??= difference',
+    replacement: '',
+    caughtBy: [inFile('packages/postgres/test/session-state', 'a setting of an overlapping client is refused')],
+  },
+  {
+    fault: "database: a client replaces the transaction's local role",
+    package: 'postgres',
+    code: 'this.#shared.reportLater(replacedByClient)',
+    replacement: 'return',
+    caughtBy: [inFile('packages/postgres/test/session-state', '["set local role clerk"], ["reset role"]')],
+  },
 ]

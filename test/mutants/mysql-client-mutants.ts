@@ -34,7 +34,7 @@ export const mysqlClientMutants: readonly Mutant[] = [
     'overlapping clients share a MySQL variable silently',
     'this.#shared.doubtSettings()',
     'void 0',
-    'a variable of an overlapping client causes one warning',
+    'a variable of an overlapping client is refused',
   ),
   {
     fault: 'a MySQL branch outlives its budget while the server sends a result',

@@ -21,21 +21,14 @@ export const postgresSessionMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'this.#shared.doubtSettings()',
     replacement: 'void 0',
-    caughtBy: [test('postgres/session-state', 'a setting of an overlapping client is reported and counted once')],
+    caughtBy: [test('postgres/session-state', 'a setting of an overlapping client is refused')],
   },
   {
     fault: 'overlapping clients share the setting of a function silently',
     package: 'postgres',
     code: 'this.#scopes.note(statement, source)',
     replacement: 'void 0',
-    caughtBy: [test('postgres/session-state', 'a function of an overlapping client is reported and counted once')],
-  },
-  {
-    fault: 'overlapping clients get two warnings for one mistake',
-    package: 'sql',
-    code: ' && !this.#hasWarnedOfSettings',
-    replacement: '',
-    caughtBy: [test('postgres/session-state', 'a repeated query is reported and counted once')],
+    caughtBy: [test('postgres/session-state', 'a function of an overlapping client is refused')],
   },
   {
     fault: 'the changes of overlapping clients fill the memory',
@@ -62,7 +55,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'this.#shared.doubtSettings(lastingAfterLocal)',
     replacement: 'void 0',
-    caughtBy: [test('postgres/session-state', 'a lasting setting after a local one is reported and counted once')],
+    caughtBy: [test('postgres/session-state', 'a lasting setting after a local one is refused')],
   },
   {
     fault: 'PostgreSQL keeps a silent branch for longer, because its timeout is rounded up',
@@ -128,8 +121,8 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   layerRule(
     'a client inherits a tenant despite its reset',
-    'if (request.wasNeeded)',
-    'if (false)',
+    'shared.check(inheritedAfterReset)',
+    'return',
     'a pool of pg with custom code > that resets each client, and gives only some a tenant > gives no client the tenant of another after reset all and select',
   ),
   rule(

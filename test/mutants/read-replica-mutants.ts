@@ -3,7 +3,7 @@ import type { Catcher, Mutant } from './mutant.ts'
 const file = 'test/processes/libraries/replicas/replicas.test.ts'
 const replicas = (name: string): Catcher => ({ kind: 'test', file, name })
 
-/** A statement for another address joins the transaction, or causes a warning. */
+/** A statement for a replica joins the transaction. */
 export const readReplicaMutants: readonly Mutant[] = [
   {
     fault: 'a transaction reads from a replica of Prisma',

@@ -137,7 +137,7 @@ export const sessionMutants: readonly Mutant[] = [
     package: 'sql',
     code: 'if (repeated !== undefined) inheritedSetters',
     replacement: 'if (false) inheritedSetters',
-    caughtBy: [test('postgres/session-state', 'warns although a text in its function begins with "set"')],
+    caughtBy: [test('postgres/session-state', 'is refused although a text in its function begins with "set"')],
   },
   {
     fault: 'a local setting counts as contained although another client reads under it',

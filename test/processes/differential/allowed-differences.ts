@@ -91,6 +91,10 @@ const constructs: Readonly<Record<string, Construct>> = {
       ({ kind, steps }) => kind === 'client' && steps.some(callsFunction) && contains(steps, ['pause']),
     ),
 
+  'a setting of the session, while clients may overlap': ({ step }, { strands, hasHooks }) =>
+    (['variable', 'set', 'defaults'].includes(step.kind) || (hasHooks && step.kind === 'stranger')) &&
+    (strands.length > 1 || contains(strands.flat(), ['pool', 'spawn'])),
+
   'a checkout whose hook changes a setting while another client is in use': ({ step }, { hasHooks }) =>
     usesPool(step) && hasHooks,
 
@@ -259,17 +263,6 @@ export function mayWaitForItself(program: Program, traits: Traits): boolean {
       ((site.step.kind === 'level' || (site.step.kind === 'balance' && hasDeposit)) &&
         needsLockedRead(site, program, traits)),
   )
-}
-
-/**
- * Whether this is the warning that a setting of the session gets if clients overlap. It excuses no difference, because
- * no generated program reads the setting of another client without a more exact warning.
- */
-export function isOverlapWarning(warning: string, { strands, hasHooks }: Program): boolean {
-  const steps = strands.flat()
-  const mayOverlap = strands.length > 1 || contains(steps, ['pool', 'spawn'])
-  const changesSession = contains(steps, ['variable', 'set', 'defaults']) || (hasHooks && contains(steps, ['stranger']))
-  return warning.startsWith('Two clients were in use') && mayOverlap && changesSession
 }
 
 /** Whether MySQL's read view may be too old for this read, so that Verdict must add a lock to it or refuse it. */

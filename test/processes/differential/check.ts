@@ -1,17 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { TransactionAborted } from '@verdict/client'
 import { reasonCodes } from '@verdict/protocol'
-import { allowedDifference, isOverlapWarning, mayWaitForItself } from './allowed-differences.ts'
+import { allowedDifference, mayWaitForItself } from './allowed-differences.ts'
 import { findBrokenAtomicity } from './atomicity.ts'
 import { isBug, lockTimeoutMs, type Unit } from './interpreter.ts'
-import { mayCommitWrongly } from './known-cases.ts'
 import { cellKinds, contains, everyStep, isRace, type Program } from './programs.ts'
 import type { BranchRun, Ending, Observation, RaceRun, Subject } from './subject.ts'
 
 /** The findings that pass. `aborted` means that a program which aborts itself has left no trace. */
 export const passes = ['equal', 'aborted', 'refused', 'warned'] as const
 
-/** The findings that nothing excuses: no warning, no known case, and no earlier release that had them too. */
+/** The findings that nothing excuses: not even an earlier release that had them too. */
 export const inexcusable = ['not atomic', 'trace after an abort', 'unexpected error', 'hang'] as const
 
 export type Finding =
@@ -41,8 +40,7 @@ const shortBudgetMs = 1_000
  * Runs a program in a branch, and checks the result.
  *
  * - Each insert and call of a committed program must take effect exactly once or not at all, as reported.
- * - It must also have the results and effects of some serial run on a plain pool. The values that it reads or computes
- *   may differ only in the cases of `known-cases.ts`, and only if Verdict has warned.
+ * - It must also have the results and effects of some serial run on a plain pool.
  * - An aborted or refused program must leave nothing but what it wrote `outside`.
  * - Of two racing withdrawals, exactly one must take the money if any transaction commits.
  * - Verdict may refuse a program or warn about it only for a construct in `allowed-differences.ts`.
@@ -51,8 +49,7 @@ export async function checkProgram(subject: Subject, program: Program): Promise<
   const budgetMs = budgetOf(subject, program)
   for (let attempt = 1; ; attempt += 1) {
     const startMs = performance.now()
-    const seen = await (isRace(program) ? subject.raceInBranches(program) : subject.runInBranch(program, budgetMs))
-    const run = { ...seen, warnings: seen.warnings.filter((warning) => !isOverlapWarning(warning, program)) }
+    const run = await (isRace(program) ? subject.raceInBranches(program) : subject.runInBranch(program, budgetMs))
     // On a busy machine any statement can take as long as the lock timeout, which Verdict may then report.
     const wasSlow = performance.now() - startMs > lockTimeoutMs / 2
     const checkResult = await ('endings' in run ? checkRace(subject, program, run) : checkRun(subject, program, run))
@@ -104,8 +101,7 @@ async function checkRun(subject: Subject, program: Program, run: BranchRun): Pro
   } else {
     const broken = findBrokenAtomicity(program, [run.results], run.effects)
     if (broken !== undefined) return { finding: 'not atomic', detail: [broken, ...warnings].join('\n    ') }
-    const isExempt = mayCommitWrongly(program, warnings)
-    const detail = isExempt ? undefined : await compareWithPool(subject, program, run)
+    const detail = await compareWithPool(subject, program, run)
     if (detail !== undefined) return { finding: 'wrong result', detail }
   }
 
@@ -128,7 +124,7 @@ async function checkRace(subject: Subject, program: Program, run: RaceRun): Prom
   const broken = findBrokenAtomicity(program, committed, effects)
   if (broken !== undefined) return { finding: 'not atomic', detail: `${broken}, where ${detail}` }
   if (debits.length === 0 && possible.length > 0) return { finding: 'not atomic', detail }
-  if (debits.length > 1 && !mayCommitWrongly(program, warnings)) {
+  if (debits.length > 1) {
     // The shrinker may have removed the guard.
     const isUnguarded = debitsIn(await subject.raceOnPool(program)).length > 1
     return { finding: isUnguarded ? 'overdraft on the pool too' : 'overdraft', detail }

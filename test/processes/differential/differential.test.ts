@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { runCampaign } from './campaign.ts'
 import { isAvailable, type Server, serverNames, startServer } from './database.ts'
-import { mysqlFaults, postgresFaults, postgresWarnings } from './known-faults.ts'
+import { mysqlFaults, postgresFaults } from './known-faults.ts'
 import { layersFor } from './layers.ts'
 import { librariesOf } from './libraries.ts'
 
@@ -88,13 +88,6 @@ describe.each(serverNames)('on %s', (name) => {
         const range = { from: 1, seeds: 0, programs } as const
         const report = await runCampaign({ server, library: 'postgres-js', examples: 1, ...range })
         expect(report).toEqual({ counts: { equal: 1 }, failures: [] })
-      })
-
-    if (name === 'postgres')
-      test('programs that an earlier release got wrong silently cause a warning', async () => {
-        const range = { from: 1, seeds: 0, programs: postgresWarnings } as const
-        const report = await runCampaign({ server, library: 'pg', examples: 1, ...range })
-        expect(report).toEqual({ counts: { warned: postgresWarnings.length }, failures: [] })
       })
   })
 })

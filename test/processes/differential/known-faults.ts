@@ -31,10 +31,6 @@ export const postgresFaults: readonly string[] = [
   'local, pool at read-committed, statement savepoints: caught(duplicate) note',
   'local, pool at read-committed, statement savepoints, subclass, hooks: settings callback | caught(duplicate)',
   'local, pool at read-committed: client(lookup pool(transaction(setLocal.statement(lookup pool(lookup)))))',
-]
-
-/** Verdict only warns about these programs. `known-cases.ts` has their shapes. */
-export const postgresWarnings: readonly string[] = [
   'local, pool at serializable, branch at read-committed: note client(defaults.serializable(own(withdraw.statement)))',
   'local, pool at serializable, branch at repeatable-read: note client(defaults.serializable(own(withdraw.statement)))',
   'local, pool at read-committed, branch at repeatable-read: client(defaults.read-committed(own(level)))',

@@ -38,25 +38,16 @@ function subjectOf(run: Partial<BranchRun & RaceRun>): Subject {
   }
 }
 
-/** Each program begins with the steps `note` and `add0`, and has the shape of an exemption. */
-describe.each<[string, string, string]>([
-  [
-    "a session's level",
-    'local, pool at serializable, branch at read-committed, two-phase: note add0 client(defaults.serializable(own(read0)))',
-    'Code has set the isolation level of its session',
-  ],
-  [
-    'a repeated query',
-    'local, pool at read-committed, two-phase: note add0 transaction(setLocal.statement(lookup pool(lookup)))',
-    'Two clients sent the same query',
-  ],
-])('the exemption for %s', (_, text, warning) => {
+describe('a warning', () => {
+  const text =
+    'local, pool at read-committed, two-phase: note add0 transaction(setLocal.statement(lookup pool(lookup)))'
+  const warning = 'Two clients sent the same query'
   const check = async (run: Partial<BranchRun>): Promise<Finding> =>
     (await checkProgram(subjectOf({ warnings: [warning], ...run }), parse(text))).finding
   const whole = ['call 0', 'cell 0 = 3', 'note 1']
 
-  test('excuses a value that was read, but only with its warning', async () => {
-    expect(await check({ effects: whole })).toBe('warned')
+  test('does not excuse a value that was read', async () => {
+    expect(await check({ effects: whole })).toBe('wrong result')
     expect(await check({ effects: whole, warnings: [] })).toBe('wrong result')
   })
 
@@ -116,7 +107,7 @@ test.each<[string, BranchRun['results'], string[]]>([
   for (const id of [1, 2, 3, 4, 5]) expect(await check([...effects, `note ${id}`])).toBe('not atomic')
 })
 
-test('a warning that is no known case excuses neither a wrong value nor a dropped afterCommit callback', async () => {
+test('a warning excuses neither a wrong value nor a dropped afterCommit callback', async () => {
   const program = parse('local, pool at read-committed: call notify | manual(throw)')
   const warnings = ['afterCommit was called while a transaction was open. Verdict drops the callback.']
   const check = async (effects: string[]): Promise<Finding> =>
@@ -126,7 +117,7 @@ test('a warning that is no known case excuses neither a wrong value nor a droppe
     expect(await check(effects)).toBe('not atomic')
 })
 
-describe('the exemption of a race', () => {
+describe('a warning in a race', () => {
   const program = parse(
     'local, pool at serializable, branch at read-committed, two-phase: note client(defaults.serializable(own(withdraw.statement)))',
   )
@@ -138,8 +129,8 @@ describe('the exemption of a race', () => {
   const ofFirst = ['ledger 0 = -30', 'note 1', 'call 0']
   const ofSecond = ['ledger 1 = -30', 'note 1', 'call 0']
 
-  test('excuses an overdraft, but only with its warning', async () => {
-    expect(await check([won, won], [...ofFirst, ...ofSecond])).toBe('warned')
+  test('does not excuse an overdraft', async () => {
+    expect(await check([won, won], [...ofFirst, ...ofSecond])).toBe('overdraft')
     expect(await check([won, won], [...ofFirst, ...ofSecond], [])).toBe('overdraft')
   })
 

@@ -40,23 +40,3 @@ test('SET CONSTRAINTS warns only of a write under a mode that an inner commit ha
   expect(warnings()).toEqual([expect.stringContaining('SET CONSTRAINTS … DEFERRED')])
   expect(warningCounts.get('VERDICT_DIFFERS_FROM_POOL')).toBe(0)
 })
-
-test("a client that replaces the transaction's local role is reported", async () => {
-  await testDb.sql('create role member')
-  const resource = postgres({ connectionString: testDb.server.url, db: (pool) => pool })
-  await resource.start({ participant: payments })
-  onTestFinished(() => resource.stop())
-  const warnings = watchWarnings()
-  const run = async (ofTransaction: string[], ofClient: string[]) => {
-    const branch = await resource.open({ lockTimeoutMs: 5_000 })
-    for (const text of ofTransaction) await branch.session.db.query(text)
-    const client = await branch.session.db.connect()
-    for (const text of ofClient) await client.query(text)
-    await branch.rollback()
-  }
-  await run(['set local role member', 'reset role'], ['reset role'])
-  await run(['set local role member'], ['begin', 'set local role none', 'commit'])
-  expect(warnings()).toEqual([])
-  await run(['set local role member'], ['reset role'])
-  expect(warnings()).toEqual([expect.stringContaining('a checked-out client then changed it')])
-})

@@ -193,16 +193,14 @@ test.each(['Ann', 'Ann (sales)', 'Ann from sales', 'from', "O'Neil; --", 'set lo
 )
 
 test.each([
-  ['before', [expect.stringContaining('Two clients were in use')]],
-  ['after', []],
+  ['before', { kind: 'refused', reason: { message: expect.stringContaining('Two clients were in use') } }],
+  ['after', { kind: 'committed' }],
 ])('a query %s the release of a reserved connection with a setting', async (when, expected) => {
-  const warnings = collectDifferences()
   const reserved = await sql.reserve()
   for (const text of ["set app.tenant = 'ann'", 'select 2']) await reserved.unsafe(text)
   if (when === 'before') await sql`select 3`
   await reserved`reset app.tenant`
   reserved.release()
   await sql`select 4`
-  expect(await branch.commit({ ...makeNote(), rowAlways: true })).toMatchObject({ kind: 'committed' })
-  expect(warnings).toEqual(expected)
+  expect(await branch.commit({ ...makeNote(), rowAlways: true })).toMatchObject(expected)
 })

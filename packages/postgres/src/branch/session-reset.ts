@@ -28,7 +28,6 @@ const inheritedAfterReset: PoolDifference = {
   problem:
     'A client has reset its session, but got a setting of another client, such as a tenant. Both were checked out at the same time, and in a Verdict transaction they use one connection. At worst, a query reads or changes the rows of another tenant.',
   remedy: 'Release one client before you take the next.',
-  coversSettings: true,
 }
 
 /**
@@ -46,11 +45,11 @@ export class SessionReset {
   /** The names of the settings that each client has made. */
   readonly #own = new WeakMap<object, ReadonlySet<string>>()
   /** The clients that have asked for a reset. */
-  readonly #requests = new WeakMap<object, { readonly wasNeeded: boolean }>()
+  readonly #requests = new WeakSet<object>()
 
   /** Records that a client expects no settings of other clients from now on. */
   noteRequest(client: object): void {
-    this.#requests.set(client, { wasNeeded: this.isNeeded })
+    this.#requests.add(client)
   }
 
   /** Records that the settings of all clients are removed. */
@@ -61,15 +60,11 @@ export class SessionReset {
   /**
    * Reports a statement that uses tables under another client's setting, although its own client has asked for a reset.
    * The reset is not repeated, because that would also remove those of the client's settings whose names are unknown.
-   * @throws BranchMisuseError if the reset had settings to remove
+   * @throws BranchMisuseError
    */
   checkInherited(client: object, text: string, shared: SharedSession): void {
-    const request = this.#requests.get(client)
-    if (request === undefined || [...this.#present].every((name) => this.#own.get(client)?.has(name))) return
-    if (!writesOrLocks(text) && !/\bfrom\b/i.test(text)) return
-    // A reset that came before all settings is what a checkout always sends, and the later setting may be harmless.
-    if (request.wasNeeded) shared.check(inheritedAfterReset)
-    else shared.warn(inheritedAfterReset)
+    if (!this.#requests.has(client) || [...this.#present].every((name) => this.#own.get(client)?.has(name))) return
+    if (writesOrLocks(text) || /\bfrom\b/i.test(text)) shared.check(inheritedAfterReset)
   }
 
   /** Records what a statement or a function changes. Without a client, the operation has sent the statement. */

@@ -1,4 +1,3 @@
-import { warnOnce } from '@verdict/protocol/internal'
 import type { PoolDifference, Savepoint, SharedSession } from '@verdict/sql'
 import { anySetting, mayChooseTenant, namesChangedBy } from './setting-changes.ts'
 import { functionsIn, onlyChangesSettings, setConfig } from './statement.ts'
@@ -9,8 +8,11 @@ const lastingAfterLocal: PoolDifference = {
   remedy: 'Use only local settings in that transaction, and change the session before or after it.',
 }
 
-const replacedByClient =
-  "A transaction made a local setting or role with pool.query, and a checked-out client then changed it for its session. In a Verdict transaction they share one connection, so later queries have the client's value. At worst, they read or change the rows of another tenant. Use SET LOCAL in a transaction of that client."
+const replacedByClient: PoolDifference = {
+  problem:
+    "A transaction made a local setting or role with pool.query, and a checked-out client then changed it for its session. In a Verdict transaction they share one connection, so later queries have the client's value. At worst, they read or change the rows of another tenant.",
+  remedy: 'Use SET LOCAL in a transaction of that client.',
+}
 
 interface SettingStatement {
   readonly text: string
@@ -42,7 +44,7 @@ export class SettingScopes {
   note({ text, values, client, turnOf, transaction }: SettingStatement, source?: string): void {
     const { local, lasting, reset } = source ? namesChangedBy(source) : namesChangedBy(text, values)
     if (![...local, ...lasting, ...reset].some(mayChooseTenant)) return
-    this.#warnIfReplaced(client === undefined ? local : undefined, [...lasting, ...reset])
+    this.#checkReplaced(client === undefined ? local : undefined, [...lasting, ...reset])
     for (const name of transaction ? lasting : [...local, ...lasting]) this.#lasting.add(name)
     if (transaction === undefined) {
       const constant = setsConstants(text, source) || this.#shared.isHook(client) ? [text, values] : undefined
@@ -57,15 +59,11 @@ export class SettingScopes {
     this.#shared.noteSetting(turnOf, { localTo: outlasting.length === 0 ? client : undefined })
   }
 
-  /**
-   * The warning does not count as a risk, because no later query may depend on the setting.
-   * @param own the local settings of a statement without a client. Undefined if a client has sent it.
-   */
-  #warnIfReplaced(own: readonly string[] | undefined, changed: readonly string[]): void {
+  /** @param own the local settings of a statement without a client. Undefined if a client has sent it. */
+  #checkReplaced(own: readonly string[] | undefined, changed: readonly string[]): void {
     const replaced = changed.filter((name) => this.#ofTransaction.delete(name))
     for (const name of own?.filter(mayChooseTenant) ?? []) this.#ofTransaction.add(name)
-    if (own === undefined && replaced.some((name) => name !== anySetting))
-      warnOnce(replacedByClient, { code: 'VERDICT_DIFFERS_FROM_POOL', isHarmless: true })
+    if (own === undefined && replaced.some((name) => name !== anySetting)) this.#shared.reportLater(replacedByClient)
   }
 }
 

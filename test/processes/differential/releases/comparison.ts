@@ -1,9 +1,8 @@
 import type { Campaign } from '../campaign.ts'
 import { type CheckResult, inexcusable } from '../check.ts'
 import { setupOf } from '../generator.ts'
-import { mayCommitWrongly } from '../known-cases.ts'
 import { parse, show } from '../notation.ts'
-import type { Program, Traits } from '../programs.ts'
+import type { Traits } from '../programs.ts'
 import { type Checker, type Diagnosis, diagnose, kindOf, shrinkRegression } from './regressions.ts'
 import type { Runner } from './runner.ts'
 import { programOf } from './seeds.ts'
@@ -37,7 +36,7 @@ export async function compareWithRelease(comparison: Comparison): Promise<Compar
     async check(program) {
       const result = await runner.check({ library, program })
       if (!firstResults.has(runner.version)) firstResults.set(runner.version, result)
-      if (runner.version === 'sources' && isBroken(program, result))
+      if (runner.version === 'sources' && isBroken(result))
         faults.push(`${result.finding}: ${show(program)}\n    ${result.detail ?? ''}`)
       return result
     },
@@ -82,9 +81,9 @@ function isWrongCommit({ finding }: CheckResult): boolean {
 }
 
 /** Whether a result breaks a promise that does not depend on what the release did. */
-function isBroken(program: Program, result: CheckResult): boolean {
+function isBroken(result: CheckResult): boolean {
   if (inexcusable.some((finding) => finding === result.finding)) return true
-  return isWrongCommit(result) && !mayCommitWrongly(program, result.warnings ?? [])
+  return isWrongCommit(result)
 }
 
 /** Without this check, a release on which the test cannot run would make every program pass. */

@@ -28,6 +28,11 @@ function withProgram(result: Result): object {
   return { ...result, library, steps: steps.map(({ client, text }) => `${client}: ${text}`).join(' | ') }
 }
 
+/** A refusal may replace a warning, which told the user to change the program. */
+function hasRegressed(now: Result, before: Result | undefined): boolean {
+  return isWorse(now.finding, before?.finding) && !(now.finding === 'refused' && before?.warnings)
+}
+
 let results: readonly Result[]
 beforeAll(async () => {
   results = await runOn('sources')
@@ -45,9 +50,9 @@ test.skipIf(!hasCommit(previousCommit))(
     const before = await runOn(previousVersion)
     const worse: Result[] = []
     // A busy machine can cause a timeout on either version, so a difference must repeat.
-    for (const { seed } of results.filter((result, at) => isWorse(result.finding, before[at]?.finding))) {
+    for (const { seed } of results.filter((result, at) => hasRegressed(result, before[at]))) {
       const [[now], [old]] = [await runOn('sources', seed, 1), await runOn(previousVersion, seed, 1)]
-      if (now && isWorse(now.finding, old?.finding)) worse.push(now)
+      if (now && hasRegressed(now, old)) worse.push(now)
     }
     expect(worse.map(withProgram)).toEqual([])
   },

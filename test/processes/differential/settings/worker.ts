@@ -17,6 +17,7 @@ export interface Result {
   readonly expected: string
   readonly actual: string
   readonly failure: Failure | undefined
+  readonly warnings: number
 }
 
 interface Client {
@@ -132,7 +133,14 @@ async function check(seed: number): Promise<Result> {
     await client.query('discard all').finally(() => client.release())
   let run = await runInTransaction(program, shortBudgetMs)
   if (compare(onPool, run) === 'hang') run = await runInTransaction(program, longBudgetMs)
-  return { seed, finding: compare(onPool, run), expected: format(onPool), actual: format(run), failure: run.failure }
+  return {
+    seed,
+    finding: compare(onPool, run),
+    expected: format(onPool),
+    actual: format(run),
+    failure: run.failure,
+    warnings: run.warnings,
+  }
 }
 
 const [from = 1, seeds = 1] = process.argv.slice(2).map(Number)
