@@ -118,4 +118,36 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: 'return',
     caughtBy: [inFile('packages/postgres/test/session-state', '["set local role clerk"], ["reset role"]')],
   },
+  {
+    fault: "database: a route's local setting lingers",
+    package: 'postgres',
+    code: "changes && inRoute === 'plain'",
+    replacement: 'false',
+    caughtBy: [
+      inFile('test/processes/libraries/route-settings', "would linger is refused: set local app.tenant = 'ann'"),
+    ],
+  },
+  {
+    fault: "database: the local setting of a route's function lingers",
+    package: 'postgres',
+    code: "source && inRoute === 'plain'",
+    replacement: 'false',
+    caughtBy: [inFile('test/processes/libraries/route-settings', "would linger is refused: select enter('ann')")],
+  },
+  {
+    fault: 'database: a local setting outlasts its verdict.join in a route',
+    package: 'postgres',
+    code: '      await this.localSettings.end(part, true)\n',
+    replacement: '',
+    caughtBy: [
+      inFile('test/processes/libraries/route-settings', 'ends with its verdict.join, as without a transaction'),
+    ],
+  },
+  {
+    fault: 'database: a statement gets the setting of a verdict.join beside it',
+    package: 'postgres',
+    code: 'this.#shared.check(besideJoin)',
+    replacement: 'return',
+    caughtBy: [inFile('test/processes/libraries/route-settings', 'beside a verdict.join with a setting is refused')],
+  },
 ]

@@ -150,12 +150,6 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a client that sets up its session > removes its settings with reset all, and keeps those of the branch',
   ),
   rule(
-    "a function's local setting lasts without a warning",
-    'checkFunctionSettings(this.#connection, facts)',
-    'undefined',
-    "a local setting outside of inner transactions > lasts, and causes a warning: select enter('ann')",
-  ),
-  rule(
     'an inner transaction runs at a higher isolation level than it asks for',
     'else this.#shared.check(otherIsolation(requested, level))',
     '',
@@ -175,7 +169,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     'a function changes the modes of the session unnoticed',
-    '(source ? this.#read() : undefined)',
+    '(source && this.#read())',
     'undefined',
     'the isolation level > is refused after a request for the same in a function',
   ),
