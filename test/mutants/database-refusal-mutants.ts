@@ -150,4 +150,18 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: 'return',
     caughtBy: [inFile('test/processes/libraries/route-settings', 'beside a verdict.join with a setting is refused')],
   },
+  {
+    fault: 'database: the unawaited update of a wrapper commits beside an inner transaction',
+    package: 'sql',
+    code: '(is && isLog) ||',
+    replacement: 'is ||',
+    caughtBy: [inFile('packages/sql/test/wrapper-statements', 'any other write of a wrapper refuses the branch')],
+  },
+  {
+    fault: "database: a MySQL branch lacks a variable of the pool's connections",
+    package: 'mysql',
+    code: 'if (number === errorNumbers.globalVariable ||',
+    replacement: 'if (true ||',
+    caughtBy: [inFile('packages/mysql/test/session-state', 'would lack one of its variables')],
+  },
 ]

@@ -151,7 +151,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     'an inner transaction runs at a higher isolation level than it asks for',
-    'else this.#shared.check(otherIsolation(requested, level))',
+    'else if (requested !== this.#guestLevel) this.#shared.check(otherIsolation(requested, level), statement)',
     '',
     'the isolation level > is refused after a request for a lower level',
   ),

@@ -1,4 +1,4 @@
-import { warnOfDifference } from '@verdict/sql'
+import { ResourceUnfitError } from '@verdict/participant'
 import { escapeId, type FieldPacket, format } from 'mysql2'
 import type { Answer } from '../branch/client-call.ts'
 import type { ServerKind } from '../server/server-kind.ts'
@@ -86,9 +86,9 @@ async function canAssign(session: NewSession, name: string, assignment: string):
     if (!isServerError(error)) throw error
     const number = errorNumber(error)
     if (number === errorNumbers.globalVariable || number === errorNumbers.readOnlyVariable) return false
-    const problem = `A new connection has its own value of the variable ${name}, but the server refuses to set that value for transactions (error ${number}). At worst, a transaction stores other values than the pool would.`
-    warnOfDifference({ problem, remedy: 'Allow the database user to set the variable, or set it globally.' }, undefined)
-    return false
+    throw new ResourceUnfitError(
+      `A new connection has its own value of the variable ${name}, but the server refuses to set that value for transactions (error ${number}), so they could store other values than the pool. Allow the database user to set the variable, or set it globally.`,
+    )
   }
 }
 
