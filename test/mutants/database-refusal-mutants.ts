@@ -164,4 +164,16 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     replacement: 'if (true ||',
     caughtBy: [inFile('packages/mysql/test/session-state', 'would lack one of its variables')],
   },
+  {
+    fault: "database: MikroORM's commit hook runs before the outcome",
+    package: 'postgres',
+    code: 'isAwaited && isInBranch ?',
+    replacement: 'false ?',
+    caughtBy: [
+      inFile(
+        'test/processes/libraries/commit-callbacks',
+        'subscribers of MikroORM > are notified once the whole transaction is committed',
+      ),
+    ],
+  },
 ]

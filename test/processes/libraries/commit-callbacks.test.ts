@@ -1,3 +1,4 @@
+import { MikroORM, EntitySchema as MikroSchema } from '@mikro-orm/postgresql'
 import { connect } from '@verdict/client'
 import { defineParticipant, type Resource } from '@verdict/participant'
 import { type PostgresSession, postgres } from '@verdict/postgres'
@@ -31,6 +32,15 @@ const services: Readonly<Record<string, (url: string) => Promise<NotifiedService
     const add = (text: string, fails = false) =>
       source.transaction((manager) => manager.save(Note, { text }).then(() => fails && fail()))
     return { resource: postgres(source, { capacity: 4 }), add, end: () => source.destroy() }
+  },
+  async 'subscribers of MikroORM'(clientUrl) {
+    const properties = { id: { type: 'number', primary: true }, text: { type: 'string' } } as const
+    const Note = new MikroSchema<{ id: number; text: string }>({ name: 'Note', properties })
+    const subscribers = [{ afterTransactionCommit: () => void notifications.push('committed') }]
+    const orm = await MikroORM.init({ clientUrl, entities: [Note], subscribers })
+    const add = (text: string, fails = false) =>
+      orm.em.fork().transactional((em) => em.insert(Note, { text }).then(() => fails && fail()))
+    return { resource: postgres(orm, { capacity: 4 }), add, end: () => orm.close() }
   },
   async 'hooks of Sequelize'(url) {
     const sequelize = new Sequelize(url, { logging: false })
