@@ -176,4 +176,36 @@ export const databaseRefusalMutants: readonly Mutant[] = [
       ),
     ],
   },
+  {
+    fault: 'database: an inner commit leaves its deferred triggers to the end of the branch',
+    package: 'postgres',
+    code: 'if (!this.#shared.isGuest(client)) await this.#state.commitWork(transaction)',
+    replacement: '',
+    caughtBy: [
+      inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
+    ],
+  },
+  {
+    fault: 'database: the statement of a route leaves its deferred triggers to the end of the branch',
+    package: 'postgres',
+    code: 'return isAlone ? answer',
+    replacement: 'return false ? answer',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'in a route have the same results as on the pool')],
+  },
+  {
+    fault: 'database: the modes of constraints outlast an inner commit',
+    package: 'postgres',
+    code: 'modes.size > 0 ? await this.#findAll() : []',
+    replacement: '[] as Trigger[]',
+    caughtBy: [
+      inFile('test/processes/differential/postponed-work', 'in a callback have the same results as on the pool'),
+    ],
+  },
+  {
+    fault: 'database: an inner commit drops a temporary table of the callback',
+    package: 'postgres',
+    code: '(scope === ending ? [name] : [])',
+    replacement: '[name]',
+    caughtBy: [inFile('test/processes/differential/postponed-work', 'its own temporary table')],
+  },
 ]

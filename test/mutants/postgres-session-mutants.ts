@@ -68,7 +68,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a deferred trigger uses another tenant silently',
     'if (this.#state.hasSettings)',
     'if (false)',
-    'a deferred trigger after a setting causes a warning',
+    'a trigger that changes settings causes a warning',
   ),
   rule(
     'the branch of a vanished host outlives its budget on PostgreSQL',

@@ -279,7 +279,7 @@ test('rehearse rejects wrong options, a missing Verdict and a second rehearsal a
 
 test('the report lists each difference from a pool once, even if it was logged before, and still passes', async () => {
   const { rehearsal, addBoth } = await start()
-  const warn = (): void => warnOfDifference({ problem: 'A level is ignored.', remedy: 'Use one level.' }, undefined)
+  const warn = (): void => warnOfDifference({ problem: 'A level is ignored.', remedy: 'Use one level.' })
   warn()
   const report = await rehearse(rehearsal(['left', 'right'], (n) => addBoth(n).finally(warn)))
   expect(report.warnings).toEqual(['A level is ignored. Use one level.'])

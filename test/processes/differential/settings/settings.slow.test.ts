@@ -43,6 +43,12 @@ test('each program is atomic, and no client uses the settings of another one wit
   expect(failures.map(withProgram)).toEqual([])
 })
 
+test('only the setting of a trigger can reach another client with just a warning', () => {
+  const isUnexplained = ({ finding, seed }: Result): boolean =>
+    finding === 'warned' && !generate(seed).steps.some(({ text }) => text.includes('insert into setting'))
+  expect(results.filter(isUnexplained).map(withProgram)).toEqual([])
+})
+
 test.skipIf(!hasCommit(previousCommit))(
   `no program does worse than on ${previousVersion}`,
   { timeout: timeoutMs },
