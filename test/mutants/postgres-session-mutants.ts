@@ -21,21 +21,14 @@ export const postgresSessionMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'this.#shared.doubtSettings()',
     replacement: 'void 0',
-    caughtBy: [test('postgres/session-state', 'a setting of an overlapping client is reported and counted once')],
+    caughtBy: [test('postgres/session-state', 'a setting of an overlapping client is refused')],
   },
   {
     fault: 'overlapping clients share the setting of a function silently',
     package: 'postgres',
     code: 'this.#scopes.note(statement, source)',
     replacement: 'void 0',
-    caughtBy: [test('postgres/session-state', 'a function of an overlapping client is reported and counted once')],
-  },
-  {
-    fault: 'overlapping clients get two warnings for one mistake',
-    package: 'sql',
-    code: ' && !this.#hasWarnedOfSettings',
-    replacement: '',
-    caughtBy: [test('postgres/session-state', 'a repeated query is reported and counted once')],
+    caughtBy: [test('postgres/session-state', 'a function of an overlapping client is refused')],
   },
   {
     fault: 'the changes of overlapping clients fill the memory',
@@ -62,7 +55,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'this.#shared.doubtSettings(lastingAfterLocal)',
     replacement: 'void 0',
-    caughtBy: [test('postgres/session-state', 'a lasting setting after a local one is reported and counted once')],
+    caughtBy: [test('postgres/session-state', 'a lasting setting after a local one is refused')],
   },
   {
     fault: 'PostgreSQL keeps a silent branch for longer, because its timeout is rounded up',
@@ -75,7 +68,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a deferred trigger uses another tenant silently',
     'if (this.#state.hasSettings)',
     'if (false)',
-    'a deferred trigger after a setting causes a warning',
+    'a trigger that changes settings causes a warning',
   ),
   rule(
     'the branch of a vanished host outlives its budget on PostgreSQL',
@@ -99,7 +92,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a guest replaces the level that an open transaction has named',
     'canChange ? this.#namedLevelOtherThan(requested) : undefined',
     'undefined as string | undefined',
-    'protects both, with a warning: default, serializable, begin',
+    'protects both: default, serializable, begin',
   ),
   rule(
     'a guest takes REPEATABLE READ away, and nothing replaces it',
@@ -128,8 +121,8 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   layerRule(
     'a client inherits a tenant despite its reset',
-    'if (request.wasNeeded)',
-    'if (false)',
+    'shared.check(inheritedAfterReset)',
+    'return',
     'a pool of pg with custom code > that resets each client, and gives only some a tenant > gives no client the tenant of another after reset all and select',
   ),
   rule(
@@ -157,14 +150,8 @@ export const postgresSessionMutants: readonly Mutant[] = [
     'a client that sets up its session > removes its settings with reset all, and keeps those of the branch',
   ),
   rule(
-    "a function's local setting lasts without a warning",
-    'checkFunctionSettings(this.#connection, facts)',
-    'undefined',
-    "a local setting outside of inner transactions > lasts, and causes a warning: select enter('ann')",
-  ),
-  rule(
     'an inner transaction runs at a higher isolation level than it asks for',
-    'else this.#shared.check(otherIsolation(requested, level))',
+    'else if (requested !== this.#guestLevel) this.#shared.check(otherIsolation(requested, level), statement)',
     '',
     'the isolation level > is refused after a request for a lower level',
   ),
@@ -182,7 +169,7 @@ export const postgresSessionMutants: readonly Mutant[] = [
   ),
   rule(
     'a function changes the modes of the session unnoticed',
-    '(source ? this.#read() : undefined)',
+    '(source && this.#read())',
     'undefined',
     'the isolation level > is refused after a request for the same in a function',
   ),

@@ -6,9 +6,10 @@ import { follow, type PostgresSession, postgres, postgresJs } from '@verdict/pos
 import { type InProcess, startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import createSql, { type Sql } from 'postgres'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
+import { collectEscapes } from './rehearsal-checks.ts'
 import { oldShop, type Shop, shops, tables } from './shops.ts'
 
 let testDb: TestDatabase
@@ -91,24 +92,23 @@ describe.each(Object.entries(shops))('%s', (name, db) => {
     expect(await Promise.all(['a1', 'a2'].map((id) => testDb.cents(id)))).toEqual([100, 100])
   })
 
-  test('is reported once if it uses the old pool inside an operation', async () => {
+  test('is refused if it writes through the old pool inside an operation', async () => {
     const { shop: old, end } = oldShop(name, testDb.server.url)
     await old.take('a2') // outside of any
     const participant = name.replaceAll(' ', '-')
-    await once(participant, db, async (shop) => {
+    const error = await once(participant, db, async (shop) => {
       await shop.take('a1')
-      for (const _ of ['first', 'second']) await old.inside((inner) => inner.add(`${name} ${Math.random()}`, 4321))
-    })
+      await old.inside((inner) => inner.add(`${name} ${Math.random()}`, 4321)).catch(() => undefined)
+    }).catch(String)
     await end()
-    expect(warnings).toEqual([
-      expect.stringMatching(new RegExp(`^${participant}.work sends «insert into .*"account" \\(`, 'i')),
-    ])
-    expect(warnings[0]).not.toContain('4321')
+    expect(error).toMatch(new RegExp(`${participant}.work sent «insert into .*"account" \\(`, 'i'))
+    expect(error).not.toContain('4321')
+    expect(await testDb.cents('a1')).toBe(100)
   })
 })
 
 test.each(['drizzle', 'prisma', 'postgres-js'] as const)(
-  'a write on the old client of %s is found in the transaction callback, too',
+  'a write on the old client of %s is refused in the transaction callback, too',
   async (name) => {
     const { shop: old, end } = oldShop(name, testDb.server.url)
     const resource = postgres({ connectionString: testDb.server.url, db: shops[name] })
@@ -116,13 +116,11 @@ test.each(['drizzle', 'prisma', 'postgres-js'] as const)(
     const failing = client.transaction(async () => {
       await old.entries()
       await outside(() => old.take('a1'))
-      await old.add(`${name} function`)
-      throw new Error('no')
+      await old.add(`${name} function`).catch(() => undefined)
     })
-    await expect(failing).rejects.toThrow('no')
+    await expect(failing).rejects.toThrow(/The transaction callback sent «insert .*follow\(/is)
     await end()
-    expect(await testDb.cents(`${name} function`)).toBe(1)
-    expect(warnings).toEqual([expect.stringMatching(/^The transaction callback sends «insert .*follow\(/i)])
+    expect(await testDb.cents(`${name} function`)).toBe(name === 'postgres-js' ? 1 : undefined)
   },
 )
 
@@ -134,28 +132,19 @@ test('postgres.js never reports a commit while a statement still waits for its c
   expect(await testDb.cents('a1')).toBe(100)
 })
 
-const warnings: string[] = []
-const note = (warning: Error & { code?: string }): void => {
-  if (warning.code === 'VERDICT_OUTSIDE_BRANCH' || warning.code === 'VERDICT_NOTHING_SENT')
-    warnings.push(warning.message)
-}
-beforeEach(() => void process.on('warning', note))
-afterEach(() => {
-  process.off('warning', note)
-  warnings.splice(0)
-})
-
-test('an operation that takes db and sends nothing causes one warning, because an await may be missing', async () => {
-  for (const _ of ['first', 'second']) await once('forgetful', shops.drizzle, () => undefined)
+test('rehearse reports an operation that takes db and sends nothing, because an await may be missing', async () => {
+  const reports = await collectEscapes('sent no statement')
+  await once('forgetful', shops.drizzle, () => undefined)
   for (const [name, db] of Object.entries(shops)) {
     await once(`busy-${name.replaceAll(' ', '-')}`, db, (shop) => shop.take('a1'))
   }
-  expect(warnings).toEqual([
+  expect(reports).toEqual([
     expect.stringMatching(/^forgetful\.work accessed db but sent no statement\. Check for a missing await/),
   ])
 })
 
-test("each line that takes Prisma's client from follow and sends nothing causes a warning", async () => {
+test("rehearse names each line that takes Prisma's client from follow and sends nothing", async () => {
+  const reports = await collectEscapes('sent no statement')
   const database = postgres({ connectionString: testDb.server.url, db: shops.prisma })
   const { shop, end } = oldShop('prisma', testDb.server.url)
   const prisma = follow(database, shop)
@@ -166,11 +155,11 @@ test("each line that takes Prisma's client from follow and sends nothing causes 
     await client.transaction((tx) => tx.local(caller, () => void prisma.take))
   }
   await end()
-  expect(warnings).toEqual([expect.stringMatching(line), expect.stringMatching(line)])
+  expect([...new Set(reports)]).toEqual([expect.stringMatching(line), expect.stringMatching(line)])
 })
 
 const line =
-  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\. \(See docs\/reference\/errors\.md#verdict_nothing_sent\)$/
+  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\.$/
 
 test('code that is deeply nested in an operation finds its session', async () => {
   const database = postgres({ connectionString: testDb.server.url, db: shops.drizzle })

@@ -3,7 +3,7 @@
 // This file joins that pool. In a branch, it also turns off Prisma's cursors and its checks of connections.
 
 import { currentContext, currentUnit, outside, type UnitOfWork } from '@verdict/context'
-import { warnOfChange } from '@verdict/protocol/internal'
+import { reportChange } from '@verdict/protocol/internal'
 import {
   behindProxy,
   type DatabaseLibrary,
@@ -11,6 +11,7 @@ import {
   type FindSource,
   isBranchClient,
   noteTransactions,
+  unsafe,
 } from '@verdict/sql'
 import type pg from 'pg'
 import { CallerBranch } from '../branch/branch-pool.ts'
@@ -18,7 +19,6 @@ import type { ClientSource } from '../connection/address.ts'
 import { joinPool } from './pg-pool.ts'
 import { findPoolDriver, type HeldConnection, type PoolDriver, type Prisma8, runtimeOf } from './prisma-8-client.ts'
 import { delayFinalizedHooks } from './prisma-8-hooks.ts'
-import { allowPrisma8On } from './prisma-pool.ts'
 
 /** A client of `@prisma/orm-postgres`. Unlike earlier versions of Prisma, it does not merge queries. */
 export const prisma8: DatabaseLibrary<ClientSource, CallerBranch> = databaseLibrary(
@@ -44,7 +44,7 @@ function joinPrisma8(db: Prisma8, branch: CallerBranch): FindSource<ClientSource
   join().catch(() => undefined) // the start tries again, and reports the error
   const hasJoined = (unit: UnitOfWork): boolean => pool !== undefined && joinedPools.get(unit)?.has(pool) === true
   if (Array.isArray(runtime.middleware)) runtime.middleware = delayFinalizedHooks(runtime.middleware, hasJoined)
-  else warnOfChange('Prisma', 'middleware', 'activityFinalized may run before the commit')
+  else reportChange('Prisma', 'middleware', unsafe('activityFinalized may run before the commit'))
   noteTransactions(db, 'db.transaction')
   return async () => {
     await prepare().catch(() => undefined) // if the pool cannot connect now, the first query repeats the check
@@ -54,7 +54,6 @@ function joinPrisma8(db: Prisma8, branch: CallerBranch): FindSource<ClientSource
 
 function joinDriver(driver: PoolDriver, branch: CallerBranch): pg.Pool {
   const { pool, options } = driver
-  allowPrisma8On(pool)
   joinPool(pool, branch)
   adaptCheckouts(Object.getPrototypeOf(driver))
   // Prisma also uses cursors for INSERT … RETURNING, which the SQL cursors of a branch cannot run.

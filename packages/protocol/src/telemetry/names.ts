@@ -104,7 +104,7 @@ export const labels = {
    * known route, and for all routes after the first 100.
    */
   route: 'verdict.route',
-  /** The code of a warning, such as `VERDICT_OUTSIDE_BRANCH`. */
+  /** The code of a warning, such as `VERDICT_AFTER_COMMIT`. */
   warning: 'verdict.warning',
   /** Name of the replica. */
   replica: 'verdict.replica',

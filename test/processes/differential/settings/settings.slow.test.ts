@@ -28,6 +28,11 @@ function withProgram(result: Result): object {
   return { ...result, library, steps: steps.map(({ client, text }) => `${client}: ${text}`).join(' | ') }
 }
 
+/** A refusal may replace a warning, which told the user to change the program. */
+function hasRegressed(now: Result, before: Result | undefined): boolean {
+  return isWorse(now.finding, before?.finding) && !(now.finding === 'refused' && before?.warnings)
+}
+
 let results: readonly Result[]
 beforeAll(async () => {
   results = await runOn('sources')
@@ -38,6 +43,12 @@ test('each program is atomic, and no client uses the settings of another one wit
   expect(failures.map(withProgram)).toEqual([])
 })
 
+test('only the setting of a trigger can reach another client with just a warning', () => {
+  const isUnexplained = ({ finding, seed }: Result): boolean =>
+    finding === 'warned' && !generate(seed).steps.some(({ text }) => text.includes('insert into setting'))
+  expect(results.filter(isUnexplained).map(withProgram)).toEqual([])
+})
+
 test.skipIf(!hasCommit(previousCommit))(
   `no program does worse than on ${previousVersion}`,
   { timeout: timeoutMs },
@@ -45,9 +56,9 @@ test.skipIf(!hasCommit(previousCommit))(
     const before = await runOn(previousVersion)
     const worse: Result[] = []
     // A busy machine can cause a timeout on either version, so a difference must repeat.
-    for (const { seed } of results.filter((result, at) => isWorse(result.finding, before[at]?.finding))) {
+    for (const { seed } of results.filter((result, at) => hasRegressed(result, before[at]))) {
       const [[now], [old]] = [await runOn('sources', seed, 1), await runOn(previousVersion, seed, 1)]
-      if (now && isWorse(now.finding, old?.finding)) worse.push(now)
+      if (now && hasRegressed(now, old)) worse.push(now)
     }
     expect(worse.map(withProgram)).toEqual([])
   },
