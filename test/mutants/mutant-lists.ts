@@ -40,6 +40,7 @@ import { protocolMutants } from './protocol/protocol-mutants.ts'
 import { queueMutants } from './queue-mutants.ts'
 import { readReplicaMutants } from './read-replica-mutants.ts'
 import { recoveryMutants } from './recovery-mutants.ts'
+import { refusalMutants } from './refusal-mutants.ts'
 import { rehearsalMutants } from './rehearsal-mutants.ts'
 import { releaseMutants } from './release-mutants.ts'
 import { reportMutants } from './report-mutants.ts'
@@ -96,6 +97,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   snapshots: snapshotMutants,
   visibility: visibilityMutants,
   recovery: recoveryMutants,
+  refusals: refusalMutants,
   retries: retryMutants,
   serializable: serializableMutants,
   tables: [

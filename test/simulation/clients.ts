@@ -326,13 +326,13 @@ export class Client {
     const isIdle = id !== undefined && world.random.chance(this.#workload.idle)
     const { legs, oneShot, ordered, serializable, wait } = isFickle ? this.#drawTransfer(world.random) : transfer
     const isolation = serializable ? ({ isolation: 'serializable' } as const) : {}
-    const options = { budgetMs: this.#workload.budgetMs, wait, ...isolation }
+    const options = { budgetMs: this.#workload.budgetMs, wait }
     if (oneShot && !isIdle) {
       const calls = legs.map(({ bank, unseen, ...move }) => {
         const { move: moved, moveUnseen } = verdict.call<BankContract>(bank)
         return unseen ? moveUnseen(move) : moved(move)
       })
-      return verdict.submit(calls, { ...options, ordered, ...(id === undefined ? {} : { id }) })
+      return verdict.submit(calls, { ...options, ...isolation, ordered, ...(id === undefined ? {} : { id }) })
     }
     const isCareless = world.random.chance(this.#workload.careless)
     const work = async (tx: Transaction): Promise<void> => {

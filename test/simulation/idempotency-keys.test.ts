@@ -1,7 +1,6 @@
 import { afterCommit, type Transaction } from '@verdict/client'
 import type { OwnerName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { collectWarnings } from '../../infra/test-runner/warnings.ts'
 import { readKey } from '../../packages/client/src/keys/request-key.ts'
 import { atOnce, Shop } from './overload/shop.ts'
 
@@ -128,9 +127,7 @@ test.each(['idempotency_key', 'Idempotency-Key', 'idempotency', 'idempotentKey',
   'the option %s gets the suggestion idempotencyKey',
   (name) =>
     Shop.run(async ({ verdict }) => {
-      using warn = collectWarnings()
-      await verdict.transaction(() => 1, { [name]: 'k' })
-      expect(JSON.stringify(warn.mock.calls)).toContain('Did you mean idempotencyKey?')
+      await expect(verdict.transaction(() => 1, { [name]: 'k' })).rejects.toThrow('Did you mean idempotencyKey?')
     }),
 )
 

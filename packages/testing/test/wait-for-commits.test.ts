@@ -2,7 +2,6 @@ import { connect, type TransactionOptions } from '@verdict/client'
 import { defineParticipant, type ParticipantEvent } from '@verdict/participant'
 import type { WaitForCommits } from '@verdict/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { memoryResource, startInProcess } from '../src/index.ts'
 
 interface Options {
@@ -167,7 +166,6 @@ test('a value that cannot take effect is refused', async () => {
 test('a misspelled option is not taken for `wait`', async () => {
   await using verdict = await startInProcess()
   await using client = await connect({ world: verdict.world, owner: 'shop' })
-  using warn = collectWarnings()
-  await client.transaction(() => 1, { waitForCommit: 'always' } as TransactionOptions)
-  expect(JSON.stringify(warn.mock.calls)).toContain('Did you mean waitForCommits?')
+  const misspelled = client.transaction(() => 1, { waitForCommit: 'always' } as TransactionOptions)
+  await expect(misspelled).rejects.toThrow('Did you mean waitForCommits?')
 })

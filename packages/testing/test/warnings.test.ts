@@ -83,9 +83,3 @@ test('a lock that is released before the commit causes a warning, and a lock aro
     expect.stringContaining('The lock stock was acquired inside'),
   ])
 })
-
-test('an isolation option on a transaction causes a warning, since it has no effect there', async () => {
-  const options = { wait: 'visible' as const, isolation: 'serializable' }
-  await client.transaction((tx) => tx.on<Payments>('payments').charge(), options)
-  expect(warningsWith('VERDICT_UNKNOWN_OPTION')).toEqual([expect.stringContaining('Set default_transaction_isolation')])
-})

@@ -17,7 +17,7 @@ export function watchEscapes(byDefault?: 'warn', onCost?: (spentMs: number) => v
   const given = process.env['VERDICT_ESCAPES']?.replaceAll(/[\s"']/g, '').toLowerCase()
   const isValid = given === 'warn' || given === 'off'
   if (given && !isValid)
-    warnOnce('VERDICT_ESCAPES is ignored, because it is neither warn nor off.', { code: 'VERDICT_UNKNOWN_OPTION' })
+    warnOnce('VERDICT_ESCAPES is ignored, because it is neither warn nor off.', { code: 'VERDICT_ESCAPE' })
   if ((isValid ? given : byDefault) !== 'warn') return undefined
   // The build turns this into `require`, which Jest and bundlers support.
   const ready = import('./install-checks.ts')

@@ -1,0 +1,77 @@
+/** Application code that would commit a wrong result is refused, and the correct code beside it is not. */
+import { connect, type Transaction } from '@verdict/client'
+import { defineParticipant } from '@verdict/participant'
+import { memoryResource, startInProcess } from '@verdict/testing'
+import { afterAll, beforeEach, describe, expect, test } from 'vitest'
+import { z } from 'zod'
+
+const cleanup = new AsyncDisposableStack()
+afterAll(() => cleanup.disposeAsync())
+const inProcess = cleanup.use(await startInProcess())
+
+/** Each test books in its own row. */
+let row = 0
+beforeEach(() => {
+  row += 1
+})
+const resource = memoryResource()
+const ledger = defineParticipant({
+  name: 'ledger',
+  resource,
+  operations: { book: (cents: number, { table }) => table.add(`${row}`, cents) },
+})
+type Services = { ledger: typeof ledger }
+cleanup.use(await ledger.serve({ onEvent: () => undefined }))
+const verdict = cleanup.use(await connect<Services>({ owner: 'ledger' }))
+
+const book = (tx: Pick<Transaction<Services>, 'on'>): Promise<number> => tx.on('ledger').book(30)
+const booked = (): Promise<unknown> => inProcess.idle().then(() => resource.value(`${row}`) ?? 0)
+
+describe('options', () => {
+  test.each<[object, string]>([
+    [{ idempotency_key: 'one' }, 'Did you mean idempotencyKey?'],
+    [{ isolation: 'serializable' }, 'Did you mean isolationLevel?'],
+    [{ timeout: 5_000 }, 'The valid options are'],
+    [{ isolationLevel: 'REPEATABLE READ' }, "expected 'serializable'"],
+    [{ queue: 'orders' }, 'queue takes its options in an object'],
+  ])('a transaction is refused with %j', async (options, remedy) => {
+    const refusal = { code: 'bad-option', message: expect.stringContaining(remedy) }
+    await expect(verdict.transaction(book, options)).rejects.toMatchObject(refusal)
+    expect(await booked()).toBe(0)
+  })
+
+  test('join refuses an unknown option inside a transaction too', async () => {
+    const joining = verdict.transaction(() => verdict.join(book, { idempotency_key: 'one' } as object))
+    await expect(joining).rejects.toThrow('Did you mean idempotencyKey?')
+    expect(await booked()).toBe(0)
+  })
+
+  test.each<object>([
+    { timeout: undefined },
+    { isolationLevel: null },
+    { isolationLevel: '' },
+    { isolationLevel: 'READ COMMITTED' },
+    { isolationLevel: 'ReadCommitted' },
+  ])('a transaction commits with %o', async (options) => {
+    await verdict.transaction(book, options)
+    expect(await booked()).toBe(30)
+  })
+
+  test('a client and a participant refuse a level that they would ignore', async () => {
+    const options: object = { isolationLevel: 'RepeatableRead' }
+    const other = defineParticipant({ name: 'other', resource: memoryResource() })
+    await expect(connect({ owner: 'other', ...options })).rejects.toThrow("expected 'serializable'")
+    await expect(other.serve(options)).rejects.toThrow("expected 'serializable'")
+  })
+
+  test.each<[string, object, string]>([
+    ['a misspelled option', { caller: ['orders'] }, 'Did you mean callers?'],
+    [
+      'an option beside run',
+      { operations: { send: { input: z.unknown(), run: () => undefined, attempts: 1 } } },
+      'outbox: { send: { attempts } }',
+    ],
+  ])('a definition is refused with %s', (_, options, remedy) => {
+    expect(() => defineParticipant({ name: 'other', resource: memoryResource(), ...options })).toThrow(remedy)
+  })
+})

@@ -1,0 +1,26 @@
+import { inFile, type Mutant } from './mutant.ts'
+
+/** The refusals of application code that would otherwise commit a wrong result. */
+export const refusalMutants: readonly Mutant[] = [
+  {
+    fault: 'an unknown option is ignored',
+    package: 'protocol',
+    code: 'return unknownOption(caller, options, known, beside)',
+    replacement: 'return undefined',
+    caughtBy: [inFile('packages/testing/test/refusals', 'join refuses an unknown option inside a transaction too')],
+  },
+  {
+    fault: 'another isolation level is ignored',
+    package: 'protocol',
+    code: "const level = isolationLevel ?? ''",
+    replacement: "const level = ''",
+    caughtBy: [inFile('packages/testing/test/refusals', 'refuse a level that they would ignore')],
+  },
+  {
+    fault: 'an option beside run is ignored',
+    package: 'participant',
+    code: '(option) => Object.hasOwn(definition, option)',
+    replacement: '() => false',
+    caughtBy: [inFile('packages/testing/test/refusals', 'an option beside run')],
+  },
+]
