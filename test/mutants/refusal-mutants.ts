@@ -23,4 +23,25 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: '() => false',
     caughtBy: [inFile('packages/testing/test/refusals', 'an option beside run')],
   },
+  {
+    fault: 'a lock, a leadership or a setting is allowed in a callback',
+    package: 'client',
+    code: "if (openTransaction() !== undefined) throw new ClientError('nested-transaction', message)",
+    replacement: '',
+    caughtBy: [inFile('packages/testing/test/refusals', 'a lock > is refused, with nothing committed')],
+  },
+  {
+    fault: 'a transaction is allowed in a callback',
+    package: 'client',
+    code: '    checkNestedTransaction()\n',
+    replacement: '',
+    caughtBy: [inFile('packages/testing/test/refusals', 'a transaction > is refused, with nothing committed')],
+  },
+  {
+    fault: 'lead is allowed in an operation',
+    package: 'client',
+    code: "forbidNested('A leadership')",
+    replacement: '',
+    caughtBy: [inFile('packages/testing/test/refusals', 'lead is refused in an operation')],
+  },
 ]

@@ -1,5 +1,5 @@
 /** Application code that would commit a wrong result is refused, and the correct code beside it is not. */
-import { connect, type Transaction } from '@verdict/client'
+import { connect, outside, type Transaction } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, beforeEach, describe, expect, test } from 'vitest'
@@ -73,5 +73,41 @@ describe('options', () => {
     ],
   ])('a definition is refused with %s', (_, options, remedy) => {
     expect(() => defineParticipant({ name: 'other', resource: memoryResource(), ...options })).toThrow(remedy)
+  })
+})
+
+describe('work in a callback that would be independent of its transaction', () => {
+  const lock = async (): Promise<void> => await (await verdict.lock('account')).release()
+
+  describe.each<[string, () => Promise<unknown>, string]>([
+    ['a transaction', () => verdict.transaction(() => undefined), 'Use the outer tx'],
+    ['a submit', () => verdict.submit([verdict.call('ledger').book(0)]), 'Use the outer tx'],
+    ['a lock', lock, 'lease.transaction'],
+    ['a leadership', () => verdict.election('billing').lead(() => undefined), 'leadership.transaction'],
+    ['a setting', () => verdict.setting('limit').set(5), 'tx.set'],
+  ])('%s', (_, work, remedy) => {
+    test('is refused, with nothing committed', async () => {
+      await expect(verdict.transaction((tx) => book(tx).then(work))).rejects.toThrow(remedy)
+      expect(await booked()).toBe(0)
+    })
+
+    test('is allowed in outside', async () => {
+      await verdict.transaction((tx) => outside(work).then(() => book(tx)))
+      expect(await booked()).toBe(30)
+    })
+  })
+
+  test('a lock and a leadership may surround the transaction', async () => {
+    await using lease = await verdict.lock('account')
+    await lease.transaction(book)
+    await verdict.election('billing').lead((leadership) => leadership.transaction(book))
+    expect(await booked()).toBe(60)
+  })
+
+  test('lead is refused in an operation', async () => {
+    const operations = { lead: () => verdict.election('billing').lead(() => undefined) }
+    const billing = defineParticipant({ name: 'billing', resource: memoryResource(), operations })
+    await using _serving = await billing.serve({ onEvent: () => undefined })
+    await expect(verdict.submit([verdict.call<typeof billing>('billing').lead()])).rejects.toThrow('A leadership was')
   })
 })

@@ -1,6 +1,6 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { connect, type Lease, type Verdict } from '@verdict/client'
+import { connect, type Verdict } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -56,30 +56,4 @@ test('an HTTP request from a transaction callback causes one warning', async () 
   await (await fetch(url)).text()
   const since = warningsWith('VERDICT_REQUEST').slice(before.length)
   expect(since).toEqual([expect.stringMatching(/^The transaction callback sends an HTTP request/)])
-})
-
-test('a transaction inside the callback of another transaction causes a warning, and one after it does not', async () => {
-  const charge = () => client.transaction((tx) => tx.on<Payments>('payments').charge())
-  await charge()
-  await charge()
-  expect(warningsWith('VERDICT_NESTED_TRANSACTION')).toEqual([])
-  const { value } = await client.transaction(async () => (await charge()).value)
-  expect(value).toBe('charged')
-  expect(warningsWith('VERDICT_NESTED_TRANSACTION')).toEqual([
-    expect.stringContaining('inside the callback of another transaction'),
-  ])
-})
-
-test('a lock that is released before the commit causes a warning, and a lock around the transaction does not', async () => {
-  warned.mockClear()
-  const underLock = async (work: (lease: Lease) => Promise<unknown>): Promise<void> => {
-    await using lease = await client.lock('stock')
-    await work(lease)
-  }
-  await underLock((lease) => lease.transaction((tx) => tx.on<Payments>('payments').charge()))
-  expect(warningsWith('VERDICT_NESTED_TRANSACTION')).toEqual([])
-  await client.transaction((tx) => underLock(() => tx.on<Payments>('payments').charge()))
-  expect(warningsWith('VERDICT_NESTED_TRANSACTION')).toEqual([
-    expect.stringContaining('The lock stock was acquired inside'),
-  ])
 })

@@ -1,5 +1,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { forbidNested } from '@verdict/context'
 import { describeValue, faultInOptions, type Key, makeKey, type Viewed } from '@verdict/protocol'
+import { refuseInCallback } from '../context/surrounding-transaction.ts'
 import { ClientError } from '../core/errors.ts'
 import type { Registry } from '../transaction-api.ts'
 import { type ClaimOptions, claimOptions, readClaimOptions } from './claim.ts'
@@ -71,6 +73,10 @@ export class GroupElection<V, R extends Registry<R>> implements Election<V, R> {
         'bad-option',
         `lead was given ${describeValue(work)}: expected a function that does the work.`,
       )
+    forbidNested('A leadership')
+    refuseInCallback(
+      `lead of ${this.name} was called inside a transaction callback, so the next leader could begin before the commit. Call lead first, and use leadership.transaction(). If it protects nothing in the transaction, call it in outside(() => …).`,
+    )
     const value = await this.#codec.encode(options.value)
     const request = { key: this.#key, permits: 1, value, ...readClaimOptions(options, Infinity) }
     for (;;) {
