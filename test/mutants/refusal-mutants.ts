@@ -44,4 +44,11 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [inFile('packages/testing/test/refusals', 'lead is refused in an operation')],
   },
+  {
+    fault: 'a fingerprint may hide its data',
+    package: 'client',
+    code: 'if (unreadable !== undefined)',
+    replacement: 'if (false)',
+    caughtBy: [inFile('test/smoke/key-data', 'a fingerprint with a promise is refused')],
+  },
 ]

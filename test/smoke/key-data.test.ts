@@ -11,6 +11,7 @@ import { Exclude, Expose, instanceToPlain, Transform } from 'class-transformer'
 import fc from 'fast-check'
 import pg from 'pg'
 import { beforeEach, expect, test, vi } from 'vitest'
+import { hashOf } from '../../packages/client/src/keys/hash.ts'
 import { readKey } from '../../packages/client/src/keys/request-key.ts'
 import { encodeStoredValue } from '../../packages/client/src/keys/stored-value.ts'
 
@@ -107,10 +108,10 @@ test('random fingerprints have the hashes of 0.8.0', () => {
     withTypedArray: true,
   })
   fc.assert(
-    fc.property(anything, (value) => hash(value) === releasedHash(value)),
+    fc.property(anything, (value) => hashOf(['k', value]) === releasedHash(value)),
     { seed: Number(process.env['SEED'] ?? 1), numRuns: 1_000 },
   )
-  expect(hash([odd, odd])).toBe(releasedHash([odd, odd]))
+  expect(hashOf(['k', [odd, odd]])).toBe(releasedHash([odd, odd]))
 })
 
 test('10 MiB are hashed in a heap of 32 MB', () => {
@@ -127,23 +128,18 @@ test.each<[string, () => unknown]>([
   ['an instance of Request', request],
   ['an instance of DataView', () => new DataView(new ArrayBuffer(1))],
   ['an instance of Money', () => ({ amount: new Money() })],
-])('a fingerprint with %s causes one warning, and keeps its hash', (what, create) => {
-  expect(hash(create())).toBe(releasedHash(create()))
-  expect(warnings).toEqual([expect.stringMatching(`contains ${what}.*Read the body first`)])
+])('a fingerprint with %s is refused', (what, create) => {
+  expect(() => hash(create())).toThrow(what)
 })
 
-test('a fingerprint that can be compared causes no warning', () => {
-  hash([
-    {},
-    Object.create(Row.prototype),
-    new Row(1),
-    new Date(),
-    Buffer.alloc(0),
-    form('a'),
-    new Headers(),
-    { pipe: 1 },
-  ])
-  expect(warnings).toEqual([])
+test('a fingerprint that can be compared is accepted, and has the hash of 0.8.0', () => {
+  class EmptyBody {
+    validate(): boolean {
+      return true
+    }
+  }
+  const parts = [{}, new EmptyBody(), new Row(1), new Date(), Buffer.alloc(0), form('a'), new Headers(), { pipe: 1 }]
+  for (const fingerprint of [...parts, parts, undefined]) expect(hash(fingerprint)).toBe(releasedHash(fingerprint))
 })
 
 test('a fingerprint with a file or a cycle is refused', () => {
