@@ -51,4 +51,11 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: 'if (false)',
     caughtBy: [inFile('test/smoke/key-data', 'a fingerprint with a promise is refused')],
   },
+  {
+    fault: 'an ambiguous abbreviation is a zone',
+    package: 'participant',
+    code: 'faultInAbbreviation(String(zone)) ??',
+    replacement: '',
+    caughtBy: [inFile('packages/participant/test/schedule-definition', '"zone":"BST"} are refused')],
+  },
 ]

@@ -98,6 +98,9 @@ describe('schedules', () => {
     [{ zone: 'Europe/Berlin' }, 'its cron expression is undefined'],
     [{ cron: '0 3 * * *', zone: 'Berlin' }, 'there is no time zone "Berlin": expected one such as \'Europe/Berlin\''],
     [{ cron: '0 3 * * *', zone: 'Europe/Berln' }, "such as 'Europe/Berlin'"],
+    [{ cron: '0 3 * * *', zone: 'BST' }, "such as 'Europe/London'"],
+    [{ cron: '0 3 * * *', zone: 'est' }, "such as 'America/New_York'"],
+    [{ cron: '0 3 * * *', zone: 'PST' }, "such as 'America/Los_Angeles'"],
     [{ cron: '0 3 * * *', timezone: 'Europe/Berlin' }, 'it has no option timezone, expected cron, zone, missed'],
     [{ cron: '0 3 * * *', missed: 'all' }, "missed is the text 'all': expected 'newest' or 'none'"],
   ])('%j are refused', (given, message) => {
@@ -107,6 +110,10 @@ describe('schedules', () => {
         message: expect.stringContaining(message) as string,
       }),
     )
+  })
+
+  test.each(['UTC', 'GMT', 'CET', 'EST5EDT'])('may have the zone %s', (zone) => {
+    expect(() => read({ closeBooks: { cron: '0 3 * * *', zone } })).not.toThrow()
   })
 
   test.each(['0 3 * * *', ['0 3 * * *'], null])('that are %j are refused', (given) => {
