@@ -58,4 +58,18 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [inFile('packages/participant/test/schedule-definition', '"zone":"BST"} are refused')],
   },
+  {
+    fault: 'a reused id confirms other calls',
+    package: 'client',
+    code: 'checkSameCalls(before)',
+    replacement: '',
+    caughtBy: [inFile('packages/testing/test/refusals', 'and replays the same calls')],
+  },
+  {
+    fault: 'a concurrent submit with the same id confirms other calls',
+    package: 'client',
+    code: 'if (committed.replayed) checkSameCalls(committed)',
+    replacement: '',
+    caughtBy: [inFile('packages/testing/test/refusals', 'only the one that is booked is confirmed')],
+  },
 ]

@@ -478,6 +478,12 @@ export class Client {
         this.#record(error.id, 'committed', { startedAtMs, hazards: true })
         return true
       }
+      // A fickle client has submitted other calls before. The refusal claims that they have committed.
+      const isReused = error instanceof ClientError && error.code === 'idempotency-key-reused'
+      if (isReused && idempotencyKey !== undefined && this.#workload.fickle > 0) {
+        this.#record(idempotencyKey, 'committed', { startedAtMs })
+        return true
+      }
       if (error instanceof InDoubt) {
         if (error.expired) this.#record(error.id, 'expired', { startedAtMs })
         return error.expired

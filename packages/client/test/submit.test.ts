@@ -91,10 +91,17 @@ describe('a one-shot', () => {
 
   test('under an id that was committed returns that, and runs nothing', async () => {
     const peers = new ScriptedPeers()
-    peers.onLook = () => recorded('committed')
-    const submitted = await peers.run((verdict) => order(verdict, { id: verdict.newId() }))
+    const submitted = await peers.run(async (verdict) => {
+      const id = verdict.newId()
+      peers.onCommit = ({ digest }) => {
+        peers.onLook = () => recorded('committed', { digest })
+        return { kind: 'committed', applied: false, hazards: [], results }
+      }
+      await order(verdict, { id })
+      return await order(verdict, { id })
+    })
     expect(submitted).toMatchObject({ outcome: 'committed', replayed: true, values: undefined })
-    expect(peers.commits).toEqual([])
+    expect(peers.commits).toHaveLength(1)
   })
 
   test('of nothing, or of too much, is refused before anything is sent', async () => {

@@ -111,3 +111,18 @@ describe('work in a callback that would be independent of its transaction', () =
     await expect(verdict.submit([verdict.call<typeof billing>('billing').lead()])).rejects.toThrow('A leadership was')
   })
 })
+
+test('submit refuses an id that has committed with other calls, and replays the same calls', async () => {
+  const id = verdict.newId()
+  const submit = (cents: number) => verdict.submit([verdict.call('ledger').book(cents)], { id })
+  await submit(30)
+  await expect(submit(500)).rejects.toMatchObject({ code: 'idempotency-key-reused', status: 422 })
+  expect([(await submit(30)).replayed, await booked()]).toEqual([true, 30])
+})
+
+test('of two concurrent submits with one id and other calls, only the one that is booked is confirmed', async () => {
+  const id = verdict.newId()
+  const submit = (cents: number) => verdict.submit([verdict.call('ledger').book(cents)], { id }).then(() => cents)
+  const results = await Promise.allSettled([submit(30), submit(500)])
+  expect(results.reduce((sum, one) => sum + (one.status === 'fulfilled' ? one.value : 0), 0)).toBe(await booked())
+})
