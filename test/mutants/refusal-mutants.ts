@@ -72,4 +72,11 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [inFile('packages/testing/test/refusals', 'only the one that is booked is confirmed')],
   },
+  {
+    fault: 'a deferred call may use one key twice',
+    package: 'context',
+    code: 'if (!used.has(hash)) return void',
+    replacement: 'return void',
+    caughtBy: [inFile('packages/service/test/after-the-commit.http', 'an earlier one of the same attempt had its key')],
+  },
 ]

@@ -120,6 +120,27 @@ describe('a transaction in a deferred call', () => {
     await retried.promise
     expect([store.value('released'), warnings]).toEqual([1, []])
   })
+
+  /** Runs two transactions in one deferred call. Returns how many have committed, and the error of the second. */
+  async function twoSteps(row: string, keyOf: (key: string, n: number) => string): Promise<unknown[]> {
+    const { promise, resolve } = Promise.withResolvers()
+    const add = step(() => store.add(row))
+    const commit = (idempotencyKey: string): Promise<void> =>
+      outside(() => orders.join((tx) => tx.on<typeof stock>('stock').run(add), { idempotencyKey, wait: 'applied' }))
+    const both = step(({ key }) => commit(keyOf(key, 1)).then(() => commit(keyOf(key, 2)).then(resolve, resolve)))
+    await checkout.transaction((tx) => tx.after('orders').run(both))
+    const error = await promise
+    return [store.value(row), Object(error).code]
+  }
+
+  test('is refused if an earlier one of the same attempt had its key', async () => {
+    expect(await twoSteps('one key', (key) => `${key}/step`)).toEqual([1, 'idempotency-key-reused'])
+  })
+
+  test('commits if each has its own key, and is replayed if the key comes from the data', async () => {
+    expect(await twoSteps('two keys', (key, n) => `${key}/${n}`)).toEqual([2, undefined])
+    expect(await twoSteps('key of the data', () => 'invoice:7')).toEqual([1, undefined])
+  })
 })
 
 type Send = (url: string, options: { method: string; headers?: Record<string, string> }) => Promise<unknown>
