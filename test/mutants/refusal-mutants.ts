@@ -79,4 +79,11 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: 'return void',
     caughtBy: [inFile('packages/service/test/after-the-commit.http', 'an earlier one of the same attempt had its key')],
   },
+  {
+    fault: 'the Observable of a deferred call counts as done',
+    package: 'participant',
+    code: 'if (run.job !== undefined) refuseObservable(what, value, calls)',
+    replacement: '',
+    caughtBy: [inFile('packages/testing/test/refusals', 'returns an Observable fails, and stays stored')],
+  },
 ]

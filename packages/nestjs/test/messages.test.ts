@@ -21,7 +21,7 @@ import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { VerdictModule } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
-type Services = { stock: Contract<{ notify(topic: string): Promise<void>; emit(topic: string): unknown }> }
+type Services = { stock: Contract<{ notify(topic: string): Promise<void> }> }
 
 // A pattern is reported once in a process, so each test has its own topic.
 const topics = ['callback', 'route', 'operation', 'factory', 'none', 'outside', 'afterCommit', 'leftover', 'deferred']
@@ -68,7 +68,7 @@ beforeAll(async () => {
     database: memoryResource(),
     routes: ['POST /notices'],
     callers: ['orders'],
-    operations: { notify: (topic: string) => notify(topic), emit: (topic: string) => client.emit(topic, payload) },
+    operations: { notify: (topic: string) => notify(topic) },
   })
   class App {}
   Module({ imports: [stock, ClientsModule.register([{ name: 'mailer', ...address }])], controllers: [Handlers] })(App)
@@ -86,7 +86,7 @@ afterAll(() => running.disposeAsync())
 
 beforeEach(() => {
   events = 0
-  const spy = collectWarnings('VERDICT_MESSAGE', 'VERDICT_OBSERVABLE_RETURNED')
+  const spy = collectWarnings('VERDICT_MESSAGE')
   warnings = spy.messages
   return () => spy.mockRestore()
 })
@@ -137,12 +137,6 @@ test.each([
   await run()
   await expect.poll(() => events).toBe(1)
   expect(warnings).toEqual([])
-})
-
-test('a deferred call that returns an Observable causes a warning that names lastValueFrom', async () => {
-  await verdict.transaction(async (tx) => tx.after('stock').emit('deferred'))
-  await expect.poll(() => events).toBe(1)
-  expect(warnings).toEqual([expect.stringMatching(/stock\.emit returned an Observable.*lastValueFrom/)])
 })
 
 test('a further application does not wrap the methods again', async () => {

@@ -1,4 +1,5 @@
 /** Application code that would commit a wrong result is refused, and the correct code beside it is not. */
+import { inspect } from 'node:util'
 import { connect, outside, type Transaction } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
@@ -125,4 +126,19 @@ test('of two concurrent submits with one id and other calls, only the one that i
   const submit = (cents: number) => verdict.submit([verdict.call('ledger').book(cents)], { id }).then(() => cents)
   const results = await Promise.allSettled([submit(30), submit(500)])
   expect(results.reduce((sum, one) => sum + (one.status === 'fulfilled' ? one.value : 0), 0)).toBe(await booked())
+})
+
+test('a deferred call that returns an Observable fails, and stays stored', async () => {
+  const store = memoryResource()
+  const observable = { subscribe: () => undefined, pipe: () => undefined }
+  const mailer = defineParticipant({
+    name: 'mailer',
+    resource: store,
+    operations: { send: (_: undefined, { table }) => table.add('sent', 1).then(() => observable) },
+  })
+  const events: unknown[] = []
+  await using _serving = await mailer.serve({ onEvent: (event) => void events.push(event) })
+  await verdict.transaction((tx) => tx.after<typeof mailer>('mailer').send())
+  await expect.poll(() => inspect(events, { depth: 4 })).toMatch(/mailer\.send returned an Observable.*lastValueFrom/)
+  expect(store.value('sent')).toBeUndefined()
 })
