@@ -86,4 +86,18 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [inFile('packages/testing/test/refusals', 'returns an Observable fails, and stays stored')],
   },
+  {
+    fault: 'a transaction commits after a refused message',
+    package: 'nestjs',
+    code: 'calls.forbidCommit(message)',
+    replacement: '',
+    caughtBy: [inFile('packages/nestjs/test/messages', "Kafka's emitBatch is refused")],
+  },
+  {
+    fault: 'a ClientProxy sends its message in a transaction',
+    package: 'nestjs',
+    code: 'return refusal === undefined ?',
+    replacement: 'return true ?',
+    caughtBy: [inFile('packages/nestjs/test/messages', 'also from a client that is no provider')],
+  },
 ]

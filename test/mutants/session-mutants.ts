@@ -287,15 +287,6 @@ export const sessionMutants: readonly Mutant[] = [
     caughtBy: [test('nestjs/routes', 'on Express > a request that arrives before app.listen waits for it')],
   },
   {
-    fault: 'a message of a ClientProxy leaves a transaction without a warning',
-    package: 'nestjs',
-    code: 'warnInTransaction(name, args[0])',
-    replacement: '',
-    caughtBy: [
-      test('nestjs/messages', 'the messages of the callback are delivered, with one warning for each pattern'),
-    ],
-  },
-  {
     fault: 'VerdictModule ignores callers for a participant from defineParticipant',
     package: 'nestjs',
     code: 'if (duplicate === undefined) return options',

@@ -17,13 +17,11 @@ import { memoryResource, startInProcess } from '@verdict/testing'
 import { firstValueFrom } from 'rxjs'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { freePort } from '../../../infra/servers/port.ts'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { VerdictModule } from '../src/index.ts'
 import { startApplication } from './applications.ts'
 
 type Services = { stock: Contract<{ notify(topic: string): Promise<void> }> }
 
-// A pattern is reported once in a process, so each test has its own topic.
 const topics = ['callback', 'route', 'operation', 'factory', 'none', 'outside', 'afterCommit', 'leftover', 'deferred']
 const payload = 'the number of a card'
 const running = new AsyncDisposableStack()
@@ -31,7 +29,6 @@ let address: TcpClientOptions
 let client: ClientProxy
 let verdict: Verdict<Services>
 let stockUrl: string
-let warnings: readonly string[]
 let events: number
 
 /** Sends a request and an event. */
@@ -86,39 +83,31 @@ afterAll(() => running.disposeAsync())
 
 beforeEach(() => {
   events = 0
-  const spy = collectWarnings('VERDICT_MESSAGE')
-  warnings = spy.messages
-  return () => spy.mockRestore()
 })
 
 test.each([
-  ['callback', 'The transaction callback', () => verdict.transaction(() => notify('callback'))],
-  ['route', 'A route of stock', () => verdict.transaction(() => fetch(`${stockUrl}/notices`, { method: 'POST' }))],
-  ['operation', 'stock.notify', () => verdict.transaction((tx) => tx.on('stock').notify('operation'))],
-])('the messages of the %s are delivered, with one warning for each pattern', async (topic, sender, run) => {
-  await run()
-  await run()
-  await expect.poll(() => events).toBe(2)
-  expect(warnings).toEqual([
-    expect.stringContaining(`${sender} called send({ cmd: '${topic}', to: 'mailer' })`),
-    expect.stringContaining(`${sender} called emit('${topic}')`),
-  ])
-  expect(warnings.join()).not.toContain(payload)
+  ['callback', () => verdict.transaction(() => notify('callback'))],
+  ['route', () => verdict.transaction(() => fetch(`${stockUrl}/notices`, { method: 'POST' }))],
+  ['operation', () => verdict.transaction((tx) => tx.on('stock').notify('operation'))],
+])('a message of the %s is not sent, and aborts the transaction', async (topic, run) => {
+  const error = await run().catch((thrown: unknown) => thrown)
+  expect(error).toMatchObject({ code: 'transaction-aborted' })
+  expect(String(error)).toContain(`send({ cmd: '${topic}', to: 'mailer' }) of a ClientProxy`)
+  expect(String(error)).not.toContain(payload)
 })
 
-test('a client that is no provider warns too, and another sender does not repeat its warnings', async () => {
+test('an event that nothing waits for is refused too, also from a client that is no provider', async () => {
   const own = running.adopt(ClientProxyFactory.create(address), (each) => each.close())
-  await verdict.transaction(() => notify('factory', own))
-  expect(warnings).toHaveLength(2)
-  await verdict.transaction((tx) => tx.on('stock').notify('factory'))
-  await expect.poll(() => events).toBe(2)
-  expect(warnings).toHaveLength(2)
+  await expect(verdict.transaction(() => void own.emit('factory', payload))).rejects.toThrow('afterCommit')
+  await notify('none', own) // it would arrive after the refused event
+  await expect.poll(() => events).toBeGreaterThan(0)
+  expect(events).toBe(1)
 })
 
-test("Kafka's emitBatch warns", async () => {
+test("Kafka's emitBatch is refused", async () => {
   const unconnected = { connect: () => new Promise(() => undefined) }
-  await verdict.transaction(() => void ClientKafka.prototype.emitBatch.call(unconnected, 'batch', { messages: [] }))
-  expect(warnings).toEqual([expect.stringContaining("called emitBatch('batch')")])
+  const emit = (): void => void ClientKafka.prototype.emitBatch.call(unconnected, 'batch', { messages: [] })
+  await expect(verdict.transaction(emit)).rejects.toThrow("emitBatch('batch')")
 })
 
 async function notifyFromLeftoverCode(): Promise<void> {
@@ -132,11 +121,11 @@ test.each([
   ['in outside', () => verdict.transaction(() => outside(() => notify('outside')))],
   ['in afterCommit', () => verdict.transaction(() => afterCommit(() => notify('afterCommit')))],
   ['in code that outlives the commit', notifyFromLeftoverCode],
+  ['in a snapshot', () => verdict.snapshot(['stock'], () => notify('none'))],
   ['in a deferred call', () => verdict.transaction(async (tx) => tx.after('stock').notify('deferred'))],
-])('messages %s cause no warning', async (_, run) => {
+])('messages %s are delivered', async (_, run) => {
   await run()
   await expect.poll(() => events).toBe(1)
-  expect(warnings).toEqual([])
 })
 
 test('a further application does not wrap the methods again', async () => {

@@ -67,7 +67,7 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
     expect(JSON.parse(line)).toMatchObject({
       graphQl: { errors: [{ message: body.message, extensions: { status: 404, originalError: body } }] },
       message: body,
-      warning: { code: 'VERDICT_MESSAGE' },
+      refusal: expect.stringContaining('of a ClientProxy'),
     })
     expect([await order(port, 'hat'), await order(port, 'mug')]).toEqual([
       [404, body],

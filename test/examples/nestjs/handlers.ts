@@ -1,5 +1,4 @@
 // Runs beside the programs of docs/guides/nestjs.md, and prints what callers of resolvers and message handlers get.
-import { once } from 'node:events'
 import { ApolloDriver } from '@nestjs/apollo'
 import { Controller, Module, UseFilters } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
@@ -77,16 +76,15 @@ async function main() {
   const message = await firstValueFrom(client.send('place', 'hat')).catch(
     (error: unknown) => error,
   )
-  const warned = once(process, 'warning')
-  await app
+  const refusal = await app
     .get<Verdict>(getVerdictToken())
     .transaction(() =>
       firstValueFrom(client.send('place', 'hat')).catch(() => null),
     )
-  const [warning] = await warned
+    .catch(String)
   await client.close()
   console.log(
-    JSON.stringify({ graphQl: await response.json(), message, warning }),
+    JSON.stringify({ graphQl: await response.json(), message, refusal }),
   )
 }
 void main()
