@@ -108,6 +108,6 @@ export const escapeMutants: readonly Mutant[] = [
     package: 'http',
     code: 'this.#checkResponse?.(this.#buffer.subarray(0, this.#length), response)',
     replacement: '',
-    caughtBy: checks('a failed mutation is reported only if the transaction commits'),
+    caughtBy: checks('a failure is reported only if the transaction commits'),
   },
 ]

@@ -100,4 +100,18 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: 'return true ?',
     caughtBy: [inFile('packages/nestjs/test/messages', 'also from a client that is no provider')],
   },
+  {
+    fault: 'a failed GraphQL mutation commits',
+    package: 'http',
+    code: 'ofResolvers.length > 0 && isMutation(query, operationName)',
+    replacement: 'false',
+    caughtBy: [inFile('packages/http/test/routes', 'aborts for a mutation')],
+  },
+  {
+    fault: 'a failed stored mutation commits',
+    package: 'http',
+    code: "'locations' in error || 'extensions' in error",
+    replacement: 'false',
+    caughtBy: [inFile('packages/http/test/routes', 'aborts for a stored query')],
+  },
 ]

@@ -246,6 +246,46 @@ describe('the routes option', () => {
   }
 })
 
+describe('an error in a response of GraphQL (H2)', () => {
+  const thrown = { data: { pay: null }, errors: [{ message: 'Sold out.', path: ['pay'], locations: [] }] }
+
+  /** Sends a request whose route writes and replies with this body, and returns why the transaction aborts. */
+  async function exchange(body: unknown, reply: unknown, isCompressed = false) {
+    await serve(async (_, response) => {
+      await write()
+      response.writeHead(200, {
+        'content-type': 'application/json',
+        ...(isCompressed && { 'content-encoding': 'gzip' }),
+      })
+      response.end(isCompressed ? gzipSync(JSON.stringify(reply)) : JSON.stringify(reply))
+    })
+    const headers = { 'content-type': 'application/json' }
+    return await reasonOf(verdict.transaction(() => send(url, { headers }, JSON.stringify(body))))
+  }
+
+  test.each<[string, unknown, unknown, boolean?]>([
+    ['a mutation', { query: 'mutation { pay }' }, thrown],
+    ['a compressed response', { query: 'mutation { pay }' }, thrown, true],
+    ['a mutation after a comment', { query: '# query\nmutation { pay }' }, thrown],
+    ['a mutation after a fragment', { query: 'fragment F on Mutation { pay } mutation { ...F }' }, thrown],
+    ['a stored query', { id: 'one' }, thrown],
+    ['a batch', [{ query: '{ price }' }, { query: 'mutation { pay }' }], [{ data: {} }, thrown]],
+  ])('aborts for %s', async (_, body, reply, isCompressed) => {
+    expect((await exchange(body, reply, isCompressed))?.message).toMatch('return it as data')
+    expect(await written()).toBe(0)
+  })
+
+  test.each<[string, unknown, unknown]>([
+    ['a query', { query: '{ pay(note: "} mutation") }' }, thrown],
+    ['a query beside a mutation', { query: 'mutation A { pay } query B { pay }', operationName: 'B' }, thrown],
+    ['a mutation that has not run', { query: 'mutation { pya }' }, { data: null, errors: [{ message: 'No field.' }] }],
+    ['a search', { query: 'mutation testing' }, { hits: [], errors: ['One shard is slow.'] }],
+    ['an import that lists invalid rows', { rows: [] }, { data: [], errors: [{ message: 'Required', path: [0] }] }],
+  ])('does not abort for %s', async (_, body, reply) => {
+    expect([await exchange(body, reply), await written()]).toEqual([undefined, 1])
+  })
+})
+
 describe('no proxy is on the way (H6)', () => {
   test('a route sees no address that it could trust', async () => {
     const app = express().set('trust proxy', true)

@@ -231,9 +231,9 @@ describe('errors with status 200', () => {
     const headers = { 'content-type': 'application/json' }
     return (await fetch(`${stock}/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })).json()
   }
-  const fail = (): Promise<unknown> => post('graphql', { query: 'mutation { reserve fail }' })
+  const fail = (): Promise<unknown> => post('reserve', { success: false })
 
-  test('a failed mutation is reported only if the transaction commits', async () => {
+  test('a failure is reported only if the transaction commits', async () => {
     expect(await escapesIn(fail)).toEqual(report(`although stock reported an error .* at ${here}`))
     const decline = (): Promise<never> => fail().then(() => Promise.reject(new Error('declined')))
     expect(await escapesOf(() => expect(transact(decline)).rejects.toThrow('declined'))).toEqual([])

@@ -1,13 +1,11 @@
 // GraphQL, JSON-RPC and batches of tRPC report a failure with a status of success, so the half-done work commits.
-import { brotliDecompressSync, unzipSync } from 'node:zlib'
+
 import { currentUnit, runsInSnapshot } from '../current.ts'
+import { jsonTextOf } from '../http/json-body.ts'
 import { callSiteOf } from './call-sites.ts'
 import { callsOnlyReads, soundsLikeRead } from './protocols.ts'
 import { checkAtEnd, reportEscape } from './report.ts'
 import { currentTrail } from './trails.ts'
-
-/** A compressed body that is larger is not checked. */
-const maxOutputLength = 4 * 1024 * 1024
 
 /** Returns a function that reports a failure in a response if the transaction commits. It throws for a broken body. */
 export function watchResponse(participant: string): (request: Buffer, response: Uint8Array) => void {
@@ -15,7 +13,7 @@ export function watchResponse(participant: string): (request: Buffer, response: 
   const trail = currentTrail()
   return (request, response) => {
     if (unit === undefined || !mayWrite(request.toString('latin1'))) return
-    if (![jsonOf(Buffer.from(response))].flat().some(hasFailure)) return
+    if (![JSON.parse(jsonTextOf(Buffer.from(response)) ?? 'null')].flat().some(hasFailure)) return
     checkAtEnd(unit, () => {
       if (unit.outcome !== 'committed') return
       const { lines, packages } = callSiteOf(trail)
@@ -45,25 +43,4 @@ function isFailure(value: unknown): boolean {
   if (success === true || ok === true) return false
   const hasError = [errors, userErrors, error].some((one) => one === true || Object.keys(Object(one)).length > 0)
   return hasError || success === false || ok === false || status === 'error' || status === 'fail'
-}
-
-function jsonOf(response: Buffer): unknown {
-  const bodyAt = response.indexOf('\r\n\r\n') + 4
-  const head = response.toString('latin1', 0, bodyAt).toLowerCase()
-  if (!/^\S+ 2/.test(head) || !/^content-type:.*json/m.test(head)) return undefined
-  const body = /^transfer-encoding:/m.test(head) ? joinChunks(response, bodyAt) : response.subarray(bodyAt)
-  const encoding = /^content-encoding: *(br|gzip|deflate)/m.exec(head)?.[1]
-  const expand = encoding === 'br' ? brotliDecompressSync : unzipSync
-  return JSON.parse(String(encoding ? expand(body, { maxOutputLength }) : body))
-}
-
-function joinChunks(bytes: Buffer, from: number): Buffer {
-  const chunks: Buffer[] = []
-  for (let at = from; ; ) {
-    const start = bytes.indexOf('\r\n', at) + 2
-    const size = Number.parseInt(bytes.toString('latin1', at, start), 16)
-    if (!(size > 0)) return Buffer.concat(chunks)
-    chunks.push(bytes.subarray(start, start + size))
-    at = start + size + 2
-  }
 }

@@ -1,0 +1,36 @@
+// GraphQL reports a resolver that has thrown with the status 200, and an error that has a path (rule H2). An error
+// without a path means that nothing has run.
+import { jsonTextOf } from '@verdict/context'
+
+/** Whether the response to a POST request reports that a resolver of a GraphQL mutation has failed. */
+export function hasFailedMutation(request: Buffer, response: Buffer): boolean {
+  const results = batchOf(response, '"errors"')
+  const operations = results.length === 0 ? [] : batchOf(request, '"query"')
+  return results.some((result, index) => {
+    const { data, errors } = Object(result)
+    const { query, operationName } = Object(operations[index])
+    if (data === undefined || !Array.isArray(errors)) return false
+    const ofResolvers = errors.filter((error) => Array.isArray(error?.path))
+    if (typeof query === 'string') return ofResolvers.length > 0 && isMutation(query, operationName)
+    // A stored query or an upload may be a mutation. The errors of validation libraries have a path too.
+    return ofResolvers.some((error) => 'locations' in error || 'extensions' in error)
+  })
+}
+
+/** Returns the parts of a JSON body, which is one object or a batch, if its text has this field. */
+function batchOf(message: Buffer, field: string): readonly unknown[] {
+  try {
+    const text = jsonTextOf(message)
+    return text?.includes(field) ? [JSON.parse(text)].flat() : []
+  } catch {
+    return [] // its reader reports a broken body
+  }
+}
+
+const stringsAndComments = /"""[\s\S]*?"""|"(?:[^"\\]|\\.)*"|#.*/g
+
+/** Whether the operation that runs is a mutation. A document may have several, and fragments. */
+function isMutation(document: string, operationName: unknown): boolean {
+  const definitions = document.replaceAll(stringsAndComments, ' ').matchAll(/(?:^|\})[\s,]*mutation\b\s*(\w*)/g)
+  return [...definitions].some(([, name]) => !operationName || name === operationName)
+}
