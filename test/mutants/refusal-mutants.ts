@@ -114,4 +114,32 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: 'false',
     caughtBy: [inFile('packages/http/test/routes', 'aborts for a stored query')],
   },
+  {
+    fault: 'a write that is redirected with 301 or 302 commits',
+    package: 'http',
+    code: '(30[1278])',
+    replacement: '(30[78])',
+    caughtBy: [inFile('packages/http/test/routes', 'with 301 aborts, whether or not the client follows')],
+  },
+  {
+    fault: 'a write whose redirect is not followed commits',
+    package: 'http',
+    code: 'end: calls.track(what, failure)',
+    replacement: 'end: () => undefined',
+    caughtBy: [inFile('packages/http/test/routes', 'with 307 commits only if the client follows it to a declared URL')],
+  },
+  {
+    fault: 'a write that is redirected to an undeclared URL commits',
+    package: 'http',
+    code: 'calls.forbidCommit(`${what} to a URL',
+    replacement: 'void (`${what} to a URL',
+    caughtBy: [inFile('packages/http/test/routes', 'with 307 commits only if the client follows it to a declared URL')],
+  },
+  {
+    fault: 'an operation may ignore the redirect of a write',
+    package: 'participant',
+    code: 'throw new Error(open.failure)',
+    replacement: 'return',
+    caughtBy: [inFile('packages/http/test/requests', 'does not follow aborts the transaction')],
+  },
 ]

@@ -40,6 +40,13 @@ function writesElsewhere({ service, saw }: Visit): boolean {
   return service === 'undeclared' && !['GET', 'HEAD', 'OPTIONS'].includes(String(saw.method))
 }
 
+/** Rule H2: after a redirect of a write, only 303 and the same write at a declared service may commit. */
+function losesWrite([first, second]: readonly Visit[]): boolean {
+  if (first === undefined || ['GET', 'HEAD', 'OPTIONS'].includes(String(first.saw.method))) return false
+  if (first.status === 301 || first.status === 302) return true
+  return (first.status === 307 || first.status === 308) && second === undefined
+}
+
 /** The abort must be due to the failed route, because a hang or an unexpected error would abort the transaction too. */
 function reasonFor({ status }: Visit): object {
   const code = status === 'destroyed' || status >= 500 ? reasonCodes.operationFailed : `http-${status}`
@@ -82,6 +89,12 @@ export function checkRun(
   expect(seen(actual?.visits), about).toEqual(seen(expected.visits))
   expect(actual?.response, about).toEqual(expected.response)
   const failed = expected.visits.find(forbidsCommit)
+  if (failed === undefined && losesWrite(expected.visits)) {
+    expect(reason?.message ?? 'committed', about).toMatch(
+      /redirected .* with 30[1278].* its work (is not|may not be) done/,
+    )
+    return 'redirect of a write'
+  }
   expect(reason && { code: reason.code, message: reason.message }, about).toEqual(failed && reasonFor(failed))
   if (reason === undefined) return expected.visits.length > 1 ? 'committed after a redirect' : 'committed'
   return expected.response === 'failed' ? 'no response' : 'error status'

@@ -182,7 +182,7 @@ test(
       outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
     }
     if ('HTTP_CASES' in process.env) console.log(outcomes)
-    else expect(Object.keys(outcomes)).toHaveLength(7)
+    else expect(Object.keys(outcomes)).toHaveLength(8)
   },
   180_000 + 200 * count,
 )

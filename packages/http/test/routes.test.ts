@@ -246,6 +246,40 @@ describe('the routes option', () => {
   }
 })
 
+describe('a redirect (H2)', () => {
+  /** `/301?/done` redirects with that status to `/done`, which writes. */
+  const redirecting: RequestListener = (request, response) => {
+    const [status, location] = String(request.url).slice(1).split('?')
+    if (location === undefined) writing(request, response)
+    else response.writeHead(Number(status), { location }).end()
+  }
+  const follow = (method: string, path: string) => reasonOf(verdict.transaction(() => fetch(url + path, { method })))
+
+  test.each([301, 302])('of a write with %i aborts, whether or not the client follows', async (status) => {
+    await serve(redirecting)
+    expect((await refusalOf('POST', `/${status}?/done`))?.message).toMatch('must redirect with 303')
+    expect((await follow('POST', `/${status}?/done`))?.message).toMatch('must redirect with 303')
+    expect(await written()).toBe(0)
+  })
+
+  test.each([307, 308])(
+    'of a write with %i commits only if the client follows it to a declared URL',
+    async (status) => {
+      await serve(redirecting)
+      const undeclared = url.replace('http:', 'https:')
+      expect((await refusalOf('POST', `/${status}?${undeclared}/done`))?.message).toMatch('Add that URL to calls')
+      expect((await refusalOf('POST', `/${status}?/done`))?.message).toMatch(`Send the request to ${url}/done`)
+      expect([await follow('POST', `/${status}?/done`), await written()]).toEqual([undefined, 1])
+    },
+  )
+
+  test('with 303, or of a read, commits', async () => {
+    await serve(redirecting)
+    expect([await follow('POST', '/303?/done'), await follow('GET', '/301?/done')]).toEqual([undefined, undefined])
+    expect(await refusalOf('GET', '/307?/done')).toBeUndefined()
+  })
+})
+
 describe('an error in a response of GraphQL (H2)', () => {
   const thrown = { data: { pay: null }, errors: [{ message: 'Sold out.', path: ['pay'], locations: [] }] }
 

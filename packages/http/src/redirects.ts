@@ -1,0 +1,59 @@
+// A redirect in reply to a write usually means that the route has not run, as when a service enforces HTTPS (rule H2).
+// Only 303 reports a result.
+import { type RequestHead, serviceAt } from '@verdict/context'
+import type { ParticipantName } from '@verdict/protocol'
+import type { OutgoingCalls } from '@verdict/protocol/internal'
+
+/** A request to a declared service. */
+export interface SentRequest {
+  readonly calls: OutgoingCalls
+  readonly participant: ParticipantName
+  readonly url: URL
+  readonly head: RequestHead
+}
+
+/** A redirect by 307 or 308 that the client has yet to follow. */
+interface PendingRedirect {
+  readonly request: string
+  readonly end: () => void
+}
+
+const pending = new WeakMap<OutgoingCalls, PendingRedirect[]>()
+
+const describe = (method: string, url: URL): string => `${method} ${url.pathname} of ${serviceAt(url)}`
+
+/** Notes a request that is being sent, which may follow a redirect. */
+export function noteRequest({ calls, url, head }: SentRequest): void {
+  const redirects = pending.get(calls)
+  const index = redirects?.findIndex(({ request }) => request === describe(head.method, url)) ?? -1
+  if (index >= 0) redirects?.splice(index, 1)[0]?.end()
+}
+
+/** Forbids the commit after a redirect of a write, unless the client sends the same write to a declared service. */
+export function checkRedirect({ calls, participant, url, head }: SentRequest, response: Buffer): void {
+  if (['GET', 'HEAD', 'OPTIONS'].includes(head.method)) return
+  const text = finalHeadOf(response)
+  const [, status] = /^HTTP\/1\.1 (30[1278])/.exec(text) ?? []
+  if (status === undefined) return
+  const what = `${participant} redirected ${head.method} ${url.pathname} with ${status}`
+  const [, location] = /^location:\s*(.*)/im.exec(text) ?? []
+  const target = location === undefined ? null : URL.parse(location, url.href)
+  if (status === '301' || status === '302')
+    calls.forbidCommit(
+      `${what}, so its work may not be done. Send the request to the final URL, with the headers that a proxy would add. A route that has done its work must redirect with 303.`,
+    )
+  else if (target === null || serviceAt(target) === undefined)
+    calls.forbidCommit(`${what} to a URL that is not declared, so its work is not done. Add that URL to calls.`)
+  else {
+    const failure = `${what}, and the client did not follow, so its work is not done. Send the request to ${target.origin}${target.pathname}.`
+    const redirect = { request: describe(head.method, target), end: calls.track(what, failure) }
+    pending.set(calls, [...(pending.get(calls) ?? []), redirect])
+  }
+}
+
+/** Returns the status line and the headers, after any interim responses. */
+function finalHeadOf(response: Buffer): string {
+  const end = response.indexOf('\r\n\r\n')
+  const head = response.toString('latin1', 0, end)
+  return end > 0 && head.startsWith('HTTP/1.1 1') ? finalHeadOf(response.subarray(end + 4)) : head
+}
