@@ -142,4 +142,11 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: 'return',
     caughtBy: [inFile('packages/http/test/requests', 'does not follow aborts the transaction')],
   },
+  {
+    fault: 'a request to an https URL is not secure for its route',
+    package: 'participant',
+    code: '(hasTls || head.isSecure)',
+    replacement: 'hasTls',
+    caughtBy: [inFile('packages/http/test/routes', 'is secure for the route if its URL is')],
+  },
 ]

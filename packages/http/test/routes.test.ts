@@ -330,6 +330,17 @@ describe('no proxy is on the way (H6)', () => {
     expect(JSON.parse(value)).toEqual(['192.0.2.1', 'x-tenant', 'host', 'content-length', 'connection'])
   })
 
+  test('a request is secure for the route if its URL is', async () => {
+    const app = express().post('/', ({ secure, headers, url: path }, response) => {
+      response.json([secure, headers['x-forwarded-proto'], path])
+    })
+    await serve(app)
+    const secureUrl = url.replace('http:', 'https:')
+    joinHttp({ [name]: [url, secureUrl] })
+    const { value } = await verdict.transaction(async () => [await send(url), await send(`${secureUrl}/?a`)])
+    expect(value).toEqual(['[false,null,"/"]', '[true,"https","/?a"]'])
+  })
+
   test('a service that is not among the callers is refused', async () => {
     await serve(writing, ['orders'])
     expect(await refusalOf('POST', '/')).toMatchObject({ code: 'call-not-allowed' })
