@@ -149,4 +149,18 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: 'hasTls',
     caughtBy: [inFile('packages/http/test/routes', 'is secure for the route if its URL is')],
   },
+  {
+    fault: 'an internal address in a header reaches the route',
+    package: 'participant',
+    code: 'return !notPublic.check(address)',
+    replacement: 'return true',
+    caughtBy: [inFile('packages/http/test/routes', 'a route sees no address that it could trust')],
+  },
+  {
+    fault: 'the peer is not appended to X-Forwarded-For',
+    package: 'participant',
+    code: 'if (index === lastForwardedFor) addresses.push(peer)',
+    replacement: '',
+    caughtBy: [inFile('packages/http/test/routes', 'a route sees the customer 203.0.113.7')],
+  },
 ]

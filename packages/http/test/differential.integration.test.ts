@@ -26,9 +26,9 @@ const count = Number(process.env['HTTP_CASES'] ?? 200)
 const firstSeed = Number(process.env['SEED'] ?? 1)
 
 /**
- * The only headers that may differ: those of the connection, the time, and the address that a proxy reports (rule H6).
+ * The only headers that may differ: those of the connection, and the time.
  */
-const differingHeaders = ['connection', 'keep-alive', 'expect', 'date', 'x-forwarded-for']
+const differingHeaders = ['connection', 'keep-alive', 'expect', 'date']
 
 interface Reply {
   readonly status: number
@@ -90,7 +90,8 @@ async function read(request: IncomingMessage): Promise<Visit['saw']> {
   const withoutBoundary = (text: string): string =>
     text.replaceAll(/(formdata-undici|axios-[\d.]+-boundary)-[\w-]+/g, '')
   const body = digest(Buffer.from(withoutBoundary((await buffer(request)).toString('latin1'))))
-  const headers = withoutBoundary(JSON.stringify(comparable(request.headersDistinct)))
+  // In a transaction, the peer is appended to X-Forwarded-For (rule H6).
+  const headers = withoutBoundary(JSON.stringify(comparable(request.headersDistinct))).replace(', 192.0.2.1', '')
   return { method, url, httpVersion, headers, body, isEncrypted: 'encrypted' in socket }
 }
 

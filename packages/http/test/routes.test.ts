@@ -323,11 +323,40 @@ describe('an error in a response of GraphQL (H2)', () => {
 describe('no proxy is on the way (H6)', () => {
   test('a route sees no address that it could trust', async () => {
     const app = express().set('trust proxy', true)
-    await serve(app.post('/', ({ ip, headers }, response) => void response.json([ip, ...Object.keys(headers)])))
-    const forged = ['Forwarded', 'X-Forwarded-For', 'X-Real-IP', 'X-Forwarded-Client-Cert', 'l5d-client-id']
-    const headers = Object.fromEntries([...forged, 'X-Envoy-Internal', 'X-Tenant'].map((one) => [one, '127.0.0.1']))
+    await serve(app.post('/', ({ ip, headers }, response) => void response.json({ ip, ...headers })))
+    const ofClient = ['x-forwarded-for', 'x-real-ip', 'x-client-ip', 'true-client-ip', 'cf-connecting-ip']
+    const names = [...ofClient, 'x-forwarded-client-cert', 'l5d-client-id', 'x-envoy-internal']
+    const internal = ['127.0.0.1', '10.1.2.3:80', '172.31.0.1', '192.168.0.1', '169.254.0.1', '100.64.0.1', '0.0.0.0']
+    const others = [
+      '::1',
+      '[::1]:80',
+      'fd00::1',
+      'fe80::1',
+      '::ffff:10.0.0.1',
+      '::ffff:7f00:1',
+      '0x7f.1',
+      'localhost',
+      '',
+    ]
+    for (const address of [...internal, ...others]) {
+      const headers = { ...Object.fromEntries(names.map((one) => [one, address])), forwarded: `for="${address}"` }
+      const { value } = await verdict.transaction(() => send(url, { headers }))
+      const { host: _, connection: __, 'content-length': ___, ...seen } = JSON.parse(value)
+      expect(seen, address).toEqual({
+        ...Object.fromEntries(['ip', ...ofClient].map((one) => [one, '192.0.2.1'])),
+        'x-forwarded-for': '192.0.2.1, 192.0.2.1',
+        forwarded: 'for=192.0.2.1',
+      })
+    }
+  })
+
+  test.each(['203.0.113.7', '::ffff:203.0.113.7', '2001:db8::7'])('a route sees the customer %s', async (customer) => {
+    const app = express().set('trust proxy', true)
+    await serve(app.post('/', ({ ips, headers }, response) => void response.json([ips, headers.forwarded])))
+    const forwarded = `for="[${customer}]:4711";proto=https`
+    const headers = { 'x-forwarded-for': `${customer}, 10.0.0.1`, forwarded }
     const { value } = await verdict.transaction(() => send(url, { headers }))
-    expect(JSON.parse(value)).toEqual(['192.0.2.1', 'x-tenant', 'host', 'content-length', 'connection'])
+    expect(JSON.parse(value)).toEqual([[customer, '192.0.2.1', '192.0.2.1'], forwarded])
   })
 
   test('a request is secure for the route if its URL is', async () => {
