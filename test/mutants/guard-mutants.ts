@@ -27,8 +27,8 @@ export const guardMutants: readonly Mutant[] = [
   {
     fault: 'guard: a held write runs after an abort',
     package: 'participant',
-    code: "if (unit.outcome === 'committed') await",
-    replacement: 'if (unit.outcome !== undefined) await',
+    code: "if (unit.outcome === 'committed') {",
+    replacement: 'if (unit.outcome !== undefined) {',
     caughtBy: leftRunning('too many late queries abort the transaction, instead of being dropped beside its commit'),
   },
   {

@@ -163,4 +163,11 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [inFile('packages/http/test/routes', 'a route sees the customer 203.0.113.7')],
   },
+  {
+    fault: 'a route runs outside after join(() => next())',
+    package: 'participant',
+    code: 'transaction?.isEmpty !== true',
+    replacement: 'true',
+    caughtBy: [inFile('packages/testing/test/code-left-running', 'has only started in its transaction cannot write')],
+  },
 ]

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { afterCommit, connect, type Transaction, type Verdict } from '@verdict/client'
+import { afterCommit, connect, outside, type Transaction, type Verdict } from '@verdict/client'
 import { leftBehindMs, maxHeldQueries } from '@verdict/context'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { systemClock } from '@verdict/runtime'
@@ -210,4 +210,13 @@ test('a held write of a callback whose transaction aborts fails with transaction
   await expect(transaction).rejects.toMatchObject({ reason: { code: 'sold-out' } })
   expect([await late, store.alone]).toMatchObject([{ code: 'transaction-over' }, []])
   expect(warnings).toHaveBeenCalledWith(expect.stringContaining('had been rolled back'), { code: 'VERDICT_LOST_CALL' })
+})
+
+test('a route that a middleware has only started in its transaction cannot write', async () => {
+  await client.join(() => {
+    inTimer = AsyncLocalStorage.snapshot()
+  })
+  await expect(write()).rejects.toThrow('use verdict.join in the route')
+  await inTimer(() => outside(() => store.add('independent')))
+  expect(store.alone).toEqual(['independent'])
 })

@@ -438,8 +438,7 @@ test('TypeORM still requires a transaction for a lock outside of branches, and s
   expect(await notes()).toBe('a c')
 })
 
-test('a query after a transaction that committed without any work causes a warning, unlike one after other transactions', async () => {
-  using warnings = collectWarnings()
+test('a query after a transaction that committed without any work is refused, unlike one after other transactions', async () => {
   async function saveAfter(work: () => unknown, text: string): Promise<void> {
     const committed = Promise.withResolvers<void>()
     let late: Promise<unknown> | undefined
@@ -451,10 +450,8 @@ test('a query after a transaction that committed without any work causes a warni
     await late
   }
   await saveAfter(() => save('a'), 'b')
-  expect(warnings).not.toHaveBeenCalled()
-  await saveAfter(() => undefined, 'c')
-  expect(warnings.mock.calls).toEqual([[expect.stringContaining('without any work'), { code: 'VERDICT_LATE_QUERY' }]])
-  expect(await notes()).toBe('a b c')
+  await expect(saveAfter(() => undefined, 'c')).rejects.toThrow('use verdict.join in the route')
+  expect(await notes()).toBe('a b')
 })
 
 test('a save that the callback did not await does not end the process', async () => {
