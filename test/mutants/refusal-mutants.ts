@@ -170,4 +170,32 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: 'true',
     caughtBy: [inFile('packages/testing/test/code-left-running', 'has only started in its transaction cannot write')],
   },
+  {
+    fault: 'a callback that has written may send a success',
+    package: 'client',
+    code: '  guardResponse(interactive)\n',
+    replacement: '',
+    caughtBy: [inFile('packages/http/test/early-response', 'with json')],
+  },
+  {
+    fault: 'a transaction commits although its client got 500',
+    package: 'client',
+    code: 'if (!hasFailed) transaction.refuse(withLine(refusal))',
+    replacement: '',
+    caughtBy: [inFile('packages/http/test/early-response', 'with json')],
+  },
+  {
+    fault: 'sendFile sends a success during the commit',
+    package: 'client',
+    code: ", 'end', 'sendFile']",
+    replacement: ", 'end']",
+    caughtBy: [inFile('packages/http/test/early-response', 'with sendFile')],
+  },
+  {
+    fault: 'a success follows the write of another service',
+    package: 'client',
+    code: 'written === true && !hasOnlyRead',
+    replacement: 'false',
+    caughtBy: [inFile('packages/http/test/early-response', 'after a write of another service')],
+  },
 ]

@@ -192,20 +192,20 @@ const responses: readonly Program<Driver>[] = [
       }),
   },
   {
-    title: 'a retry commits with a warning if the lost attempt has replied with the id of its row in Fastify',
-    outcome: { commits: { notes: ['order'] }, warning: respondLater },
+    title: 'a retry commits if the lost attempt has replied with the id of its row in Fastify',
+    outcome: { commits: { notes: ['order'] } },
     run: ({ db, transaction, reserve }) =>
       postToFastify((reply) =>
         transaction(async () => {
-          void reply.send(await db.addNote('order'))
+          void reply.code(202).send(await db.addNote('order'))
           await reserve()
         }),
       ),
   },
   {
-    title: 'a retry commits with a warning if the lost attempt has replied with a constant in Fastify',
-    outcome: { ...addsOne, warning: respondLater },
-    run: (tools) => postToFastify((reply) => addOne(tools, () => void reply.send('ok'))),
+    title: 'a retry commits if the lost attempt has replied with a constant in Fastify',
+    outcome: addsOne,
+    run: (tools) => postToFastify((reply) => addOne(tools, () => void reply.code(202).send('ok'))),
   },
   {
     title: 'a retry that responds again in Express is refused',
@@ -213,7 +213,7 @@ const responses: readonly Program<Driver>[] = [
     run: (tools) =>
       postToExpress(async (request, response) => {
         await text(request)
-        return await addOne(tools, () => response.status(201).json({}))
+        return await addOne(tools, () => response.status(202).json({}))
       }),
   },
 ]

@@ -1,0 +1,93 @@
+// A callback that has written may not begin a successful response, because its transaction can still abort. The
+// transaction is refused, and the client gets an error instead. Nothing is thrown, because the caller may be a stream
+// or a hook, where that would end the process. Nothing is held until the commit, because the callback may wait for the
+// end of the response, or change it afterwards.
+import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import { currentContext, type TransactionScope, withLine } from '@verdict/context'
+import { sharedValue } from '@verdict/protocol/internal'
+import { addUncountedListener } from '@verdict/runtime/internal'
+import { currentResponse } from '../health/current-route.ts'
+
+const refusal =
+  'The transaction callback has written, and has then begun a successful HTTP response, although the transaction could still abort. Respond after verdict.transaction has returned.'
+
+const errorBody = JSON.stringify({ code: 'internal', message: 'Respond after the transaction.' })
+
+/** The methods that begin a response. `sendFile` of Express would reach the others only during the commit. */
+const sendingMethods = ['writeHead', 'write', 'end', 'sendFile']
+
+const guards = sharedValue('guards of responses', () => new WeakMap<ServerResponse, ResponseGuard>())
+
+/** Guards the response to the current request against the callback of this attempt. */
+export function guardResponse(transaction: TransactionScope): void {
+  const response = currentResponse()
+  if (response === undefined || response.headersSent) return
+  const guard = guards.get(response) ?? new ResponseGuard(response)
+  guards.set(response, guard)
+  guard.watch(transaction)
+}
+
+/** The status 202 and the head of an event stream promise no outcome. */
+export function promisesSuccess(status: number, headers: unknown): boolean {
+  return status < 400 && status !== 202 && !JSON.stringify(headers).includes('text/event-stream')
+}
+
+/** Wraps the methods of one response, whose request may run any number of transactions. */
+class ResponseGuard {
+  readonly #response: ServerResponse
+  readonly #end: (body: string) => unknown
+  /** The headers before each attempt. The error must not have those of the success, such as a cookie. */
+  readonly #headers = new WeakMap<TransactionScope, OutgoingHttpHeaders>()
+  #isRefused = false
+
+  constructor(response: ServerResponse) {
+    this.#response = response
+    this.#end = response.end.bind(response)
+    for (const name of sendingMethods) this.#wrap(name)
+    addUncountedListener(response, 'pipe', () => this.#check(response.statusCode))
+  }
+
+  watch(transaction: TransactionScope): void {
+    this.#headers.set(transaction, this.#response.getHeaders())
+  }
+
+  #wrap(name: string): void {
+    const response = this.#response
+    const method: unknown = Reflect.get(response, name)
+    if (typeof method !== 'function') return
+    Reflect.set(response, name, (...args: unknown[]): unknown => {
+      if (name === 'writeHead') this.#check(Number(args[0]), args.at(-1))
+      else this.#check(response.statusCode)
+      // Node sends the head of the error through `writeHead` too.
+      if (!this.#isRefused || (name === 'writeHead' && Number(args[0]) === 500 && !response.headersSent))
+        return Reflect.apply(method, response, args)
+      const callback = args.at(-1)
+      if (typeof callback === 'function') process.nextTick(callback)
+      return name === 'write' ? true : response
+    })
+  }
+
+  #check(status: number, givenHeaders?: unknown): void {
+    const response = this.#response
+    if (this.#isRefused || response.headersSent) return
+    const { transaction } = currentContext()
+    const headers = transaction && this.#headers.get(transaction)
+    if (transaction === undefined || headers === undefined || !transaction.hasWritten) return
+    // A commit that was requested cannot be stopped, and a lost attempt may be followed by one that commits.
+    const hasFailed = transaction.outcome === 'aborted' && transaction.attempt === undefined
+    if ((transaction.isSealed && !hasFailed) || !promisesSuccess(status, [response.getHeaders(), givenHeaders])) return
+    if (!hasFailed) transaction.refuse(withLine(refusal))
+    this.#sendError(headers)
+  }
+
+  #sendError(headers: OutgoingHttpHeaders): void {
+    const response = this.#response
+    this.#isRefused = true
+    for (const name of response.getHeaderNames()) response.removeHeader(name)
+    for (const [name, value] of Object.entries(headers)) if (value !== undefined) response.setHeader(name, value)
+    response.statusCode = 500
+    response.setHeader('content-type', 'application/json')
+    response.setHeader('content-length', errorBody.length)
+    this.#end(errorBody)
+  }
+}
