@@ -43,7 +43,7 @@ export const clientKeyMutants: readonly Mutant[] = [
     'does not store the value',
     'encodeStoredValue(returned)',
     'encodeStoredValue(undefined)',
-    'has entities as JSON (K5)',
+    'also in entities (K5)',
   ),
   mutant('ignores the fingerprint', 'stored.fingerprint !== key.fingerprint', 'false', 'of its fields does not (K6)'),
   mutant('ignores case', '[formerName, key]', '[formerName, key.toLowerCase()]', 'a missing key is no key (K8)'),

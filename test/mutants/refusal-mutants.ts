@@ -198,4 +198,32 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: 'false',
     caughtBy: [inFile('packages/http/test/early-response', 'after a write of another service')],
   },
+  {
+    fault: 'a replay loses the class that hides its fields',
+    package: 'client',
+    code: 'Object.setPrototypeOf(value, isSubclass ? subclassOf(prototype) : prototype)',
+    replacement: '',
+    caughtBy: [inFile('test/smoke/key-data', 'the replay of an excluded field is serialized like the first value')],
+  },
+  {
+    fault: 'a replay without its class shows all fields',
+    package: 'client',
+    code: 'if (prototype === undefined || other !== undefined)',
+    replacement: 'if (prototype === undefined) return\n    if (other !== undefined)',
+    caughtBy: [inFile('test/smoke/key-data', 'reports the commit, and shows no field')],
+  },
+  {
+    fault: 'a value whose replay is empty is stored',
+    package: 'client',
+    code: '!isInInstance && Object.keys(value).length === 0',
+    replacement: 'false',
+    caughtBy: [inFile('test/smoke/key-data', 'Response without public fields')],
+  },
+  {
+    fault: 'an excluded field is stored if toJSON returns it',
+    package: 'client',
+    code: ' && !excluded.includes(name)',
+    replacement: '',
+    caughtBy: [inFile('test/smoke/key-data', 'toJSON has all fields is serialized like the first value')],
+  },
 ]

@@ -72,7 +72,7 @@ test('a retry claims the key again, and afterCommit runs once', () =>
     expect(commits).toBe(1)
   }))
 
-test('a replayed value keeps its types, and has entities as JSON (K5)', () =>
+test('a replayed value keeps its types, also in entities (K5)', () =>
   Shop.run(async ({ verdict }) => {
     class Order {
       at = new Date(0)
@@ -80,7 +80,7 @@ test('a replayed value keeps its types, and has entities as JSON (K5)', () =>
     const plain = { at: new Date(5), cents: 7n, tags: new Set(['a']), bytes: Buffer.from('b'), none: undefined }
     await verdict.transaction(() => ({ ...plain, orders: [new Order()] }), options)
     const { value } = await verdict.transaction(() => undefined, options)
-    expect(value).toEqual({ ...plain, orders: [{ at: '1970-01-01T00:00:00.000Z' }] })
+    expect(value).toEqual({ ...plain, orders: [{ at: new Date(0) }] })
   }))
 
 test('a value that cannot be stored aborts (K5)', () =>

@@ -1,26 +1,21 @@
-/** How fingerprints are hashed, and which fingerprints and values of a keyed transaction cause a warning. */
+/** How fingerprints are hashed, which ones are refused, and what a replay restores of a value. */
+import 'reflect-metadata'
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { inspect } from 'node:util'
 import { runInNewContext } from 'node:vm'
 import { decodePayload, type OwnerName } from '@verdict/protocol'
-import { Exclude, Expose, instanceToPlain, Transform } from 'class-transformer'
+import { Exclude, Expose, instanceToPlain, Transform, Type } from 'class-transformer'
 import fc from 'fast-check'
 import pg from 'pg'
-import { beforeEach, expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { hashOf } from '../../packages/client/src/keys/hash.ts'
 import { readKey } from '../../packages/client/src/keys/request-key.ts'
-import { encodeStoredValue } from '../../packages/client/src/keys/stored-value.ts'
-
-const warnings = vi.hoisted((): string[] => [])
-vi.mock('../../packages/protocol/src/warning.ts', async (original) => ({
-  ...(await original<object>()),
-  warnOnce: (message: string) => warnings.push(message),
-}))
-beforeEach(() => void warnings.splice(0))
+import { decodeStoredValue, encodeStoredValue } from '../../packages/client/src/keys/stored-value.ts'
 
 const hash = (fingerprint: unknown): string =>
   readKey('orders' as OwnerName, { idempotencyKey: 'k', fingerprint }).fingerprint
@@ -149,12 +144,24 @@ test('a fingerprint with a file or a cycle is refused', () => {
   expect(() => hash(form(new Blob(['a'])))).toThrow('Pass its bytes')
 })
 
-const ask = 'console.log(String(keys.serializerRulesOf(class {}.prototype) !== undefined))'
+const ask = 'console.log(String(new keys.SerializerRules().areHidden))'
 
-function decorated(decorator: PropertyDecorator): object {
-  class Base extends Row {}
-  decorator(Base.prototype, 'field')
-  return new (class User extends Base {})('secret')
+const replayOf = (value: unknown): unknown => decodeStoredValue(encodeStoredValue(value))
+
+class Voucher {
+  readonly #code = 'secret'
+  get code(): string {
+    return this.#code
+  }
+}
+
+let classes = 0
+
+/** Returns an instance of a new class, whose `field` is a secret with this decorator. */
+function decorated(decorator: PropertyDecorator, name = `User${++classes}`): Row {
+  const type = Object.defineProperty(class extends Row {}, 'name', { value: name })
+  decorator(type.prototype, 'field')
+  return Object.assign(new (class extends type {})('secret'), { id: 7n, at: new Date(0) })
 }
 
 function withJson(convert: (user: object) => unknown): object {
@@ -166,39 +173,78 @@ function withJson(convert: (user: object) => unknown): object {
 const resultOf = (row: object): object =>
   Object.assign(new pg.Result('', pg.types), { rows: [row], _parsers: [String] })
 
-test.each<[string, unknown]>([
-  ['User.*@Exclude', decorated(Exclude())],
-  ['User.*decorators', { users: [decorated(Expose({ name: 'other' }))] }],
-  ['User.*decorators', new Row(decorated(Transform(() => '***')))],
-  ['Money.*getters', new Map([['secret', new Set([new Money()])]])],
-  ['Response.*methods', new Response('secret')],
-  ['User.*@Exclude', { toJSON: () => ({ items: [decorated(Exclude())] }) }],
-  ['User.*@Exclude', withJson((user) => ({ ...user }))],
-  ['Row.*Date', new Row({ at: [new Date()] })],
-  ['Row.*BigInt', new Row(1n)],
-  ['Row.*Set', new Row(new Set())],
-  ['Row.*Function', new Row(() => 1)],
-  ['Money.*getters', resultOf({ amount: new Money() })],
-  ['Row.*Date', new Row(resultOf({ at: new Date() }))],
-  ['Array.*fields', Object.assign([], { count: 1 })],
-])('a value that a replay changes causes the warning %s', (pattern, value) => {
-  encodeStoredValue(value)
-  expect(warnings).toEqual([expect.stringMatching(`${pattern}.*inside the callback`)])
-  expect(String(warnings)).not.toContain('secret')
-})
+const userClass = decorated(Exclude()).constructor
+const userType = Type(() => userClass)
 
 test.each<[string, unknown]>([
-  ['plain data', { at: new Date(), cents: 1n, tags: new Set([Buffer.alloc(1)]), bare: Object.create(null) }],
-  ["data of a test runner's sandbox", runInNewContext('({ list: [new Date()], get total() { return 1 } })')],
-  ['a class with only JSON fields', new Row([new Row(), { id: 1 }])],
-  ['a converted entity', instanceToPlain(decorated(Exclude()))],
-  ['a result of pg with only JSON values', resultOf({ id: 1 })],
-  ['a result of pg with a timestamp', resultOf({ at: new Date() })],
-  ['an object with toJSON', { total: { toJSON: () => '1.50' } }],
+  ['an excluded field', decorated(Exclude())],
+  ['a field of a group', { users: [decorated(Expose({ groups: ['admin'] }))] }],
+  ['a masked field', new Row(decorated(Transform(() => '***')))],
+  ['a plain field with a type', Object.assign(decorated(userType), { field: { field: 'secret' } })],
+  ['an entity in a collection', new Map([['users', new Set([decorated(Exclude())])]])],
+  ['an entity of a minified class', decorated(Exclude(), 'a')],
+  ['an entity whose toJSON has all fields', withJson((user) => ({ ...user }))],
   ['an entity whose toJSON applies its decorators', withJson(instanceToPlain)],
-])('%s is stored without a warning', (_, value) => {
-  encodeStoredValue(value)
-  expect(warnings).toEqual([])
+])('the replay of %s is serialized like the first value', (_, value) => {
+  const replay = instanceToPlain(replayOf(value))
+  expect(replay).toEqual(instanceToPlain(value))
+  expect(inspect(replay, { depth: null })).not.toContain('secret')
+})
+
+test('@Exclude() on a class applies to its replay, and not to that of a subclass', () => {
+  class Hidden extends Row {}
+  class Shown extends Hidden {}
+  Exclude()(Hidden)
+  const value = [new Hidden('secret'), new Shown('public')]
+  expect(instanceToPlain(value)).toEqual([{}, { field: 'public' }])
+  expect(instanceToPlain(replayOf(value))).toEqual([{}, { field: 'public' }])
+})
+
+test('the fields of an instance keep their types', () => {
+  const field = { at: [new Date()], cents: 1n, tags: new Set([Buffer.alloc(1)]) }
+  expect(replayOf(new Row(field))).toStrictEqual({ field })
+})
+
+test.each<[string, unknown, unknown]>([
+  ['a function or a promise in an instance', new Row([() => 1, Promise.resolve()]), { field: [undefined, {}] }],
+  ['a large bigint in an instance', new Row(2n ** 64n), { field: '18446744073709551616' }],
+  ['a Map with numbers as keys in an instance', new Row(new Map([[1, 2]])), { field: {} }],
+  ['a decimal', { total: Object.assign(new Money(), { toJSON: () => '1.50' }) }, { total: '1.50' }],
+  ["data of a test runner's sandbox", runInNewContext('({ get total() { return 1 } })'), { total: 1 }],
+  ['a body that imitates the mark of a class', { '(class) User1': null }, { '(class) User1': null }],
+])('%s is stored as in JSON', (_, value, replay) => {
+  expect(replayOf(value)).toStrictEqual(replay)
+})
+
+test.each<[string, () => unknown]>([
+  ['Response without public fields', () => new Response('secret')],
+  ['Voucher without public fields', () => ({ gift: new Voucher() })],
+  ['several classes are named Twin', () => [decorated(Exclude(), 'Twin'), decorated(Expose(), 'Twin')]],
+])('a value is refused with: %s', (message, create) => {
+  expect(() => encodeStoredValue(create())).toThrow(message)
+})
+
+test('a replay that cannot find its class reports the commit, and shows no field', () => {
+  const user = decorated(Exclude())
+  const stored = encodeStoredValue(user)
+  Object.defineProperty(Object.getPrototypeOf(user.constructor), 'name', { value: 'Renamed' })
+  expect(() => decodeStoredValue(stored)).toThrow(expect.objectContaining({ code: 'idempotency-key-committed' }))
+})
+
+test('in a bundle, a process restores the classes that it has stored, and no others', () => {
+  const start = 'Reflect.getMetadata = () => {}; class User { hash = 1 }'
+  const store = `const stored = keys.encodeStoredValue(new User()); console.log(String(keys.decodeStoredValue(stored) instanceof User), String([...stored]))`
+  const [isRestored, bytes] = runNode('stored-value.ts', `${start}; ${store}`).trim().split(' ')
+  const replay = `try { keys.decodeStoredValue(Uint8Array.of(${bytes})) } catch (error) { console.log(error.code) }`
+  expect([isRestored, runNode('stored-value.ts', `${start}; ${replay}`)]).toEqual([
+    'true',
+    'idempotency-key-committed\n',
+  ])
+})
+
+test('a release that does not restore classes finds only the JSON of the fields', () => {
+  const user = Object.assign(decorated(Exclude()), { id: 7 })
+  expect(JSON.stringify(decodePayload(encodeStoredValue(user), 'The value'))).toBe(JSON.stringify(user))
 })
 
 test('the replay of a result of pg has the same rows and the same JSON', () => {

@@ -1,25 +1,28 @@
 import { readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-/** Where class-transformer keeps `@Exclude()`, `@Expose()` and `@Transform()`, by class. */
-const ruleMaps = ['_excludeMetadatas', '_exposeMetadatas', '_transformMetadatas']
+/** The maps in which class-transformer keeps `@Exclude()`, `@Expose()`, `@Transform()` and `@Type()`, by class. */
+const ruleMaps = ['_excludeMetadatas', '_exposeMetadatas', '_transformMetadatas', '_typeMetadatas'] as const
 
-interface SerializerRules {
-  /** The fields with `@Exclude()`, or undefined if any field may be hidden. */
-  readonly excluded: readonly string[] | undefined
+/** Its `TransformationType.CLASS_TO_PLAIN`. */
+const classToPlain = 1
+
+interface Class {
+  readonly name: string
+  readonly prototype: object
 }
 
-const knownRules = new WeakMap<object, SerializerRules | undefined>()
+/** The registry of class-transformer. Its decorators leave no trace on a class itself. */
+type Registry = Readonly<Partial<Record<(typeof ruleMaps)[number], ReadonlyMap<unknown, unknown>>>> & {
+  getExcludedProperties?(target: unknown, direction: number): readonly string[]
+  getExposedProperties?(target: unknown, direction: number): readonly string[]
+  getStrategy?(target: unknown): string
+}
 
 /** The prototypes of an object's classes. A test runner may have its own `Object`, so this drops the last prototype. */
 export function prototypesOf(value: object): readonly object[] {
   const prototype: object | null = Object.getPrototypeOf(value)
   return prototype === null || Object.getPrototypeOf(prototype) === null ? [] : [prototype, ...prototypesOf(prototype)]
-}
-
-/** Whether a class has methods or getters. */
-export function hasMembers(prototype: object): boolean {
-  return Reflect.ownKeys(prototype).some((name) => name !== 'constructor')
 }
 
 /** Names an object's class for a message, without any of its data. */
@@ -28,26 +31,45 @@ export function describeClass(value: object): string {
   return name ? `an instance of ${name}` : 'an object'
 }
 
-/** Undefined if class-transformer has no rules for a class. Its decorators leave no trace on the class itself. */
-export function serializerRulesOf(prototype: object): SerializerRules | undefined {
-  if (!knownRules.has(prototype)) {
+/** What this process shows of the decorators of class-transformer. */
+export class SerializerRules {
+  /** Whether any class may have rules that cannot be seen, because a bundle or a test runner hides its modules. */
+  readonly areHidden: boolean
+  readonly #registries: readonly Registry[]
+
+  constructor() {
     // Bundlers rewrite an imported `createRequire`.
-    const modules = Object.entries(process.getBuiltinModule('module').createRequire(process.execPath).cache ?? {})
-    const storages = modules
-      .filter(([path]) => /class-transformer[\\/](cjs[\\/])?storage\.js$/.test(path))
-      .map(([, loaded]) => loaded?.exports?.defaultMetadataStorage)
-    const hasRules = storages.some((one) => ruleMaps.some((map) => one?.[map]?.has?.(prototype.constructor) ?? true))
-    // A bundle hides its modules, so any class of a bundle with decorators may have rules.
-    const paths = modules.map(([path]) => path)
+    const modules = process.getBuiltinModule('module').createRequire(process.execPath).cache ?? {}
+    const paths = Object.keys(modules)
+    this.#registries = paths
+      .filter((path) => /class-transformer[\\/](cjs[\\/])?storage\.js$/.test(path))
+      .map((path) => Object(modules[path]?.exports?.defaultMetadataStorage))
     const hasBundledMetadata = 'getMetadata' in Reflect && !paths.some((path) => path.includes('reflect-metadata'))
-    const mayHaveRules = hasRules || hasBundledMetadata || (storages.length === 0 && bundlesTransformer(paths))
-    const names: unknown[] = storages.flatMap((one) => [
-      ...(one?._excludeMetadatas?.get?.(prototype.constructor)?.keys?.() ?? []),
-    ])
-    const excluded = hasRules && names.every((name) => typeof name === 'string') ? names : undefined
-    knownRules.set(prototype, mayHaveRules ? { excluded } : undefined)
+    const hasChanged = this.#registries.some((registry) => ruleMaps.some((map) => !registry[map]?.has))
+    this.areHidden = hasBundledMetadata || hasChanged || (this.#registries.length === 0 && bundlesTransformer(paths))
   }
-  return knownRules.get(prototype)
+
+  /** Whether this class itself has rules. */
+  has({ constructor: type }: object): boolean {
+    return this.#registries.some((registry) => ruleMaps.some((map) => registry[map]?.has?.(type)))
+  }
+
+  /** The prototypes of the classes with this name that have rules. */
+  named(name: string): readonly object[] {
+    const classes = this.#registries.flatMap((one) => ruleMaps.flatMap((map) => [...(one[map]?.keys?.() ?? [])]))
+    return [...new Set(classes as Class[])].filter((one) => one.name === name).map(({ prototype }) => prototype)
+  }
+
+  /** The fields of an instance that `@Exclude()` hides, on a field or on the class. */
+  excludedIn(value: object): readonly string[] {
+    const type = value.constructor
+    return this.#registries.flatMap((registry) => {
+      const exposed = registry.getExposedProperties?.(type, classToPlain) ?? []
+      const unlisted = registry.getStrategy?.(type) === 'excludeAll' ? Object.keys(value) : []
+      const excluded = registry.getExcludedProperties?.(type, classToPlain) ?? []
+      return [...excluded, ...unlisted.filter((name) => !exposed.includes(name))]
+    })
+  }
 }
 
 /** Minifiers keep the names of properties. This pattern does not match its own text. */

@@ -1,0 +1,86 @@
+// A serializer such as class-transformer hides fields by an object's class, so a replay must have that class too. Its
+// name is stored as one more field, whose value is undefined. JSON omits such a field, so a release that does not know
+// it gives the same response as before, and no request body can contain one.
+import { ClientError } from '../core/errors.ts'
+import { describeClass, prototypesOf, SerializerRules } from './classes.ts'
+import { hashOf } from './hash.ts'
+
+const markPrefix = '(class) '
+
+/** Marks a subclass without rules of its own. It does not inherit `@Exclude()` on a whole class. */
+const subclassPrefix = 'extends '
+
+/** A name this short is from a minifier, and may belong to another class in the next build. */
+const maxMinifiedLength = 2
+
+/** An instance with data as the names of its fields would add entries without end. */
+const maxRemembered = 1_000
+
+/** The classes that no registry can find by name, once this process has stored an instance of them. */
+const remembered = new Map<string, object>()
+
+/** Reading the rules scans all loaded modules, so they are read once for each class that is stored. */
+const rulesByClass = new WeakMap<object, SerializerRules>()
+
+/** Returns the rules as they were when an instance of this class was first stored. */
+export function rulesFor(instance: object): SerializerRules {
+  const prototype: object = Object.getPrototypeOf(instance)
+  const rules = rulesByClass.get(prototype) ?? new SerializerRules()
+  rulesByClass.set(prototype, rules)
+  return rules
+}
+
+/**
+ * Returns the field that marks the stored copy of an instance, or none if no serializer has rules for it.
+ * @throws if a replay could not tell its class from another
+ */
+export function markOf(instance: object): Readonly<Record<string, undefined>> {
+  const rules = rulesFor(instance)
+  const prototype = prototypesOf(instance).find((one) => rules.areHidden || rules.has(one))
+  if (prototype === undefined) return {}
+  const { name } = prototype.constructor
+  const prefix = prototype === Object.getPrototypeOf(instance) ? markPrefix : markPrefix + subclassPrefix
+  if (rules.areHidden || name.length <= maxMinifiedLength) {
+    const id = `${name} ${hashOf([String(prototype.constructor), Object.keys(instance)]).slice(0, 8)}`
+    if (remembered.size < maxRemembered) remembered.set(id, prototype)
+    return { [prefix + id]: undefined }
+  }
+  if (rules.named(name).length === 1) return { [prefix + name]: undefined }
+  throw new Error(
+    `It contains ${describeClass(instance)}, but several classes are named ${name}, so a replay could show the fields that @Exclude() hides. Return instanceToPlain(value).`,
+  )
+}
+
+/**
+ * Gives the marked objects in a decoded value their classes back.
+ * @throws ClientError `idempotency-key-committed` if this process lacks one of them
+ */
+export function restoreClasses(decoded: unknown): void {
+  let rules: SerializerRules | undefined
+  const restore = (value: unknown): void => {
+    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return
+    for (const part of value instanceof Set || value instanceof Map ? value.values() : Object.values(value))
+      restore(part)
+    const mark = Object.keys(value).find(
+      (name) => name.startsWith(markPrefix) && Reflect.get(value, name) === undefined,
+    )
+    if (mark === undefined) return
+    const isSubclass = mark.startsWith(markPrefix + subclassPrefix)
+    const id = mark.slice(markPrefix.length + (isSubclass ? subclassPrefix.length : 0))
+    rules ??= new SerializerRules()
+    const [prototype, other] = remembered.has(id) ? [remembered.get(id)] : rules.named(id)
+    if (prototype === undefined || other !== undefined)
+      throw new ClientError(
+        'idempotency-key-committed',
+        `The request with this idempotency key has committed before, but its value cannot be replayed, because this process cannot find the class ${id}. Return plain data from the callback, such as instanceToPlain(value).`,
+      )
+    Reflect.deleteProperty(value, mark)
+    Object.setPrototypeOf(value, isSubclass ? subclassOf(prototype) : prototype)
+  }
+  restore(decoded)
+}
+
+/** Returns the prototype of a new, empty subclass. */
+function subclassOf(prototype: object): object {
+  return class extends (prototype.constructor as new () => object) {}.prototype
+}
