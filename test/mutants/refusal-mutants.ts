@@ -226,4 +226,13 @@ export const refusalMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [inFile('test/smoke/key-data', 'toJSON has all fields is serialized like the first value')],
   },
+  {
+    fault: 'afterCommit runs long after an abort',
+    package: 'context',
+    code: 'if (currentUnit()?.isLost) warnOfDroppedCallback()',
+    replacement: 'if (false) warnOfDroppedCallback()',
+    caughtBy: [
+      inFile('packages/testing/test/refusals', 'is dropped and reported after an abort, without an exception'),
+    ],
+  },
 ]

@@ -26,12 +26,9 @@ export function afterCommit(work: () => unknown): void {
   if (callbacks === undefined) {
     const refusal = refuseInOtherVersion('afterCommit')
     if (refusal !== undefined) throw new Error(refusal)
-    if (currentUnit()?.isLost)
-      warnOnce(
-        'afterCommit was called by code that an aborted or doubtful transaction left running, and the callback runs as it does outside of transactions. Await that code, or start it in outside(() => …) if it does not depend on the outcome.',
-        { code: 'VERDICT_AFTER_COMMIT' },
-      )
-    void runReported(currentUnit()?.outcome === 'committed' ? () => outside(work) : work, warnOfFailure)
+    // Such code counts as outside after a while, or at once after `InDoubt`, but it may be the rest of that work.
+    if (currentUnit()?.isLost) warnOfDroppedCallback()
+    else void runReported(currentUnit()?.outcome === 'committed' ? () => outside(work) : work, warnOfFailure)
     return
   }
   warnIfDetached()
@@ -68,6 +65,14 @@ export function currentCallbacks(): CommitCallbacks | undefined {
   const { kind, operation } = currentContext()
   // The callbacks of `tx.local` belong to the transaction, like those of the code around it.
   return (kind === 'operation' ? operation.callbacks : undefined) ?? currentTransaction()?.callbacks
+}
+
+/** Throwing instead would end the process if the caller is a timer. */
+function warnOfDroppedCallback(): void {
+  warnOnce(
+    'afterCommit was called by code that an aborted or doubtful transaction left running, so the callback will not run. Await that code, or start it in outside(() => …) if it does not depend on the outcome.',
+    { code: 'VERDICT_AFTER_COMMIT' },
+  )
 }
 
 /** The callback must not run after an abort, so it is dropped where the outcome will never be known. */

@@ -1,10 +1,15 @@
 /** Application code that would commit a wrong result is refused, and the correct code beside it is not. */
+
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
-import { connect, outside, type Transaction } from '@verdict/client'
+import { afterCommit, connect, outside, type Transaction } from '@verdict/client'
+import { leftBehindMs } from '@verdict/context'
 import { defineParticipant } from '@verdict/participant'
+import { systemClock } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { afterAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { z } from 'zod'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 
 const cleanup = new AsyncDisposableStack()
 afterAll(() => cleanup.disposeAsync())
@@ -141,4 +146,30 @@ test('a deferred call that returns an Observable fails, and stays stored', async
   await verdict.transaction((tx) => tx.after<typeof mailer>('mailer').send())
   await expect.poll(() => inspect(events, { depth: 4 })).toMatch(/mailer\.send returned an Observable.*lastValueFrom/)
   expect(store.value('sent')).toBeUndefined()
+})
+
+describe('afterCommit in a timer that a callback has started, long after the transaction', () => {
+  /** Returns whether the callback of `afterCommit` runs. */
+  async function runsAfter(outcome: 'commit' | 'abort', start: <T>(work: () => T) => T): Promise<boolean> {
+    let inTimer = AsyncLocalStorage.snapshot()
+    const work = (tx: Transaction): void => {
+      inTimer = start(AsyncLocalStorage.snapshot)
+      if (outcome === 'abort') tx.abort()
+    }
+    await verdict.transaction(work, { budgetMs: 10_000 }).catch(() => undefined)
+    using _clock = vi.spyOn(systemClock, 'nowMs').mockReturnValue(systemClock.nowMs() + 10_000 + leftBehindMs)
+    const callback = vi.fn<() => void>()
+    inTimer(() => afterCommit(callback))
+    return callback.mock.calls.length > 0
+  }
+
+  test('is dropped and reported after an abort, without an exception', async () => {
+    using warnings = collectWarnings('VERDICT_AFTER_COMMIT')
+    expect(await runsAfter('abort', (work) => work())).toBe(false)
+    expect(warnings.messages).toEqual([expect.stringContaining('will not run')])
+  })
+
+  test('runs after a commit, and if the timer was started in outside', async () => {
+    expect([await runsAfter('commit', (work) => work()), await runsAfter('abort', outside)]).toEqual([true, true])
+  })
 })
