@@ -532,9 +532,9 @@ tests:
   - name: one occurrence before the first scrape, and another after 90 minutes
     interval: 1m
     input_series:
-      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_LOST_CALL"}'
+      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_TABLES_LOST"}'
         values: "1x89 2x10"
-      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_REQUEST"}'
+      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_UNSAFE_MIGRATION"}'
         values: "0x100"
       - series: 'verdict_participant_stopped_waits_total{job="orders", verdict_participant="orders"}'
         values: "1x89 2x10"
@@ -542,9 +542,9 @@ tests:
       - eval_time: 5m
         alertname: VerdictDataAtRisk
         exp_alerts:
-          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_LOST_CALL }
+          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_TABLES_LOST }
             exp_annotations:
-              summary: "orders has caused the warning VERDICT_LOST_CALL, which can mean wrong data or lost work."
+              summary: "orders has caused the warning VERDICT_TABLES_LOST, which can mean wrong data or lost work."
               runbook_url: docs/operate/runbooks/data-at-risk.md
       - eval_time: 70m
         alertname: VerdictDataAtRisk
@@ -552,9 +552,9 @@ tests:
       - eval_time: 95m
         alertname: VerdictDataAtRisk
         exp_alerts:
-          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_LOST_CALL }
+          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_TABLES_LOST }
             exp_annotations:
-              summary: "orders has caused the warning VERDICT_LOST_CALL, which can mean wrong data or lost work."
+              summary: "orders has caused the warning VERDICT_TABLES_LOST, which can mean wrong data or lost work."
               runbook_url: docs/operate/runbooks/data-at-risk.md
       - eval_time: 5m
         alertname: VerdictOldDataRead

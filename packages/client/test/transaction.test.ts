@@ -309,6 +309,6 @@ describe('a transaction that gives up before the commit request', () => {
     expect(error).toMatchObject({ code: 'transaction-over' })
     expect(peers.calls).toHaveLength(1)
     const seen = expect.stringMatching(/payments was called after .* without this call/)
-    expect(warn.mock.calls).toEqual([[seen, { code: 'VERDICT_LOST_CALL' }]])
+    expect(warn.mock.calls).toEqual([[seen, { code: 'VERDICT_LEFTOVER_STOPPED' }]])
   })
 })

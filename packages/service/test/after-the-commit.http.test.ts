@@ -3,9 +3,10 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { EventEmitter } from 'node:events'
 import { createServer, request } from 'node:http'
 import { emitAfterCommit, outside } from '@verdict/client'
+import { watchEscapes } from '@verdict/context'
 import { type DeferredCallContext, refuse } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
-import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { listen } from '../../http/test/network.ts'
 import { AmbientStore } from '../../testing/test/ambient-store.ts'
 import { startService } from '../src/index.ts'
@@ -72,7 +73,7 @@ describe.each(['a callback', 'an operation'])('emitAfterCommit in code that %s h
     const events = emitAfterCommit(new EventEmitter()).on('early', listener).on(place, listener)
     const inQueue = await contextAfter('abort', () => events.emit('early'))
     for (const order of [1, 2]) inQueue(() => events.emit(place, order))
-    expect(warnings).toEqual([expect.stringMatching(`^VERDICT_EVENT_DROPPED: .*"${place}"`)])
+    expect(warnings).toEqual([expect.stringMatching(`^VERDICT_AFTER_COMMIT: .*"${place}"`)])
     expect(listener).not.toHaveBeenCalled()
     inQueue(() => emitAfterCommit(new EventEmitter()).emit(place))
     expect(warnings).toHaveLength(2)
@@ -151,14 +152,18 @@ const sendByNode: Send = (url, options) =>
 test.each<[string, Send]>([
   ['POST', fetch],
   ['PATCH', sendByNode],
-])('a deferred call warns only of a plain %s to a declared service', async (method, send) => {
+])('the checks for escapes report only a plain %s of a deferred call to a declared service', async (method, send) => {
+  await deferred(() => send(stockUrl, { method }))
+  const watch = watchEscapes('warn')
+  onTestFinished(() => watch?.stop())
+  await watch?.ready
   await deferred(() => send(stockUrl, { method: 'GET' }))
   await deferred(() => send(`${origin}/webhook`, { method }))
   await deferred(() => send(stockUrl, { method, headers: { 'Idempotency-Key': 'a key' } }))
   await deferred(() => outside(() => send(stockUrl, { method })))
   expect(warnings).toEqual([])
   await deferred(() => send(stockUrl, { method }))
-  const expected = `^VERDICT_REQUEST_IN_DEFERRED_CALL: .*orders.run sends a ${method} request to stock.*repeats it`
+  const expected = `^VERDICT_ESCAPE: .*orders.run sends a ${method} request to stock.*repeats it`
   expect(warnings).toEqual([expect.stringMatching(expected)])
 })
 

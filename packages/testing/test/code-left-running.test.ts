@@ -209,7 +209,9 @@ test('a held write of a callback whose transaction aborts fails with transaction
   })
   await expect(transaction).rejects.toMatchObject({ reason: { code: 'sold-out' } })
   expect([await late, store.alone]).toMatchObject([{ code: 'transaction-over' }, []])
-  expect(warnings).toHaveBeenCalledWith(expect.stringContaining('had been rolled back'), { code: 'VERDICT_LOST_CALL' })
+  expect(warnings).toHaveBeenCalledWith(expect.stringContaining('had been rolled back'), {
+    code: 'VERDICT_LEFTOVER_STOPPED',
+  })
 })
 
 test('a route that a middleware has only started in its transaction cannot write', async () => {

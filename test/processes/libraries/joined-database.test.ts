@@ -457,9 +457,8 @@ test('a query after a transaction that committed without any work is refused, un
 test('a save that the callback did not await does not end the process', async () => {
   const program = join(import.meta.dirname, 'programs/forgotten-save.ts')
   const run = promisify(execFile)(process.execPath, ['--conditions=@verdict/source', program, urlOf('reports')])
-  const { stdout, stderr } = await run
+  const { stdout } = await run
   expect(stdout).toMatch(/The transaction callback returned, but «INSERT INTO "item".*The process goes on/s)
-  expect(stderr).toContain('VERDICT_LATE_QUERY')
 })
 
 const state = `

@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, outside, type Verdict } from '@verdict/client'
+import { watchEscapes } from '@verdict/context'
 import { currentSession, defineParticipant } from '@verdict/participant'
 import { follow, type PostgresSession, postgres, postgresJs } from '@verdict/postgres'
 import { type InProcess, startInProcess } from '@verdict/testing'
 import pg from 'pg'
 import createSql, { type Sql } from 'postgres'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 import { oldShop, type Shop, shops, tables } from './shops.ts'
@@ -136,8 +137,7 @@ test('postgres.js never reports a commit while a statement still waits for its c
 
 const warnings: string[] = []
 const note = (warning: Error & { code?: string }): void => {
-  if (warning.code === 'VERDICT_OUTSIDE_BRANCH' || warning.code === 'VERDICT_NOTHING_SENT')
-    warnings.push(warning.message)
+  if (warning.code === 'VERDICT_OUTSIDE_BRANCH' || warning.code === 'VERDICT_ESCAPE') warnings.push(warning.message)
 }
 beforeEach(() => void process.on('warning', note))
 afterEach(() => {
@@ -145,7 +145,15 @@ afterEach(() => {
   warnings.splice(0)
 })
 
-test('an operation that takes db and sends nothing causes one warning, because an await may be missing', async () => {
+async function checkEscapes(): Promise<void> {
+  const watch = watchEscapes('warn')
+  onTestFinished(() => watch?.stop())
+  await watch?.ready
+}
+
+test('the checks for escapes report an operation that takes db and sends nothing, because an await may be missing', async () => {
+  await once('unchecked', shops.drizzle, () => undefined)
+  await checkEscapes()
   for (const _ of ['first', 'second']) await once('forgetful', shops.drizzle, () => undefined)
   for (const [name, db] of Object.entries(shops)) {
     await once(`busy-${name.replaceAll(' ', '-')}`, db, (shop) => shop.take('a1'))
@@ -155,7 +163,8 @@ test('an operation that takes db and sends nothing causes one warning, because a
   ])
 })
 
-test("each line that takes Prisma's client from follow and sends nothing causes a warning", async () => {
+test("each line that takes Prisma's client from follow and sends nothing is reported", async () => {
+  await checkEscapes()
   const database = postgres({ connectionString: testDb.server.url, db: shops.prisma })
   const { shop, end } = oldShop('prisma', testDb.server.url)
   const prisma = follow(database, shop)
@@ -170,7 +179,7 @@ test("each line that takes Prisma's client from follow and sends nothing causes 
 })
 
 const line =
-  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\. \(See docs\/reference\/errors\.md#verdict_nothing_sent\)$/
+  /^caller\.\(local\) accessed db but sent no statement.* It was accessed at .*operations\.test\.ts\S*:\d+:\d+\)?\. \(See docs\/reference\/errors\.md#verdict_escape\)$/
 
 test('code that is deeply nested in an operation finds its session', async () => {
   const database = postgres({ connectionString: testDb.server.url, db: shops.drizzle })

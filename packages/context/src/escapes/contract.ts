@@ -1,5 +1,7 @@
 /** What the rest of Verdict calls while the checks are on. No check throws. */
 export interface EscapeChecks {
+  /** Reports a likely mistake that another package has found. */
+  report(message: string): void
   /** Notes that the running code uses a joined pool or a declared service. */
   noteStep(): void
   /** Runs the callback of `outside`. */
