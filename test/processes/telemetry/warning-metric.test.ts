@@ -10,13 +10,13 @@ test('the metric counts each occurrence of a risky warning once, however many cl
   for (const countsResults of [true, false]) new ClientMetrics(countsResults).requestOpened()
   const countOf = async (code: string): Promise<unknown> =>
     (await recorded.points('verdict.warnings')).find(({ attributes }) => attributes['verdict.warning'] === code)?.value
-  const before = await countOf('VERDICT_REQUEST')
+  const before = await countOf('VERDICT_TABLES_LOST')
 
-  for (const isHarmless of [false, false, true]) warnOnce('A repeated case.', { code: 'VERDICT_REQUEST', isHarmless })
-  emitWarning('Another case.', { code: 'VERDICT_REQUEST' })
+  for (const _ of ['first', 'second']) warnOnce('A repeated case.', { code: 'VERDICT_TABLES_LOST' })
+  emitWarning('Another case.', { code: 'VERDICT_TABLES_LOST' })
   emitWarning('No risk to data.', { code: 'VERDICT_NATS' })
 
   expect(warnings.messages).toHaveLength(3)
-  expect(await countOf('VERDICT_REQUEST')).toBe(Number(before) + 3)
+  expect(await countOf('VERDICT_TABLES_LOST')).toBe(Number(before) + 3)
   expect(await countOf('VERDICT_NATS')).toBeUndefined()
 })
