@@ -1,7 +1,6 @@
 import { afterCommit, type Transaction } from '@verdict/client'
 import type { OwnerName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
-import { collectWarnings } from '../../infra/test-runner/warnings.ts'
 import { readKey } from '../../packages/client/src/keys/request-key.ts'
 import { atOnce, Shop } from './overload/shop.ts'
 
@@ -73,7 +72,7 @@ test('a retry claims the key again, and afterCommit runs once', () =>
     expect(commits).toBe(1)
   }))
 
-test('a replayed value keeps its types, and has entities as JSON (K5)', () =>
+test('a replayed value keeps its types, also in entities (K5)', () =>
   Shop.run(async ({ verdict }) => {
     class Order {
       at = new Date(0)
@@ -81,7 +80,7 @@ test('a replayed value keeps its types, and has entities as JSON (K5)', () =>
     const plain = { at: new Date(5), cents: 7n, tags: new Set(['a']), bytes: Buffer.from('b'), none: undefined }
     await verdict.transaction(() => ({ ...plain, orders: [new Order()] }), options)
     const { value } = await verdict.transaction(() => undefined, options)
-    expect(value).toEqual({ ...plain, orders: [{ at: '1970-01-01T00:00:00.000Z' }] })
+    expect(value).toEqual({ ...plain, orders: [{ at: new Date(0) }] })
   }))
 
 test('a value that cannot be stored aborts (K5)', () =>
@@ -128,9 +127,7 @@ test.each(['idempotency_key', 'Idempotency-Key', 'idempotency', 'idempotentKey',
   'the option %s gets the suggestion idempotencyKey',
   (name) =>
     Shop.run(async ({ verdict }) => {
-      using warn = collectWarnings()
-      await verdict.transaction(() => 1, { [name]: 'k' })
-      expect(JSON.stringify(warn.mock.calls)).toContain('Did you mean idempotencyKey?')
+      await expect(verdict.transaction(() => 1, { [name]: 'k' })).rejects.toThrow('Did you mean idempotencyKey?')
     }),
 )
 

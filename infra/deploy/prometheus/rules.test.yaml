@@ -532,17 +532,17 @@ tests:
   - name: one occurrence before the first scrape, and another after 90 minutes
     interval: 1m
     input_series:
-      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_LOST_CALL"}'
+      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_TABLES_LOST"}'
         values: "1x89 2x10"
-      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_REQUEST"}'
+      - series: 'verdict_warnings_total{job="orders", verdict_warning="VERDICT_UNSAFE_MIGRATION"}'
         values: "0x100"
     alert_rule_test:
       - eval_time: 5m
         alertname: VerdictDataAtRisk
         exp_alerts:
-          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_LOST_CALL }
+          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_TABLES_LOST }
             exp_annotations:
-              summary: "orders has caused the warning VERDICT_LOST_CALL, which can mean wrong data or lost work."
+              summary: "orders has caused the warning VERDICT_TABLES_LOST, which can mean wrong data or lost work."
               runbook_url: docs/operate/runbooks/data-at-risk.md
       - eval_time: 70m
         alertname: VerdictDataAtRisk
@@ -550,7 +550,7 @@ tests:
       - eval_time: 95m
         alertname: VerdictDataAtRisk
         exp_alerts:
-          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_LOST_CALL }
+          - exp_labels: { severity: warning, job: orders, verdict_warning: VERDICT_TABLES_LOST }
             exp_annotations:
-              summary: "orders has caused the warning VERDICT_LOST_CALL, which can mean wrong data or lost work."
+              summary: "orders has caused the warning VERDICT_TABLES_LOST, which can mean wrong data or lost work."
               runbook_url: docs/operate/runbooks/data-at-risk.md

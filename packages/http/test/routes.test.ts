@@ -246,14 +246,128 @@ describe('the routes option', () => {
   }
 })
 
+describe('a redirect (H2)', () => {
+  /** `/301?/done` redirects with that status to `/done`, which writes. */
+  const redirecting: RequestListener = (request, response) => {
+    const [status, location] = String(request.url).slice(1).split('?')
+    if (location === undefined) writing(request, response)
+    else response.writeHead(Number(status), { location }).end()
+  }
+  const follow = (method: string, path: string) => reasonOf(verdict.transaction(() => fetch(url + path, { method })))
+
+  test.each([301, 302])('of a write with %i aborts, whether or not the client follows', async (status) => {
+    await serve(redirecting)
+    expect((await refusalOf('POST', `/${status}?/done`))?.message).toMatch('must redirect with 303')
+    expect((await follow('POST', `/${status}?/done`))?.message).toMatch('must redirect with 303')
+    expect(await written()).toBe(0)
+  })
+
+  test.each([307, 308])(
+    'of a write with %i commits only if the client follows it to a declared URL',
+    async (status) => {
+      await serve(redirecting)
+      const undeclared = url.replace('http:', 'https:')
+      expect((await refusalOf('POST', `/${status}?${undeclared}/done`))?.message).toMatch('Add that URL to calls')
+      expect((await refusalOf('POST', `/${status}?/done`))?.message).toMatch(`Send the request to ${url}/done`)
+      expect([await follow('POST', `/${status}?/done`), await written()]).toEqual([undefined, 1])
+    },
+  )
+
+  test('with 303, or of a read, commits', async () => {
+    await serve(redirecting)
+    expect([await follow('POST', '/303?/done'), await follow('GET', '/301?/done')]).toEqual([undefined, undefined])
+    expect(await refusalOf('GET', '/307?/done')).toBeUndefined()
+  })
+})
+
+describe('an error in a response of GraphQL (H2)', () => {
+  const thrown = { data: { pay: null }, errors: [{ message: 'Sold out.', path: ['pay'], locations: [] }] }
+
+  /** Sends a request whose route writes and replies with this body, and returns why the transaction aborts. */
+  async function exchange(body: unknown, reply: unknown, isCompressed = false) {
+    await serve(async (_, response) => {
+      await write()
+      response.writeHead(200, {
+        'content-type': 'application/json',
+        ...(isCompressed && { 'content-encoding': 'gzip' }),
+      })
+      response.end(isCompressed ? gzipSync(JSON.stringify(reply)) : JSON.stringify(reply))
+    })
+    const headers = { 'content-type': 'application/json' }
+    return await reasonOf(verdict.transaction(() => send(url, { headers }, JSON.stringify(body))))
+  }
+
+  test.each<[string, unknown, unknown, boolean?]>([
+    ['a mutation', { query: 'mutation { pay }' }, thrown],
+    ['a compressed response', { query: 'mutation { pay }' }, thrown, true],
+    ['a mutation after a comment', { query: '# query\nmutation { pay }' }, thrown],
+    ['a mutation after a fragment', { query: 'fragment F on Mutation { pay } mutation { ...F }' }, thrown],
+    ['a stored query', { id: 'one' }, thrown],
+    ['a batch', [{ query: '{ price }' }, { query: 'mutation { pay }' }], [{ data: {} }, thrown]],
+  ])('aborts for %s', async (_, body, reply, isCompressed) => {
+    expect((await exchange(body, reply, isCompressed))?.message).toMatch('return it as data')
+    expect(await written()).toBe(0)
+  })
+
+  test.each<[string, unknown, unknown]>([
+    ['a query', { query: '{ pay(note: "} mutation") }' }, thrown],
+    ['a query beside a mutation', { query: 'mutation A { pay } query B { pay }', operationName: 'B' }, thrown],
+    ['a mutation that has not run', { query: 'mutation { pya }' }, { data: null, errors: [{ message: 'No field.' }] }],
+    ['a search', { query: 'mutation testing' }, { hits: [], errors: ['One shard is slow.'] }],
+    ['an import that lists invalid rows', { rows: [] }, { data: [], errors: [{ message: 'Required', path: [0] }] }],
+  ])('does not abort for %s', async (_, body, reply) => {
+    expect([await exchange(body, reply), await written()]).toEqual([undefined, 1])
+  })
+})
+
 describe('no proxy is on the way (H6)', () => {
   test('a route sees no address that it could trust', async () => {
     const app = express().set('trust proxy', true)
-    await serve(app.post('/', ({ ip, headers }, response) => void response.json([ip, ...Object.keys(headers)])))
-    const forged = ['Forwarded', 'X-Forwarded-For', 'X-Real-IP', 'X-Forwarded-Client-Cert', 'l5d-client-id']
-    const headers = Object.fromEntries([...forged, 'X-Envoy-Internal', 'X-Tenant'].map((one) => [one, '127.0.0.1']))
+    await serve(app.post('/', ({ ip, headers }, response) => void response.json({ ip, ...headers })))
+    const ofClient = ['x-forwarded-for', 'x-real-ip', 'x-client-ip', 'true-client-ip', 'cf-connecting-ip']
+    const names = [...ofClient, 'x-forwarded-client-cert', 'l5d-client-id', 'x-envoy-internal']
+    const internal = ['127.0.0.1', '10.1.2.3:80', '172.31.0.1', '192.168.0.1', '169.254.0.1', '100.64.0.1', '0.0.0.0']
+    const others = [
+      '::1',
+      '[::1]:80',
+      'fd00::1',
+      'fe80::1',
+      '::ffff:10.0.0.1',
+      '::ffff:7f00:1',
+      '0x7f.1',
+      'localhost',
+      '',
+    ]
+    for (const address of [...internal, ...others]) {
+      const headers = { ...Object.fromEntries(names.map((one) => [one, address])), forwarded: `for="${address}"` }
+      const { value } = await verdict.transaction(() => send(url, { headers }))
+      const { host: _, connection: __, 'content-length': ___, ...seen } = JSON.parse(value)
+      expect(seen, address).toEqual({
+        ...Object.fromEntries(['ip', ...ofClient].map((one) => [one, '192.0.2.1'])),
+        'x-forwarded-for': '192.0.2.1, 192.0.2.1',
+        forwarded: 'for=192.0.2.1',
+      })
+    }
+  })
+
+  test.each(['203.0.113.7', '::ffff:203.0.113.7', '2001:db8::7'])('a route sees the customer %s', async (customer) => {
+    const app = express().set('trust proxy', true)
+    await serve(app.post('/', ({ ips, headers }, response) => void response.json([ips, headers.forwarded])))
+    const forwarded = `for="[${customer}]:4711";proto=https`
+    const headers = { 'x-forwarded-for': `${customer}, 10.0.0.1`, forwarded }
     const { value } = await verdict.transaction(() => send(url, { headers }))
-    expect(JSON.parse(value)).toEqual(['192.0.2.1', 'x-tenant', 'host', 'content-length', 'connection'])
+    expect(JSON.parse(value)).toEqual([[customer, '192.0.2.1', '192.0.2.1'], forwarded])
+  })
+
+  test('a request is secure for the route if its URL is', async () => {
+    const app = express().post('/', ({ secure, headers, url: path }, response) => {
+      response.json([secure, headers['x-forwarded-proto'], path])
+    })
+    await serve(app)
+    const secureUrl = url.replace('http:', 'https:')
+    joinHttp({ [name]: [url, secureUrl] })
+    const { value } = await verdict.transaction(async () => [await send(url), await send(`${secureUrl}/?a`)])
+    expect(value).toEqual(['[false,null,"/"]', '[true,"https","/?a"]'])
   })
 
   test('a service that is not among the callers is refused', async () => {

@@ -3,7 +3,6 @@ import { outside } from '@verdict/context'
 import { defineParticipant } from '@verdict/participant'
 import type { WaitForCommits } from '@verdict/protocol'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { memoryResource, startInProcess } from '../src/index.ts'
 
 interface Options {
@@ -152,9 +151,8 @@ test.for([true, 'after-calls', 'after-locks'])('the value %s is refused', async 
 test('a misspelled option is not taken for `wait`', async () => {
   await using verdict = await startInProcess()
   await using client = await connect({ world: verdict.world, owner: 'shop' })
-  using warn = collectWarnings()
-  await client.transaction(() => 1, { waitForCommit: 'always' } as TransactionOptions)
-  expect(JSON.stringify(warn.mock.calls)).toContain('Did you mean waitForCommits?')
+  const misspelled = client.transaction(() => 1, { waitForCommit: 'always' } as TransactionOptions)
+  await expect(misspelled).rejects.toThrow('Did you mean waitForCommits?')
 })
 
 test('a lock timeout of 0 does not abort a transaction whose database needs time to list its branches', async () => {

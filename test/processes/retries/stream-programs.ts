@@ -197,7 +197,7 @@ const responses: readonly Program<Driver>[] = [
     run: ({ db, transaction, reserve }) =>
       postToFastify((reply) =>
         transaction(async () => {
-          void reply.send(await db.addNote('order'))
+          void reply.code(202).send(await db.addNote('order'))
           await reserve()
         }),
       ),
@@ -205,7 +205,7 @@ const responses: readonly Program<Driver>[] = [
   {
     title: 'a retry is left out if the lost attempt has replied with a constant in Fastify',
     outcome: refusedForResponse,
-    run: (tools) => postToFastify((reply) => addOne(tools, () => void reply.send('ok'))),
+    run: (tools) => postToFastify((reply) => addOne(tools, () => void reply.code(202).send('ok'))),
   },
   {
     title: 'a retry that responds again in Express is refused',
@@ -213,7 +213,7 @@ const responses: readonly Program<Driver>[] = [
     run: (tools) =>
       postToExpress(async (request, response) => {
         await text(request)
-        return await addOne(tools, () => response.status(201).json({}))
+        return await addOne(tools, () => response.status(202).json({}))
       }),
   },
 ]
