@@ -131,8 +131,8 @@ export const refusalMutants: readonly Mutant[] = [
   {
     fault: 'a write that is redirected to an undeclared URL commits',
     package: 'http',
-    code: 'calls.forbidCommit(`${what} to a URL',
-    replacement: 'void (`${what} to a URL',
+    code: `calls.forbidCommit(\`\${what} to a URL`,
+    replacement: `void (\`\${what} to a URL`,
     caughtBy: [inFile('packages/http/test/routes', 'with 307 commits only if the client follows it to a declared URL')],
   },
   {

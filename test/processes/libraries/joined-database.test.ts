@@ -14,7 +14,6 @@ import createSql from 'postgres'
 import { DataTypes, Sequelize, type UniqueConstraintError } from 'sequelize'
 import { DataSource, EntitySchema } from 'typeorm'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { Pooler } from '../../../packages/postgres/test/pooler.ts'
 import { TestDatabase } from '../../../packages/postgres/test/test-database.ts'
 

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, outside, type Verdict } from '@verdict/client'
-import { watchEscapes } from '@verdict/context'
 import { currentSession, defineParticipant } from '@verdict/participant'
 import { follow, type PostgresSession, postgres, postgresJs } from '@verdict/postgres'
 import { type InProcess, startInProcess } from '@verdict/testing'
