@@ -10,6 +10,27 @@ export const refusalMutants: readonly Mutant[] = [
     caughtBy: [inFile('packages/testing/test/refusals', 'join refuses an unknown option inside a transaction too')],
   },
   {
+    fault: 'MariaDB prepares after a shared lock',
+    package: 'mysql',
+    code: 'if (this.#sql.sharesLocks &&',
+    replacement: 'if (note.othersMayLock && this.#sql.sharesLocks &&',
+    caughtBy: [inFile('packages/mysql/test/branches.integration', 'which its vote would end, and one phase commits')],
+  },
+  {
+    fault: 'a statement is repeated whatever its trigger does',
+    package: 'mysql',
+    code: '(await sender.hasLastingTrigger()) || ',
+    replacement: '',
+    caughtBy: [inFile('packages/mysql/test/lock-retries', 'if its trigger counts in a variable')],
+  },
+  {
+    fault: 'a statement is repeated behind one that has run meanwhile',
+    package: 'mysql',
+    code: ' && number === this.#sentCalls',
+    replacement: '',
+    caughtBy: [inFile('packages/mysql/test/lock-retries', 'while its triggers were looked up')],
+  },
+  {
     fault: 'another isolation level is ignored',
     package: 'protocol',
     code: "const level = isolationLevel ?? ''",

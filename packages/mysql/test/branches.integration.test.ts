@@ -10,6 +10,7 @@ import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { makeNote } from '../../participant/test/make-note.ts'
 import { Wire } from '../../postgres/test/wire.ts'
 import { hasTriedToWrite } from '../src/branch/hidden-writes.ts'
+import { hasLastingTrigger } from '../src/branch/lasting-triggers.ts'
 import type { BranchSession } from '../src/branch/session.ts'
 import { type MysqlJoinOptions, type MysqlOptions, type MysqlSession, mysql, schemaSql } from '../src/index.ts'
 import { describeCalls, describeUnusualCalls, type TestDatabase } from './call-rules.ts'
@@ -649,16 +650,41 @@ describe.each([
     await resource.stop()
   })
 
-  test.runIf(kind === 'MariaDB')(
-    'a one-shot beside others cannot rest on a shared lock, which ends with the vote',
-    async () => {
-      await using own = await Started.on()
+  test('only MariaDB refuses to prepare after a shared lock, which its vote would end, and one phase commits', async () => {
+    await using own = await Started.on()
+    const share = async () => {
       const branch = await own.resource.open({ lockTimeoutMs })
       await branch.session.sql.query('select * from entry lock in share mode')
-      const vote = await branch.prepare({ ...makeNote(), othersMayLock: true })
-      expect(vote).toMatchObject({ kind: 'refused', reason: { message: expect.stringContaining('FOR UPDATE') } })
-    },
-  )
+      return branch
+    }
+    const [prepared, alone] = [await share(), await share()]
+    const note = makeNote()
+    const refusal = { kind: 'refused', reason: { message: expect.stringContaining('FOR UPDATE') } }
+    expect(await prepared.prepare(note)).toMatchObject(kind === 'MariaDB' ? refusal : { kind: 'prepared' })
+    if (kind === 'MySQL') await own.resource.finish(note, 'aborted')
+    await alone.session.sql.query(`insert into entry values ('a', 'alone')`)
+    expect(await alone.commit({ ...makeNote(), rowAlways: false })).toMatchObject({ kind: 'committed' })
+  })
+
+  test('a statement is not repeated if its trigger changes a variable or a table without transactions', async () => {
+    const bodies = {
+      stamped: 'set new.n = @user',
+      audited: `insert into entry values (new.n, 'changed')`,
+      counted: 'set @changes = @changes + 1',
+      logged: 'insert into plain_log values (new.n)',
+    }
+    const tables = Object.entries(bodies).map(
+      ([name, body]) =>
+        `create table ${name} (n int); create trigger ${name} before update on ${name} for each row ${body};`,
+    )
+    await using own = await Started.on({}, {}, tables.join(''))
+    await own.pool.query('create table plain_log (n int) engine = MyISAM')
+    const query = async (text: string, values: unknown) => (await own.pool.query(text, values as []))[0] as never
+    const lasting = []
+    for (const name of ['entry', ...Object.keys(bodies)])
+      if (await hasLastingTrigger(`update ${name} set n = 1`, query)) lasting.push(name)
+    expect(lasting).toEqual(['counted', 'logged'])
+  })
 
   test('after a deadlock each statement reports it, and nothing of the branch stays', async () => {
     await using own = await Started.on({}, {}, `insert into entry values ('x', ''), ('y', '')`)
