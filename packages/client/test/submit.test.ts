@@ -78,7 +78,7 @@ describe('a one-shot', () => {
       participant: 'payments',
     }
     peers.onCommit = () => ({ kind: 'aborted', reason })
-    const error = await peers.runToError(order)
+    const error = await peers.runToError((verdict) => order(verdict))
     expect(error).toBeInstanceOf(TransactionAborted)
     expect(error).toMatchObject({ reason, recorded: true })
   })
@@ -98,10 +98,11 @@ describe('a one-shot', () => {
         return { kind: 'committed', applied: false, hazards: [], results }
       }
       await order(verdict, { id })
+      peers.requests.length = 0
       return await order(verdict, { id })
     })
     expect(submitted).toMatchObject({ outcome: 'committed', replayed: true, values: undefined })
-    expect(peers.commits).toHaveLength(1)
+    expect(peers.commits).toEqual([])
   })
 
   test('of nothing, or of too much, is refused before anything is sent', async () => {
