@@ -1,4 +1,12 @@
-import { connect, isLeaseLost, LeaseLost, LeaseUnavailable, SettingChanged, type Verdict } from '@verdict/client'
+import {
+  connect,
+  isLeaseLost,
+  LeaseLost,
+  LeaseUnavailable,
+  outside,
+  SettingChanged,
+  type Verdict,
+} from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { namespace, ownerName } from '@verdict/protocol'
 import { systemRandom } from '@verdict/runtime'
@@ -225,7 +233,7 @@ describe('a setting', () => {
       async (tx) => {
         const now = (await tx.get(setting)) ?? 0
         runs += 1
-        if (runs === 1) await other.setting<number>('raced').set(10)
+        if (runs === 1) await outside(() => other.setting<number>('raced').set(10))
         await tx.set(setting, now + 1)
         return now
       },
@@ -331,12 +339,6 @@ test('a lease of another owner is distinguished from a lost lease', async () => 
   await using lease = await verdict.lock('own')
   const lent = stranger.transaction((tx) => tx.on<Bank>('bank').add(1), { under: lease })
   await expect(lent).rejects.toThrow('The lock own is held by shop, and only transactions of shop can stand under it')
-})
-
-test('a client that is closed inside its own transaction warns why closing takes so long', async () => {
-  const client = await connect({ world: running.world, owner: 'closing' })
-  const closing = () => client.transaction(() => client.close(), { budgetMs: 200 }).catch(() => undefined)
-  await warned(/close\(\) was called inside a transaction callback/, closing)
 })
 
 test('the name of the log is refused as the name of a service', () => {

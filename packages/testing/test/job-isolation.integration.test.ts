@@ -9,8 +9,6 @@ import {
   refuse,
 } from '@verdict/participant'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { z } from 'zod'
-import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { memoryDatabase, memoryResource, startInProcess } from '../src/index.ts'
 
 type Handlers = Record<string, (input: number, context: DeferredCallContext) => unknown>
@@ -109,13 +107,6 @@ describe('the option outbox', () => {
   test('reports a concurrency that the instance cannot provide', async () => {
     const { failures } = await serve({ send: hang }, { outbox: { send: { concurrency: 500 } } })
     expect(String(failures[0]?.error)).toMatch(/outbox.send.concurrency is 500, but this instance runs at most \d+/)
-  })
-
-  test('is named in a warning if one of its options is put beside the run of an operation', async () => {
-    using warned = collectWarnings()
-    const pay = { input: z.number(), attempts: 1, run() {} }
-    defineParticipant({ name: 'cards', resource: memoryResource(), operations: { pay } })
-    expect(warned.mock.calls[0]?.[0]).toContain('outbox: { pay: { attempts } }')
   })
 
   test('sets the time limit and the attempts, and each attempt gets its number', async () => {

@@ -354,7 +354,8 @@ describe('work that the transaction callback leaves running', () => {
     go.resolve()
     expect(await late).toMatchObject({ code: 'transaction-aborted' })
     expect(orders.alone).toEqual([])
-    await run(() => {
+    await run(async (tx) => {
+      await tx.on('stock').reserve(1)
       late = turn(undefined)
         .then(() => turn())
         .then(() => done)

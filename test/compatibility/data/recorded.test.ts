@@ -234,6 +234,8 @@ describe.each(recordings.filter((each) => each.has('messages.json')))('messages 
       )
       // Every branch waits for earlier commits, so this release ignores `onlyAfterLocks`.
       const { onlyAfterLocks: _, ...fields } = Object(written)
+      // `keepsReadView` served only a warning, and also counted the level of an inner transaction.
+      delete fields.result?.keepsReadView
       expect(message).toMatchObject(fields)
       expect(message.type).toBe(type)
       expect(decodePacket(encodePacket({ request, message }))).toEqual({ request, message })
