@@ -3,10 +3,69 @@ import { type Mutant, test } from './mutant.ts'
 const planted = (name: string): Mutant['caughtBy'] => [
   { kind: 'test', file: 'test/processes/mistakes/planted-secret.test.ts', name },
 ]
+const hidden = (name: string): Mutant['caughtBy'] => [
+  { kind: 'test', file: 'test/processes/mistakes/hidden-details.test.ts', name },
+]
 const survey = (title: string) => [test('coordinator/instance-reports', title)]
 
 /** What logs and spans may show of an error, and when a service that has stopped is reported. */
 export const reportMutants: readonly Mutant[] = [
+  {
+    fault: 'customers get the details of an error if NODE_ENV is not set',
+    package: 'protocol',
+    code: "NODE_ENV === 'development' || NODE_ENV === 'test'",
+    replacement: "NODE_ENV !== 'production'",
+    caughtBy: hidden('depend on NODE_ENV=undefined'),
+  },
+  {
+    fault: 'customers get the details of an abort',
+    package: 'client',
+    code: 'hideDetails(this, answer.message, ending)',
+    replacement: '',
+    caughtBy: hidden('the failure of an operation'),
+  },
+  {
+    fault: 'customers get the details of a ClientError',
+    package: 'client',
+    code: 'hideDetails(this, response?.message, code)',
+    replacement: '',
+    caughtBy: hidden('ClientError'),
+  },
+  {
+    fault: 'customers get the details of InDoubt',
+    package: 'client',
+    code: 'hideDetails(this, this.answer.message, ',
+    replacement: 'void (',
+    caughtBy: hidden('InDoubt'),
+  },
+  {
+    fault: 'customers get the details of a failed request through axios',
+    package: 'protocol',
+    code: 'hideDetails(new Error(message), notCarriedOut, code)',
+    replacement: 'new Error(message)',
+    caughtBy: hidden('a request of axios that gets no response'),
+  },
+  {
+    fault: 'customers get the details of a refused request through axios',
+    package: 'client',
+    code: 'hideDetails(new Error(message))',
+    replacement: 'new Error(message)',
+    caughtBy: hidden('a request of axios to an undeclared origin'),
+  },
+  {
+    fault: 'customers get the details of a misuse that join rethrows',
+    package: 'client',
+    code: 'hideOwnDetails(thrown.error)',
+    replacement: 'thrown.error',
+    caughtBy: hidden('a misuse that join rethrows'),
+  },
+  {
+    fault: 'a new stack loses the details that customers do not get',
+    package: 'protocol',
+    code: 'changeDetails(error, () => Error.captureStackTrace(error, startStackAtCaller))',
+    replacement: 'Error.captureStackTrace(error, startStackAtCaller)',
+    caughtBy: hidden('the failure of an operation'),
+  },
   {
     fault: 'an error is logged with all its fields',
     package: 'participant',

@@ -1,3 +1,5 @@
+import { changeDetails } from './error-details.ts'
+
 /**
  * Lines of such a stack. After a timer Node's own frames take three, which would push the user's call out of V8's ten.
  */
@@ -16,7 +18,7 @@ export function startStackAtCaller(error: unknown): void {
   const { stackTraceLimit } = Error
   if (stackTraceLimit === 0) return
   Error.stackTraceLimit = Math.max(stackTraceLimit, maxFrames)
-  Error.captureStackTrace(error, startStackAtCaller)
+  changeDetails(error, () => Error.captureStackTrace(error, startStackAtCaller))
   Error.stackTraceLimit = stackTraceLimit
 }
 

@@ -1,4 +1,5 @@
 import { sharedValue } from './copies.ts'
+import { withDetails } from './error-details.ts'
 import { describeError, errorsWithin } from './model/describe-error.ts'
 
 /** The depth of causes that is logged. The limit also ends a circular chain. */
@@ -32,10 +33,11 @@ export function loggableError(thrown: unknown): Error {
 
 function copyOf(thrown: unknown, depth: number): Error {
   const fields: Readonly<Record<string, unknown>> = Object(thrown)
-  const { name, message, stack, cause, errors } = fields
+  const { name, message: shown, stack, cause, errors } = fields
+  const message = typeof shown === 'string' ? withDetails(fields, shown) : undefined
   const explanation = explanations.get(fields)
   const LoggedError = errorClass(typeof stack === 'string' ? Object(fields.constructor).name : 'Error')
-  const copy = new LoggedError(explanation ?? (typeof message === 'string' ? message : describeError(thrown)))
+  const copy = new LoggedError(explanation ?? message ?? describeError(thrown))
   const hide = (key: string, value: unknown): unknown =>
     Object.defineProperty(copy, key, { value, writable: true, configurable: true })
   if (typeof name === 'string' && typeof stack === 'string') hide('name', name)

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { ClientError } from '@verdict/client'
+import { startError } from '@verdict/client/internal'
 import { type OptionalParts, optionalParts } from '@verdict/context'
 import { describeError } from '@verdict/protocol'
 
@@ -16,10 +16,9 @@ export function loadPart<Name extends keyof OptionalParts>(name: Name): NonNulla
   } catch (cause) {
     const [line] = (cause instanceof Error ? cause.message : describeError(cause)).split('\n')
     const message = `The option ${name === 'http' ? 'calls or allow' : 'database'} needs ${entry}, which could not be loaded (${line}). ${advice}`
-    throw Object.assign(new ClientError('bad-option', message), { cause })
+    throw Object.assign(startError('bad-option', message), { cause })
   }
   const part = optionalParts[name]
-  if (part === undefined)
-    throw new ClientError('bad-option', `${entry} belongs to another version of Verdict. ${advice}`)
+  if (part === undefined) throw startError('bad-option', `${entry} belongs to another version of Verdict. ${advice}`)
   return part
 }

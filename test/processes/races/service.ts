@@ -161,7 +161,7 @@ async function runProgram(
   } catch (error) {
     const is = (thrown: Error): boolean => error === thrown || Object(error).cause === thrown
     if (is(repeatError) && performance.now() < untilMs) return await runProgram({ race, ...program }, lease, untilMs)
-    return is(plannedError) ? { kind: 'threw' } : { kind: 'failed', message: String(error) }
+    return is(plannedError) ? { kind: 'threw' } : { kind: 'failed', message: String(Object(error).stack ?? error) }
   }
 }
 

@@ -11,7 +11,7 @@ export function webService(code: string): string {
     const app = express().use(express.json())
     ${code}
     app.use((error, request, response, next) => {
-      console.error(error.message)
+      console.error(error)
       response.status(error.status ?? 500).json(error.answer ?? {})
     })
     const server = app.listen(Number(process.env.PORT), 'localhost', () => console.log('listens'))`

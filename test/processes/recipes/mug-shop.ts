@@ -25,7 +25,7 @@ export function program(code: string): string {
     app.listen = () => listen(Number(port), 'localhost', () => console.log('listens'))
     ${code}
     app.use((error, _request, response, _next) => {
-      console.error(error.message)
+      console.error(error)
       response.status(error.status ?? 500).json(error.answer ?? {})
     })
     ${code.includes('app.listen(') ? '' : 'app.listen()'}`

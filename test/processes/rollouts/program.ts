@@ -39,7 +39,7 @@ async function startExpress(): Promise<RunningService> {
   app.post('/orders', (_, response) => {
     service.transaction(order).then(
       () => response.send('committed'),
-      (error: unknown) => response.send(String(error)),
+      (error: Error) => response.send(error.stack),
     )
   })
   await warmUp()

@@ -92,7 +92,7 @@ const committed: Ending = { outcome: 'committed' }
 function endingOf(error: unknown): Ending {
   if (!isTransactionAborted(error)) return { outcome: 'unknown' }
   if (error.cause === refusal) return { outcome: 'refused' }
-  return { outcome: 'aborted', isRetryRefused: error.retryable && /cache.* inside the callback/.test(error.message) }
+  return { outcome: 'aborted', isRetryRefused: error.retryable && /cache.* inside the callback/.test(`${error.stack}`) }
 }
 
 function ownDatabase({ name, database }: Caller, service: string): Caller['database'] {

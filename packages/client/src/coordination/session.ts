@@ -10,6 +10,7 @@ import {
   type SessionResult,
   type Stayed,
 } from '@verdict/protocol'
+import { messageOf } from '@verdict/protocol/internal'
 import type { Timer } from '@verdict/runtime'
 import { inRootContext } from '@verdict/runtime/internal'
 import { pause } from '../abort-signal.ts'
@@ -238,7 +239,7 @@ export class Session {
       } catch (error) {
         // An earlier leader may have executed the refused request, so its number cannot be reused and the session must
         // end.
-        if (error instanceof GroupRefusal) this.#markEnded(error.message)
+        if (error instanceof GroupRefusal) this.#markEnded(messageOf(error))
         for (const pending of batch) pending.failed(error)
       }
     }

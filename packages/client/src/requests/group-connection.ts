@@ -1,5 +1,5 @@
 import { cutReason, noLeaderMessage, reasonCodes } from '@verdict/protocol'
-import { emitWarning } from '@verdict/protocol/internal'
+import { emitWarning, messageOf } from '@verdict/protocol/internal'
 import { type Bus, type NatsOptions, type World, withoutLogins } from '@verdict/runtime'
 import { connectFollowing } from '@verdict/runtime/internal'
 import { appendToMessage, isInDoubt, isTransactionAborted } from '../core/errors.ts'
@@ -89,7 +89,7 @@ const noReplyCodes: readonly string[] = [reasonCodes.budgetSpent, reasonCodes.un
 export function addConnectionError(error: unknown, { bus }: World, sinceMs: number): void {
   if (!isInDoubt(error) && !(isTransactionAborted(error) && noReplyCodes.includes(error.reason.code))) return
   const trouble = bus.trouble?.(sinceMs)
-  if (trouble === undefined || error.message.includes(trouble)) return
+  if (trouble === undefined || messageOf(error).includes(trouble)) return
   appendToMessage(error, trouble)
   // Update the reason too, because a service forwards only the reason to its own caller.
   if (isTransactionAborted(error))

@@ -10,7 +10,7 @@ import {
   refusingStatus,
   type TransactionId,
 } from '@verdict/protocol'
-import { appendMessage, explainInLogs, isLockConflict } from '@verdict/protocol/internal'
+import { appendMessage, explainInLogs, isLockConflict, messageOf } from '@verdict/protocol/internal'
 import { ChainError } from '../chain/nested-calls.ts'
 import { isRefusal } from '../contract/refusal.ts'
 import { type Resource, ResourceRefusal } from '../contract/resource.ts'
@@ -76,9 +76,9 @@ function whyFailed(error: unknown, failing: Failing): Reason {
     error instanceof ChainError ||
     error instanceof ProtocolError
   if (isKnown) {
-    const { code, message, retryable } = error
+    const { code, retryable } = error
     const status = refusingStatus(error)
-    return { code, message, retryable, ...(status !== undefined && { status }) }
+    return { code, message: messageOf(error), retryable, ...(status !== undefined && { status }) }
   }
   const explained = explain(error, failing)
   if (explained !== undefined) return withLockAdvice(explained, failing)

@@ -1,9 +1,11 @@
+import { withDetails } from '../error-details.ts'
+
 /** Errors in one text. The first ones matter most to a reader. */
 const maxErrors = 4
 
-/** The message of what was thrown. Usually that is an error. */
+/** The message of what was thrown, with any hidden details. Usually that is an error. */
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown)
+  return thrown instanceof Error ? withDetails(thrown, thrown.message) : String(thrown)
 }
 
 /** Appends a further message to a text, which may come from a user and lack its full stop. */
@@ -50,7 +52,7 @@ export function describeError(error: unknown): string {
   const texts: string[] = []
   for (const inner of errorsWithin(error)) {
     const text = textOf(inner)
-    const message = (inner instanceof Error && inner.message) || text
+    const message = (inner instanceof Error && messageOf(inner)) || text
     if (!texts.some((earlier) => earlier.includes(message))) texts.push(text)
   }
   return texts.slice(0, maxErrors).join(', because of ')
@@ -64,7 +66,7 @@ function textOf(thrown: unknown): string {
   if (thrown === undefined || thrown === null) return `it threw ${thrown}, expected an Error`
   if (typeof thrown !== 'object') return convert(thrown)
   const text = 'toString' in thrown ? convert(thrown) : ''
-  if (text !== '' && !text.startsWith('[object ')) return text
+  if (text !== '' && !text.startsWith('[object ')) return withDetails(thrown, text)
   if ('message' in thrown && typeof thrown.message === 'string') return thrown.message
   return `it threw an object with the fields ${Object.keys(thrown).join(', ')}, expected an Error with a message`
 }

@@ -44,7 +44,7 @@ app.post('/orders-by-id', async (request, response) => {
 
 const handleError: ErrorRequestHandler = (error, _request, response, next) => {
   if (!error.answer) return next(error)
-  console.error(error.message)
+  console.error(error)
   response.status(error.status).json(error.answer)
 }
 app.use(handleError)
