@@ -64,7 +64,7 @@ export const reportMutants: readonly Mutant[] = [
     package: 'protocol',
     code: 'changeDetails(error, () => Error.captureStackTrace(error, startStackAtCaller))',
     replacement: 'Error.captureStackTrace(error, startStackAtCaller)',
-    caughtBy: hidden('the failure of an operation'),
+    caughtBy: hidden('a failure that a called service has caught'),
   },
   {
     fault: 'an error is logged with all its fields',

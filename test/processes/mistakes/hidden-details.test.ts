@@ -1,4 +1,5 @@
 // Fastify's default handler sends the message of an error to the customer, and logs the error with pino.
+import { createServer } from 'node:http'
 import { inspect } from 'node:util'
 import { ClientError, CommittedWithHazards, connect, InDoubt } from '@verdict/client'
 import { joinHttp } from '@verdict/http'
@@ -46,8 +47,8 @@ const stock = defineParticipant({
 cleanup.use(await payments.serve({ world: inProcess.world }))
 cleanup.use(await stock.serve({ world: inProcess.world }))
 const verdict = cleanup.use(await connect({ owner: 'orders', world: inProcess.world }))
-const paymentsUrl = await listen(cleanup, (_, response) => response.end())
-const undeclaredUrl = await listen(cleanup, (_, response) => response.end())
+const paymentsUrl = await listen(cleanup, createServer())
+const undeclaredUrl = await listen(cleanup, createServer())
 cleanup.use(joinHttp({ payments: paymentsUrl }))
 
 const id = 'main_x' as TransactionId
