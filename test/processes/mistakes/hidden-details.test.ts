@@ -49,7 +49,7 @@ cleanup.use(await stock.serve({ world: inProcess.world }))
 const verdict = cleanup.use(await connect({ owner: 'orders', world: inProcess.world }))
 const paymentsUrl = await listen(cleanup, createServer())
 const undeclaredUrl = await listen(cleanup, createServer())
-cleanup.use(joinHttp({ payments: paymentsUrl }))
+joinHttp({ payments: paymentsUrl })
 
 const id = 'main_x' as TransactionId
 const charge = () => verdict.transaction((tx) => tx.on<typeof payments>('payments').charge())
