@@ -355,7 +355,7 @@ describe('work that the transaction callback leaves running', () => {
     expect(await late).toMatchObject({ code: 'transaction-aborted' })
     expect(orders.alone).toEqual([])
     await run(async (tx) => {
-      await tx.on('stock').reserve(1)
+      await tx.on('stock').reserve(0)
       late = turn(undefined)
         .then(() => turn())
         .then(() => done)
