@@ -6,6 +6,7 @@ pool.on('error', (error) => console.error(error.message)) // otherwise a databas
 await startService({
   name: 'books',
   database: pool,
+  callers: [],
   operations: {
     async closeBooks(_input: undefined, { dueAt }) {
       await pool.query('insert into closings (due_at) values ($1)', [dueAt])

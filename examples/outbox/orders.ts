@@ -8,6 +8,7 @@ pool.on('error', (error) => console.error(error.message)) // otherwise a databas
 const verdict = await startService({
   name: 'orders',
   database: pool,
+  callers: [],
   operations: {
     async confirm({ to, order }: { to: string; order: number }, { key }) {
       const mail = { from: 'shop@example.com', subject: `Your order ${order}`, text: 'Thank you.' }

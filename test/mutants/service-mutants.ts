@@ -21,6 +21,20 @@ const usualHistories: Mutant['caughtBy'] = [
 /** What belongs to a service is used as the service made it, and is clean when it comes back. */
 export const serviceMutants: readonly Mutant[] = [
   {
+    fault: 'a service starts with operations but no callers',
+    package: 'service',
+    code: 'callers === undefined && Object.keys(operations ?? {}).length > 0',
+    replacement: 'false',
+    caughtBy: [test('service/start-service', 'the start fails for operations without callers')],
+  },
+  {
+    fault: 'a service without callers accepts every service',
+    package: 'service',
+    code: 'callers ?? (http === undefined ? [] : undefined)',
+    replacement: 'callers',
+    caughtBy: [test('service/start-service', 'a service without callers stores no deferred call of another service')],
+  },
+  {
     fault: 'a real group may get the id of a test group',
     package: 'coordinator',
     code: 'drawn.startsWith(testGroupPrefix)',

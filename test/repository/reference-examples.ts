@@ -170,6 +170,7 @@ export const examples = {
     await startService({
       name: 'stock',
       database: lmdb({ path: './stock' }),
+      callers: ['orders'],
       operations: { count: (sku: string, { store }) => store.get(sku) },
     })
   },

@@ -44,3 +44,25 @@ export const exceptions: readonly Exception[] = [
     step: 'the retry that `isolationLevel` implied',
   },
 ]
+
+/**
+ * The previous release's programs that have `operations` but no `callers`, with the list that each needs. As exceptions
+ * they would hide most recipes, so the check applies the upgrade step to them instead.
+ */
+export const missingCallers: Readonly<Record<string, readonly string[]>> = {
+  'docs/guides/{call-chains,nestjs,sentry-and-datadog,testing,typed-operations}.md': ['orders'],
+  'docs/guides/{outbox,schedules}.md': [],
+  'examples/outbox/{books,orders}.ts': [],
+  'examples/express-and-nestjs/shop/{email.patch,orders/app.module.ts}': [],
+  'examples/express-and-nestjs/swapped/stock/stock.module.ts': ['orders'],
+  'examples/locks/inventory.ts': ['jobs', 'nightly', 'restock', 'routing', 'worker'],
+  'test/processes/install/test-runners.slow.test.ts': ['orders'],
+  'test/processes/readme/existing-service.slow.test.ts': [],
+  'test/processes/readme/transactions/{inventory,stock}.ts': ['orders'],
+  'test/processes/recipes/{errors-and-retries,pg-boss,schedules,service-life}.slow.test.ts': [],
+  'test/processes/recipes/isolation.slow.test.ts': ['bank'],
+  'test/processes/recipes/{lease-holders,locks}.slow.test.ts': ['restock', 'scripts', 'worker'],
+  'test/processes/recipes/outbox-services.slow.test.ts': ['cards', 'checkout', 'orders'],
+  'test/processes/recipes/{transactions,typed-operations}.slow.test.ts': ['embedded', 'orders'],
+  'test/processes/recipes/{library-programs,without-prepared-transactions.slow.test}.ts': ['orders', 'shop'],
+}

@@ -54,7 +54,7 @@ test.each(
     useExisting: () => VerdictModule.forRootAsync({ imports, useExisting: 'options', participant }),
     'operations in the options': () =>
       VerdictModule.forRootAsync({
-        useFactory: () => ({ name: 'stock', database: memoryResource(), operations: { count: () => 2 } }),
+        useFactory: () => ({ name: 'stock', database: memoryResource(), callers: [], operations: { count: () => 2 } }),
       }),
     'a participant that injects a provider of imports': () =>
       VerdictModule.forRootAsync({

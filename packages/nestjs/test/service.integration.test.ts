@@ -133,6 +133,7 @@ describe('with Verdict running', () => {
       useFactory: (items) => ({
         name: 'stock',
         database: store,
+        callers: ['orders'],
         operations: {
           reserve: (count: number) => items.reserve(count),
           reserveOne: { input, run: (count: number, { caller }) => `${count} for ${caller}` },
@@ -179,6 +180,11 @@ describe('with Verdict running', () => {
     ['http', () => stockModule({ http: true } as never), 'list the routes in routes'],
     ['signals', () => stockModule({ signals: [] } as never), 'which Nest provides'],
     ['an undefined database', () => stockModule({ database: undefined } as never), 'database is undefined'],
+    [
+      'operations without callers',
+      () => VerdictModule.forRoot({ name: 'stock', database: store, operations }),
+      'operations but no callers',
+    ],
     ['operations without a database', () => VerdictModule.forRoot({ name: 'stock', operations }), 'requires database'],
     ['routes without an HTTP server', () => stockModule(), 'has no HTTP server'],
     [
@@ -284,7 +290,7 @@ describe('with Verdict running', () => {
 
   test('an application without a server takes no calls once its providers are destroyed', async () => {
     const { provider, result } = callingIn('beforeApplicationShutdown')
-    const imports = [VerdictModule.forRoot({ name: 'stock', database: store, operations })]
+    const imports = [VerdictModule.forRoot({ name: 'stock', database: store, callers: ['orders'], operations })]
     await (await startApplication({ imports, providers: [provider] }))[Symbol.asyncDispose]()
     expect(await result).toBe('unreachable')
   })

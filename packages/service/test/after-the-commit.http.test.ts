@@ -28,7 +28,12 @@ const steps: Work[] = []
 const step = (work: Work): number => steps.push(work) - 1
 const run = async (index: number, context: object): Promise<void> =>
   void (await steps[index]?.(context as DeferredCallContext))
-const common = { operations: { run }, onEvent: () => undefined }
+const common = {
+  callers: ['checkout', 'orders', 'stock'],
+  connectAtStart: true,
+  operations: { run },
+  onEvent: () => undefined,
+}
 
 const store = new AmbientStore()
 const stock = cleanup.use(await startService({ ...common, name: 'stock', database: store.resource }))

@@ -29,6 +29,7 @@ test('a service releases the locks of a killed caller by default', async () => {
   await using stock = await startService({
     name: 'stock',
     database: memoryResource({ pens: 5 }),
+    callers: ['orders', 'shop'],
     operations: { take: (item: string, { table }) => table.add(item, -1) },
     settings: { idleMs: forever, lockTimeoutMs: forever },
     onEvent: () => undefined,

@@ -23,6 +23,7 @@ test.each<[string, object, string]>([
   ['routes without a database', { http, routes: ['POST /a'] }, 'requires database'],
   ['http without routes', { database, http, callers: ['orders'] }, 'http but no routes'],
   ['routes without callers', { database, http, routes: ['POST /a'] }, 'callers'],
+  ['operations without callers', { database, operations: { refund() {} } }, 'operations but no callers'],
   ['calls as a list', { calls: ['stock'] }, 'expected the URL of each service'],
   ['a URL from a variable that is not set', { calls: { ledger: undefined } }, 'calls has no URL for ledger'],
   ['an unknown signal', { signals: ['SIGHUP'] }, 'signals is'],
@@ -42,6 +43,7 @@ test('operations have types, and the service is their contract and the participa
   await using stock = await startService({
     name: 'stock',
     database: ofStock,
+    callers: ['orders'],
     operations: { take: ({ item }: { item: string }, { table }) => table.add(item, -1) },
   })
   await using orders = await startService<{ stock: typeof stock }>({ name: 'orders', database: ofOrders })
@@ -59,6 +61,38 @@ test('operations have types, and the service is their contract and the participa
   expect([value, ofStock.value('pens')]).toEqual([3, 13])
 })
 
+test('with an empty list of callers, only the service itself calls its operations', async () => {
+  await using _verdict = await startInProcess()
+  const operations = { refund: (_: undefined) => 'refunded' }
+  await using payments = await startService({ name: 'payments', database: memoryResource(), callers: [], operations })
+  await using newsletter = await startService({ name: 'newsletter' })
+  const refundAs = (service: typeof payments | typeof newsletter) =>
+    service.transaction((tx) => tx.on<typeof payments>('payments').refund(undefined))
+  await expect(refundAs(newsletter)).rejects.toMatchObject({ reason: { code: 'call-not-allowed' } })
+  expect((await refundAs(payments)).value).toBe('refunded')
+})
+
+test('a service without callers stores no deferred call of another service', async () => {
+  await using _verdict = await startInProcess()
+  await using _orders = await startService({ name: 'orders', database: memoryResource() })
+  await using newsletter = await startService({ name: 'newsletter' })
+  const deferring = newsletter.transaction((tx) => tx.after('orders')['refund']?.('anna'))
+  await expect(deferring).rejects.toMatchObject({ reason: { code: 'call-not-allowed' } })
+})
+
+test('a service with calls and an empty list of callers can make an id at once', async () => {
+  await using _verdict = await startInProcess()
+  const operations = { confirm() {} }
+  await using orders = await startService({
+    name: 'orders',
+    database: memoryResource(),
+    calls: {},
+    callers: [],
+    operations,
+  })
+  expect(orders.newId()).toContain('orders')
+})
+
 test('a paused service begins its own transactions, and runs their deferred calls only after it resumes', async () => {
   await using verdict = await startInProcess()
   const resource = memoryResource({ own: 0, deferred: 0 })
@@ -66,6 +100,7 @@ test('a paused service begins its own transactions, and runs their deferred call
     name: 'stock',
     database: resource,
     paused: true,
+    callers: [],
     operations: { count: (_: undefined, { table }) => table.add('deferred', 1) },
   })
   await stock.transaction(async (tx) => {
@@ -88,6 +123,7 @@ test('a service runs its schedules', async () => {
     name: 'stock',
     database: simulatedResource(store, { clock, instance: 'stock' }),
     world: { ...verdict.world, clock },
+    callers: [],
     operations: { tick: (_: undefined, { table }) => table.add('ticks', 1) },
     schedules: { tick: '* * * * *' },
     onEvent: () => undefined,

@@ -35,6 +35,7 @@ const startStock = (version: number, more: { migrate?: () => Promise<void>; name
   startService({
     name: 'stock',
     database: memoryResource(),
+    callers: ['stock'],
     operations: { version: (_input: undefined) => version },
     takeOver: true,
     ...more,

@@ -10,7 +10,13 @@ import { hasWinner, recordWinner } from './prizes.ts'
 const stockUrl = 'http://stock.invalid'
 const pool = new pg.Pool({ connectionString: process.env['DATABASE_URL'] })
 const operations = { notify: notifyOperation('orders', pool) }
-const verdict = await startService({ name: 'orders', database: pool, calls: { stock: stockUrl }, operations })
+const verdict = await startService({
+  name: 'orders',
+  database: pool,
+  calls: { stock: stockUrl },
+  callers: [],
+  operations,
+})
 
 const isSerializable = process.env['SERIALIZABLE'] !== undefined
 

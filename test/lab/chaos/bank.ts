@@ -70,7 +70,7 @@ const hang = {
 /** A short time limit, so that the last hanging jobs end soon after the faults. */
 const outbox = { hang: { budgetMs: 2_000 } }
 
-export type BankOptions = Pick<ServiceOptions, 'name' | 'servers' | 'settings' | 'onEvent'>
+export type BankOptions = Pick<ServiceOptions, 'name' | 'servers' | 'callers' | 'settings' | 'onEvent'>
 
 export function startBank(options: BankOptions, connectionString: string, witness: Witness) {
   return startService({

@@ -104,6 +104,7 @@ export class System implements AsyncDisposable {
       const database = this.databases.find((one) => one.name === name)
       const settings = {
         instance,
+        callers: [...bankNames(this.databases), ...clientNames(clients), 'auditor'],
         accounts: load.accounts,
         witnessPath: join(folder, instance),
         ...(database === undefined ? { dataFolder: this.vaultFolder } : { databaseUrl: database.url }),

@@ -11,6 +11,7 @@ const service = await startService({
   servers: NATS_URL,
   database: postgres({ connectionString: DATABASE_URL }),
   settings: { idleMs: 1_000 }, // so that a paused writer keeps no rows locked
+  callers: ['writer'],
   operations: {
     store: async (members: readonly string[], { sql }) => {
       await sql.query('update member_set set members = $1', [members])

@@ -15,6 +15,7 @@ await startService({
   name: 'bank-b',
   servers: NATS_URL,
   database: lmdb({ path: DATA_FOLDER }),
+  callers: ['soak'],
   operations: {
     move: {
       input: z.object({ account: z.number().int(), cents: z.number().int() }),

@@ -143,7 +143,7 @@ test("the guide's mock, chain of calls and delayed call pass, also beside aborts
     test('idle', async () => {
       const [order, sent] = [1, []]
       const operations = { remind: ({ order }) => sent.push(order) }
-      await using mailer = await startService({ name: 'mailer', database: memoryResource(), operations })
+      await using mailer = await startService({ name: 'mailer', database: memoryResource(), callers: ['orders'], operations })
       await using verdict = await startService({ name: 'orders' })
       await expect(verdict.transaction((tx) => (tx.after('mailer').remind({ order: 2 }), tx.abort('no')))).rejects.toThrow()
       ${block('docs/guides/testing.md', 'upTo')}
@@ -160,7 +160,7 @@ test("the guide's rehearsal passes twice on one database, and fails for an order
       await pool.query('update mugs set free = free - 1')
       await pool.query('insert into reserved values ($1)', [customer])
     }
-    await startService({ name: 'stock', database: pool, operations: { reserve } })`,
+    await startService({ name: 'stock', database: pool, callers: ['orders'], operations: { reserve } })`,
   )
   const orders = `${serviceHead}
     await pool.query('create table if not exists placed (n int); create table if not exists reserved (n int)')

@@ -105,6 +105,7 @@ test('a service that was given an address refuses a write through a pool, and al
   await using service = await startService({
     name: 'stock',
     database: postgres({ connectionString: ownUrl }),
+    callers: [],
     operations,
   })
   const send = (text: string) => service.transaction((tx) => tx.on<typeof service>('stock').send(text))

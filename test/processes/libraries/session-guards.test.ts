@@ -37,7 +37,9 @@ describe.each([
           if (!setting.startsWith('global')) one.query(`set ${setting}`)
         })
         const add = async (n: number) => void (await pool.query('insert into entry values (?)', [n]))
-        const service = stack.use(await startService({ name, database: pool, operations: { add }, signals: [] }))
+        const service = stack.use(
+          await startService({ name, database: pool, callers: ['orders'], operations: { add }, signals: [] }),
+        )
         const total = async () => Object((await admin.query(`select count(*) as n from ${database}.entry`))[0])[0].n
         return { service, pool, add, total }
       }

@@ -148,7 +148,7 @@ test('the services have no type errors: as they are, before the email patch, wit
       import { confirm } from './confirm.js'
       import { source } from './data-source.js'
       export const imported = [${nest}]
-      const verdict = await startService({ name: 'orders', database: source, operations: { confirm } })
+      const verdict = await startService({ name: 'orders', database: source, callers: [], operations: { confirm } })
       await verdict.transaction(async (tx) => tx.after<typeof verdict>('orders').confirm({ to: 'anna', order: 1 }))
       export type Checked = Implements<typeof verdict, { confirm(sent: { to: string; order: number }): Promise<void> }>
       const embedded = await startService({ name: 'orders', database: lmdb({ path: '.' }), operations: {} })

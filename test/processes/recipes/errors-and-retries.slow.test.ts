@@ -41,7 +41,7 @@ const orders = `${head}
   import { PgBoss } from 'pg-boss'
 
   const operations = { confirm: async (cart) => void (await insert('mailed', cart)) }
-  const verdict = await startService({ name: 'orders', database: pool, calls: { stock: STOCK_URL }, operations })
+  const verdict = await startService({ name: 'orders', database: pool, calls: { stock: STOCK_URL }, callers: [], operations })
   class Order { token = 'secret' }
   Exclude()(Order.prototype, 'token')
   async function placeOrder(cart) {

@@ -13,7 +13,7 @@ const operations = `
 
 const checking = `${withPool}
   const query = async (text) => (await pool.query(text)).rows
-  await startService({ name: 'checking', database: pool, operations: { ${operations}
+  await startService({ name: 'checking', database: pool, callers: ['bank'], operations: { ${operations}
     lock: async (account) => { await pool.query('select pg_advisory_xact_lock($1)', [account]) },
     async take(sku) {
       const { rowCount } = await pool.query(\`${block('docs/guides/isolation.md', 'update items')}\`, [sku])
@@ -28,7 +28,7 @@ const savings = `
   const pool = createPool(process.env.DATABASE_URL)
   ${block('docs/guides/isolation.md', "pool.on('connection'")}
   const query = async (text) => (await pool.query(text))[0]
-  await startService({ name: 'savings', database: pool, operations: { ${operations} } })
+  await startService({ name: 'savings', database: pool, callers: ['bank'], operations: { ${operations} } })
   ${serveScripts({ level: "return query('select @@tx_isolation as level')" })}`
 
 advice('docs/guides/isolation.md', 'one agreed lock, such as `pg_advisory_xact_lock(customer_id)`')

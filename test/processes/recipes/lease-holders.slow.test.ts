@@ -8,7 +8,7 @@ import { serveScripts, withPool } from './script-routes.ts'
 
 // The operation takes no lock, so overlapping holders would give out a number twice. Its pause saves CPU time.
 const inventory = `${withPool}
-  const verdict = await startService({ name: 'inventory', database: pool, operations: {
+  const verdict = await startService({ name: 'inventory', database: pool, callers: ['restock', 'worker'], operations: {
     async add({ sku }) {
       await pool.query('insert into moves select $1, count(*) from moves where sku = $1', [sku])
       await new Promise((resolve) => setTimeout(resolve, 200))

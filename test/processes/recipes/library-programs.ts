@@ -49,4 +49,4 @@ export const stockOperations: string = webService(`
     return {}
   }
   const free = async ({ sku }) => (await pool.query('select free from items where sku = $1', [sku])).rows[0].free
-  await startService({ name: 'stock', database: pool, operations: { reserve, free } })`)
+  await startService({ name: 'stock', database: pool, callers: ['orders', 'shop'], operations: { reserve, free } })`)

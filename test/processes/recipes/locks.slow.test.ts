@@ -4,7 +4,7 @@ import { type Recipe, type Round, testRecipes } from './harness/recipes.ts'
 import { perRound, serveScripts, splitScript, withPool } from './script-routes.ts'
 
 const inventory = `${withPool}
-  await startService({ name: 'inventory', database: pool, operations: {
+  await startService({ name: 'inventory', database: pool, callers: ['scripts'], operations: {
     add: async ({ sku, quantity }) => { await pool.query('insert into moves values ($1, $2)', [sku, quantity]) },
     count: async (sku) => (await pool.query('select * from moves where sku = $1', [sku])).rowCount,
   } })

@@ -15,7 +15,7 @@ const cards = `${createPool}
 ${block('docs/guides/outbox.md', '// charge.ts')}
 process.env.CARDS_URL = process.env.PROVIDER_URL
 const restock = async (order) => void (await pool.query('insert into returns values ($1)', [order]))
-await startService({ name: 'cards', database: pool, operations: { charge, restock } })
+await startService({ name: 'cards', database: pool, callers: ['checkout', 'orders'], operations: { charge, restock } })
 console.log('listens')`
 
 const orders = `${createPool}
@@ -26,7 +26,7 @@ const cancelAndRestock = (order) => verdict.join(async (tx) => {
   await pool.query('insert into expiries values ($1)', [order])
   await tx.on('cards').restock(order)
 })
-const verdict = await startService({ name: 'orders', database: pool, operations: {
+const verdict = await startService({ name: 'orders', database: pool, callers: ['cards', 'checkout'], operations: {
   cancel,
   place: async (cents) => (await pool.query('insert into orders (cents) values ($1) returning id', [cents])).rows[0].id,
   async expireAll(orders, context) {

@@ -17,7 +17,7 @@ const orders = webService(`
     await outside(() => boss.send('deferred', { way: 'outside' }))
     if (attempt === 1) throw new Error('The first attempt fails.')
   }
-  const verdict = await startService({ name: 'orders', database: pool, operations: { enqueue } })
+  const verdict = await startService({ name: 'orders', database: pool, callers: [], operations: { enqueue } })
   async function writeInvoice(tx, { sku }) {
     await pool.query('insert into invoices values ($1, $2)', [sku, await tx.on('stock').free({ sku })])
   }

@@ -10,7 +10,7 @@ const books = { name: 'books', code: `${block('docs/guides/schedules.md', '// bo
 const reports = `${createPool}
 ${block('docs/guides/outbox.md', 'function expire')}
 const cancelAndRestock = () => pool.query('insert into expiries default values')
-const verdict = await startService({ name: 'reports', database: pool, schedules: { expire: '@yearly' }, operations: {
+const verdict = await startService({ name: 'reports', database: pool, schedules: { expire: '@yearly' }, callers: [], operations: {
   async expire(_, context) {
     await expire(1, context)
     if (context.attempt === 1) throw new Error('The attempt fails after its transaction has committed.')

@@ -44,7 +44,7 @@ const reports = webService(`
     await once(process.stdin, 'data')
   }
   const outbox = { report: { budgetMs: 600_000 } }
-  const verdict = await startService({ name: 'reports', database: pool, operations: { report }, outbox })
+  const verdict = await startService({ name: 'reports', database: pool, callers: [], operations: { report }, outbox })
   app.post('/reports', async (request, response) => {
     await verdict.transaction((tx) => tx.after('reports').report({}), { idempotencyKey: 'first' })
     response.sendStatus(201)

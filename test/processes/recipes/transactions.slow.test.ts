@@ -46,7 +46,7 @@ const stock = program(`
 
 const mailer = program(`
   const confirm = async ({ to }) => void (await pool.query('insert into mails values ($1)', [to]))
-  await startService({ name: 'mailer', database: pool, operations: { confirm } })`)
+  await startService({ name: 'mailer', database: pool, callers: ['orders'], operations: { confirm } })`)
 
 testRecipes(
   {

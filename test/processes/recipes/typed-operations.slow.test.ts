@@ -32,7 +32,7 @@ const payments = `${withPool}
   const charge = async ({ account, cents }) => {
     await pool.query('insert into charges values ($1, $2) on conflict (account) do update set cents = charges.cents + $2', [account, cents])
   }
-  await startService({ name: 'payments', database: pool, operations: { charge } })
+  await startService({ name: 'payments', database: pool, callers: ['embedded', 'orders'], operations: { charge } })
   console.log('listens')`
 
 const prepare = ({ system, round }: Round) =>

@@ -28,7 +28,7 @@ export const ordersProgram: string = service(`import { startService } from 'verd
   })`)
 
 const plainStart = `import { startService } from 'verdict'
-  await startService({ name: 'stock', database: pool, operations })`
+  await startService({ name: 'stock', database: pool, callers: ['orders'], operations })`
 
 /** @param start the code that calls `startService`, to whose options the route and an error class are added */
 export function stockProgram(start: string = plainStart): string {
@@ -52,5 +52,5 @@ export function stockProgram(start: string = plainStart): string {
     }
     const operations = { work }
     app.post('/work', async ({ body }, response) => response.json(await work(body)))
-    ${start.replace('database: pool,', "$& http: app, routes: ['POST /work'], callers: ['orders'], refusals: { 'sold-out': SoldOut },")}`)
+    ${start.replace('database: pool,', "$& http: app, routes: ['POST /work'], refusals: { 'sold-out': SoldOut },")}`)
 }

@@ -15,7 +15,7 @@ const order = `await verdict.transaction(async (tx) => {
 
 const orders = `${withPool}
   const note = async (round) => { await pool.query('insert into notes values ($1)', [round]) }
-  const verdict = ${start.replace("name: 'orders',", '$& operations: { note },')}
+  const verdict = ${start.replace("name: 'orders',", "$& callers: ['shop'], operations: { note },")}
   ${serveScripts({ order })}`
 const shop = `${withPool}
   const verdict = await startService({ name: 'shop', database: pool })

@@ -14,7 +14,7 @@ test.for(kinds)('the calls of a renamed service are reported on %s', { timeout: 
   const start = async (name: string) => {
     const remind = (): void => void remindedBy.push(name)
     const operations = { remind, discarded: remind, foreign: remind }
-    return stack.use(await startService({ name, servers, database: openPool(), signals: [], operations }))
+    return stack.use(await startService({ name, servers, database: openPool(), signals: [], callers: [], operations }))
   }
   const run = (...words: string[]) => verdictUnder({ VERDICT_NATS_URL: servers }, ...words)
 

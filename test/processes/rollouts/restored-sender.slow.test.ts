@@ -15,7 +15,7 @@ test.for(kinds)('R31: a restored sender does not repeat a call on %s', { timeout
   const refunded: string[] = []
   const operations = { refund: (customer: string): void => void refunded.push(customer) }
   const start = async (name: string, database = openPool()) =>
-    stack.use(await startService({ name, servers, database, signals: [], operations }))
+    stack.use(await startService({ name, servers, database, signals: [], callers: ['orders'], operations }))
   const pool = openPool()
   const table = kind === 'PostgreSQL' ? 'verdict.call' : 'verdict_call'
   const waiting = async (): Promise<unknown> => {

@@ -28,6 +28,7 @@ test('a service that starts in an outage migrates, fails its transactions quickl
       name: 'stock',
       servers: nats.url,
       database: version === 'old' ? oldDatabase : memoryResource(),
+      callers: [],
       operations: { version: (_input: undefined) => version },
       takeOver: true,
       ...(version === 'new' && { migrate, onEvent }),

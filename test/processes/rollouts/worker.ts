@@ -18,7 +18,7 @@ const verdict = await start()
 
 async function start(): Promise<Verdict<{ billing: Contract<{ add(): void }> }>> {
   if (FROM_PARTS === undefined) {
-    await startService({ name: 'billing', database: billing, operations: { add } })
+    await startService({ name: 'billing', database: billing, callers: ['shop'], operations: { add } })
     return await startService({ name: 'shop', database: shop })
   }
   await defineParticipant({ name: 'billing', resource: postgres(billing as pg.Pool), operations: { add } }).serve()

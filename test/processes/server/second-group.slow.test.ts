@@ -44,7 +44,7 @@ function optionsOf(name: string) {
 
 async function startStock(group: string) {
   const { add, options } = optionsOf('stock')
-  return stack.use(await startService({ ...options, group, operations: { add } }))
+  return stack.use(await startService({ ...options, group, callers: ['orders'], operations: { add } }))
 }
 
 async function startOrders(group: string) {
@@ -53,6 +53,7 @@ async function startOrders(group: string) {
     await startService({
       ...options,
       group,
+      callers: ['orders'],
       operations: { tick: (_input: undefined, { dueAt }) => add(`tick ${String(dueAt)}`) },
       schedules: { tick: '* * * * *' },
     }),

@@ -18,6 +18,7 @@ import { OrdersService } from './orders.service.js'
       name: 'orders',
       database: source,
       calls: { stock: process.env.STOCK_URL },
+      callers: [],
       operations: { confirm },
     }),
   ],

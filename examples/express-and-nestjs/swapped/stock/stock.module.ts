@@ -28,6 +28,7 @@ class ItemsModule {}
       useFactory: (source, items) => ({
         name: 'stock',
         database: source,
+        callers: ['orders'],
         operations: { reserve: (sent: Reservation) => items.reserve(sent) },
         refusals: HttpException,
       }),

@@ -31,7 +31,7 @@ const database = emptyResource(oldRowsPerEpoch)
 
 function startParticipant() {
   const change = { input: z.object({ item: z.number() }), async run(): Promise<void> {} }
-  return startService({ name, servers, database, signals: [], operations: { change } })
+  return startService({ name, servers, database, signals: [], callers: ['orders'], operations: { change } })
 }
 
 type Participant = Awaited<ReturnType<typeof startParticipant>>

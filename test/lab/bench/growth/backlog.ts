@@ -58,6 +58,7 @@ function startShop(options: ShopOptions, database: Resource<object>, onJob: (lan
   return startService({
     ...options,
     database,
+    callers: ['bench'],
     operations: {
       send,
       ...({ [other]: send } as object),

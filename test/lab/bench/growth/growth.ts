@@ -149,6 +149,7 @@ function startStore(options: Pick<ServiceOptions, 'name' | 'world'>, connectionS
   return startService({
     ...options,
     database: postgres({ connectionString }),
+    callers: ['bench'],
     operations: {
       store: {
         input: z.string(),

@@ -36,6 +36,7 @@ export function startBank(
     servers,
     database: postgres({ connectionString, capacity, idleSessionMs }),
     signals: [],
+    callers: ['bench', 'soak'],
     operations: {
       balance: {
         input: z.object({ account: z.number().int() }),

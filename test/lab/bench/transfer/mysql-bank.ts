@@ -21,6 +21,7 @@ export function startMysqlBank(name: BankName, uri: string, servers: string) {
     servers,
     database: mysql({ uri, capacity, idleSessionMs, allowRepeatableRead: true }),
     signals: [],
+    callers: ['bench'],
     operations: {
       balance: {
         input: z.object({ account: z.number().int() }),

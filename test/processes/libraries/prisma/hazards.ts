@@ -45,7 +45,13 @@ export function testHazards(kit: PrismaKit, bank: Bank, way: 'a pool' | 'an addr
     prisma = clientOn(kit, pool ?? address).$extends({ result: { account: { euros } } })
     await prisma.$connect()
     const run = async (at: number): Promise<void> => void (await operations[at]?.())
-    const service = await startService({ name: 'bank', database: prisma, signals: [], operations: { run } })
+    const service = await startService({
+      name: 'bank',
+      database: prisma,
+      signals: [],
+      callers: [],
+      operations: { run },
+    })
     verdict = service as unknown as typeof verdict
     return async () => {
       await verdict.stop()

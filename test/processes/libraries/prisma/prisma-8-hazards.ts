@@ -28,7 +28,7 @@ export function testPrisma8(kit: Prisma8Kit, bank: Bank, way: 'a pool' | 'an add
     db = kit.client(pool ? { pg: pool } : { url })
     await db.connect()
     const run = async (at: number): Promise<void> => void (await operations[at]?.())
-    const service = await startService({ name: 'bank', database: db, signals: [], operations: { run } })
+    const service = await startService({ name: 'bank', database: db, signals: [], callers: [], operations: { run } })
     verdict = service as unknown as typeof verdict
     return async () => {
       await verdict.stop()

@@ -118,7 +118,7 @@ describe('the hook activityFinalized', () => {
     const heard: string[] = []
     const db = kit.client({ pg: newPool(), middleware: [Object.freeze(new Recorder(heard))] })
     const operations = { add: async (id: string): Promise<void> => void (await add(db, id)) }
-    await using started = await startService({ name: 'bank', database: db, signals: [], operations })
+    await using started = await startService({ name: 'bank', database: db, signals: [], callers: [], operations })
     const service = started as unknown as RunningService<{ bank: Contract<{ add(id: string): void }> }>
     const write = (id: string): Promise<unknown> =>
       service.transaction(async (tx) => {

@@ -55,6 +55,7 @@ test('a deferred call writes through the client, and a failed attempt leaves not
     database: prisma,
     signals: [],
     onEvent() {},
+    callers: [],
     operations: {
       async open(id: string, { db }) {
         attempts += 1

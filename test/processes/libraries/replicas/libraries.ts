@@ -94,7 +94,13 @@ export function testReplicas(
         await write(`update account set cents = ${(await balance()) - cents}`)
       }
       expect(await balance()).toBe(staleCents)
-      await using service = await startService({ name: 'bank', database, operations: { take }, signals: [] })
+      await using service = await startService({
+        name: 'bank',
+        database,
+        callers: [],
+        operations: { take },
+        signals: [],
+      })
       await service.transaction(async () => {
         for (let n = 0; n < 10; n += 1) await take(3)
         expect(await outside(balance)).toBe(staleCents)

@@ -5,6 +5,7 @@ import { z } from 'zod'
 const inventory = await startService({
   name: 'inventory',
   database: lmdb({ path: './stock' }),
+  callers: ['orders'],
   operations: {
     add: {
       input: z.object({ sku: z.string(), quantity: z.number().int() }),

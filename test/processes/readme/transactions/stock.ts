@@ -12,7 +12,7 @@ async function reserve({ sku }: { sku: string }) {
   return { left: free - 1 }
 }
 
-const stock = await startService({ name: 'stock', database: pool, operations: { reserve } })
+const stock = await startService({ name: 'stock', database: pool, callers: ['orders'], operations: { reserve } })
 export type Stock = typeof stock
 
 console.log('stock is ready')
