@@ -1,4 +1,4 @@
-import { inFile, type Mutant } from './mutant.ts'
+import { inFile, type Mutant, test } from './mutant.ts'
 
 const caught = (file: string, name: string): Mutant['caughtBy'] => [
   inFile(`packages/testing/test/chains/${file}`, name),
@@ -176,11 +176,26 @@ export const chainMutants: readonly Mutant[] = [
     caughtBy: caught('callers', 'which keeps the call until then'),
   },
   {
-    fault: 'callers locks operators out',
+    fault: 'any client may list and retry deferred calls',
+    package: 'participant',
+    code: 'if (request.withdraw === undefined)\n',
+    replacement:
+      "if (request.withdraw === undefined) return (await import('./operator.ts')).answerCallsRequest(context, groupOf(id), request)\nif (false)\n",
+    caughtBy: [test('cli/call-filters', 'a client that is no operator cannot request')],
+  },
+  {
+    fault: 'the request to retry deferred calls is repeated',
+    package: 'cli',
+    code: '(request.retry ?? request.search?.retry) !== undefined',
+    replacement: 'false',
+    caughtBy: [test('cli/call-filters', 'a slow retry is sent only once')],
+  },
+  {
+    fault: 'callers refuses the withdrawal of a deferred call',
     package: 'participant',
     code: '= [localName, callsOperation, snapshotOperation]',
     replacement: '= [localName]',
-    caughtBy: caught('callers', 'to tx.local, or to operators'),
+    caughtBy: caught('callers', 'to a withdrawal, or to operators'),
   },
   {
     fault: 'a service that is not listed has its compensation run',

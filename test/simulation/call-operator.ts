@@ -1,20 +1,18 @@
-import { connect, type Transaction } from '@verdict/client'
 import {
-  type CallEnd,
   type CallKey,
-  callsOperation,
+  type EndCall,
   encodePacket,
+  encodePayload,
   groupOf,
   type InboxToken,
   makeToken,
   namespace,
   ownerName,
-  type ParticipantContract,
   type Payload,
   participantName,
   subjects,
 } from '@verdict/protocol'
-import { transactionOfCall } from '@verdict/protocol/internal'
+import { severalCalls, transactionOfCall } from '@verdict/protocol/internal'
 import type { SimulatedProcess, SimulatedWorld, Simulation } from '@verdict/runtime/simulated'
 import type { Bank } from './bank.ts'
 
@@ -43,7 +41,6 @@ export class CallOperator {
 
   async #main(world: SimulatedWorld): Promise<void> {
     const { clock, random } = world
-    const verdict = await connect({ world, owner: me, group: 'main' })
     for (;;) {
       await new Promise<void>((resolve) => clock.after(random.between(0, 2 * pauseMs), resolve))
       const calls = this.#banks.flatMap(({ name, database }) =>
@@ -57,15 +54,18 @@ export class CallOperator {
       const how = state === 'waiting' ? 'stopped' : random.pick(ends)
       if (how === 'discarded') this.inputs.set(key, input)
       // What became of it is in the row: the next round goes on from there.
-      if (how === undefined) {
-        const retry = (tx: Transaction): unknown => tx.on<ParticipantContract>(name)[callsOperation]?.({ retry: [key] })
-        await verdict.transaction(retry, { budgetMs: 4_000 }).catch(() => undefined)
-      } else this.#end(world, name, key, how)
+      const request = encodePayload({ retry: [key] }, 'A request')
+      this.#send(world, name, key, how === undefined ? { key: severalCalls, request } : { end: { how, ...signed } })
     }
   }
 
-  #end({ bus, random }: SimulatedWorld, name: string, key: CallKey, how: CallEnd['how']): void {
-    const message = { type: 'endCall', participant: participantName(name), key, end: { how, ...signed } } as const
+  #send(
+    { bus, random }: SimulatedWorld,
+    name: string,
+    key: CallKey,
+    order: Partial<Pick<EndCall, 'key' | 'request' | 'end'>>,
+  ): void {
+    const message = { type: 'endCall', participant: participantName(name), key, ...order } as const
     const replyTo = under.inbox(me, makeToken<InboxToken>(random.bytes(12)))
     bus.publish(under.operate(groupOf(transactionOfCall(key)), me), encodePacket({ request: 1, message }), { replyTo })
   }

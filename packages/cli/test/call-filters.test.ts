@@ -13,6 +13,7 @@ import { callKey, decodeCallsRequest, maxCallsPerPage } from '@verdict/protocol/
 import { systemRandom } from '@verdict/runtime'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { requestCalls } from '../../testing/test/operator.ts'
 import type { CallList } from '../src/commands/call-list.ts'
 import { runProgram } from '../src/program.ts'
 
@@ -159,10 +160,33 @@ test('a retry by a filter needs --yes, and takes over the calls of another group
   expect(await list()).toMatchObject({ failed: 4 })
   expect(await run(...retry, '--yes')).toMatchObject({ code: 0, out: 'mailer: 2 to be retried\n' })
   const search = { filter: { operation: 'send' }, limit: 10, retry: true }
-  await verdict.client.transaction((tx) => tx.on<ParticipantContract>('mailer')[callsOperation]?.({ search }))
+  await requestCalls(verdict, 'mailer', { search })
   expect(await list()).toMatchObject({ waiting: 2, failed: 2, foreign: 1 })
   expect(await run('retry', 'mailer', '--foreign', '--operation', 'send', '--yes')).toMatchObject({ code: 0 })
   expect(await list()).toMatchObject({ waiting: 3, failed: 1, foreign: 0 })
+})
+
+test.for([{}, { retry: 'failed' }, { search: { filter: {}, limit: 10, retry: true } }])(
+  'a client that is no operator cannot request %j',
+  async (request) => {
+    await failed(1)
+    const sent = verdict.client.transaction((tx) => tx.on<ParticipantContract>('mailer')[callsOperation]?.(request))
+    await expect(sent).rejects.toMatchObject({ reason: { code: 'call-not-allowed' } })
+    expect(await list()).toMatchObject({ waiting: 0, failed: 1 })
+  },
+)
+
+test('a slow retry is sent only once, because a copy could run a call again that has failed meanwhile', async () => {
+  await failed(1)
+  const retry = store.retry.bind(store)
+  const retried = vi.spyOn(store, 'retry').mockImplementationOnce(async (...given) => {
+    // A request that only reads is repeated, and reaches the instance again while its first copy waits.
+    vi.spyOn(store, 'list').mockReturnValueOnce(new Promise(() => undefined))
+    await list()
+    return await retry(...given)
+  })
+  expect(await run('retry', 'mailer', '--failed')).toMatchObject({ code: 0 })
+  expect(retried).toHaveBeenCalledOnce()
 })
 
 test('a store without filters refuses them, and still lists its calls', async () => {
@@ -178,6 +202,20 @@ test('a store without filters refuses them, and still lists its calls', async ()
       err: expect.stringContaining('cannot filter or page'),
     })
   expect(await list()).toMatchObject({ failed: 2, calls: { length: 2 } })
+})
+
+test('the command asks for newer servers if the leader drops its request', async () => {
+  await failed(1)
+  const sendOrder = Reflect.get(GroupClient.prototype, 'sendOrder')
+  vi.spyOn(GroupClient.prototype, 'sendOrder').mockImplementation(function (this: GroupClient, group, message, answer) {
+    const known = Object.entries(message).filter(([name]) => name !== 'request')
+    return sendOrder.call(this, group, Object.fromEntries(known) as never, answer)
+  })
+  expect(await run('retry', 'mailer', '--failed')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('Upgrade the servers'),
+  })
+  expect(await requestCalls(verdict, 'mailer')).toMatchObject({ failed: 1 })
 })
 
 test('a batch changes nothing if the leader drops its keys', async () => {

@@ -198,6 +198,7 @@ test('two imports with the same options are one module if Nest compares their me
   const options = {
     name: 'stock',
     database: memoryResource(),
+    callers: [],
     operations: { take: (count: number) => shelf.take(count) },
   }
   @Module({ imports: [VerdictModule.forRoot(options), VerdictModule.forRoot(options)], providers: [Job] })

@@ -2,9 +2,13 @@ import {
   type CallEnd,
   type CallEnded,
   type CallKey,
+  type CallReport,
   decodePacket,
   decodePayload,
+  type EndCall,
   encodePacket,
+  encodePayload,
+  type GroupId,
   groupOf,
   type InboxToken,
   makeToken,
@@ -13,9 +17,12 @@ import {
   participantName,
   type ShownCall,
   subjects,
+  type TransactionId,
 } from '@verdict/protocol'
-import { transactionOfCall } from '@verdict/protocol/internal'
+import { severalCalls, transactionOfCall } from '@verdict/protocol/internal'
 import type { World } from '@verdict/runtime'
+
+type OperatorWorld = Pick<World, 'bus' | 'random'>
 
 /** What an operator sees of a deferred call. */
 export interface OperatorAnswer extends Pick<CallEnded, 'ended' | 'refused'> {
@@ -27,11 +34,41 @@ export interface OperatorAnswer extends Pick<CallEnded, 'ended' | 'refused'> {
  * its transaction.
  */
 export async function endCall(
-  { bus, random }: Pick<World, 'bus' | 'random'>,
+  world: OperatorWorld,
   participant: string,
   key: string,
   end: CallEnd,
 ): Promise<OperatorAnswer> {
+  const order = { participant: participantName(participant), key: key as CallKey, end }
+  const { shown, ended, refused } = await sendOrder(world, groupOf(transactionOfCall(order.key)), order)
+  return {
+    shown: shown && (decodePayload(shown, 'A deferred call') as ShownCall),
+    ...(ended !== undefined && { ended }),
+    ...(refused && { refused }),
+  }
+}
+
+/** Lists, shows or retries the deferred calls of a participant as the operator `ops`. */
+export async function requestCalls(
+  { world, client }: { readonly world: OperatorWorld; readonly client: { newId(): TransactionId } },
+  participant: string,
+  request: object = {},
+): Promise<CallReport> {
+  const order = {
+    participant: participantName(participant),
+    key: severalCalls,
+    request: encodePayload(request, 'A request'),
+  }
+  const { shown, refused } = await sendOrder(world, groupOf(client.newId()), order)
+  if (shown === undefined) throw new Error(refused?.message)
+  return decodePayload(shown, 'A report') as CallReport
+}
+
+async function sendOrder(
+  { bus, random }: OperatorWorld,
+  group: GroupId,
+  order: Omit<EndCall, 'type'>,
+): Promise<CallEnded> {
   const of = subjects(namespace())
   const [ops, token] = [ownerName('ops'), makeToken<InboxToken>(random.bytes(12))]
   const { promise, resolve } = Promise.withResolvers<CallEnded>()
@@ -40,14 +77,7 @@ export async function endCall(
     if (message.type === 'callEnded') resolve(message)
   })
   await bus.flush()
-  const message = { type: 'endCall', participant: participantName(participant), key: key as CallKey, end } as const
-  const group = groupOf(transactionOfCall(message.key))
+  const message = { type: 'endCall', ...order } as const
   bus.publish(of.operate(group, ops), encodePacket({ request: 1, message }), { replyTo: of.inbox(ops, token) })
-  const { shown, ended, refused } = await promise
-  replies.unsubscribe()
-  return {
-    shown: shown && (decodePayload(shown, 'A deferred call') as ShownCall),
-    ...(ended !== undefined && { ended }),
-    ...(refused && { refused }),
-  }
+  return await promise.finally(() => replies.unsubscribe())
 }

@@ -14,6 +14,7 @@ import {
 } from '@verdict/protocol'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { memoryDatabase, memoryResource, startInProcess } from '../src/index.ts'
+import { requestCalls } from './operator.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'verdict-pass-'))
 const store = lmdb({ path: join(folder, 'orders'), durability: 'weak' })
@@ -82,8 +83,7 @@ async function callReserved(participant: string, operation: string, input: unkno
   return value
 }
 
-const listed = async (participant: string): Promise<CallReport> =>
-  (await callReserved(participant, callsOperation, {})) as CallReport
+const listed = (participant: string): Promise<CallReport> => requestCalls(verdict, participant)
 
 describe('a call to a service that is down', () => {
   test('is stored in the database of the caller, and runs once the service is back', async () => {

@@ -2,8 +2,6 @@ import { connect } from '@verdict/client'
 import { defineParticipant, type Observer, type ParticipantEvent, refuse } from '@verdict/participant'
 import {
   type CallEnd,
-  type CallReport,
-  callsOperation,
   encodePayload,
   namespace,
   type OperationContract,
@@ -20,7 +18,7 @@ import { startConfiguredNats } from '../../../infra/servers/configured-nats.ts'
 import { Relay } from '../../participant/src/outbox/relay.ts'
 import { memoryResource } from '../src/index.ts'
 import { startMemoryReplica } from './memory-replica.ts'
-import { endCall } from './operator.ts'
+import { endCall, requestCalls } from './operator.ts'
 
 /** The configuration of a server where the user `orders` has these roles, and `admin` may do all. */
 function allowing(...roles: readonly Role[]): string {
@@ -98,7 +96,7 @@ test('a service that may not begin transactions reports that when it would store
   const request = (operation: string, input: unknown) =>
     client.transaction((tx) => tx.on<ParticipantContract>('orders')[operation]?.(input))
   await request(receiveOperation, [call])
-  const show = async () => (await request(callsOperation, { show: `${call.key}.shop` })).value as CallReport
+  const show = () => requestCalls({ world, client }, 'orders', { show: `${call.key}.shop` })
   await vi.waitFor(
     async () =>
       expect((await show()).shown).toMatchObject({

@@ -2,8 +2,6 @@ import { connect, type Verdict } from '@verdict/client'
 import { type DeferredCallContext, defineParticipant, refuse } from '@verdict/participant'
 import {
   type CallRefusal,
-  type CallReport,
-  callsOperation,
   deferOperation,
   encodePayload,
   maxDeferredInputBytes,
@@ -13,7 +11,7 @@ import {
 import { passedInParts } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { memoryResource, startInProcess } from '../src/index.ts'
-import { endCall } from './operator.ts'
+import { endCall, requestCalls } from './operator.ts'
 
 /** The orders that the `cancel` of the manual has cancelled. */
 const cancelled: number[] = []
@@ -110,7 +108,7 @@ describe('a compensation', () => {
 
   test('sees that an operator started it, and passes the check, if the call was never forwarded', async () => {
     await send(support, 'checkout', 'pay', 'down')
-    const { calls } = (await send(support, 'checkout', callsOperation, {})) as CallReport
+    const { calls } = await requestCalls(verdict, 'checkout')
     const key = calls[0]?.key ?? ''
     for (const how of ['stopped', 'undone'] as const) {
       // It cannot confirm that it lacks the call.
@@ -134,7 +132,7 @@ describe('a compensation', () => {
     const call = job(cards, 'cancel', { refusal })
     await send(cards, 'orders', receiveOperation, [call])
     expect([refusals, cancelled]).toEqual([[refusal], []])
-    const report = await send(cards, 'orders', callsOperation, { show: `${call.key}.cards` })
+    const report = await requestCalls(verdict, 'orders', { show: `${call.key}.cards` })
     expect(report).toMatchObject({ shown: { state: 'failed' } })
   })
 
@@ -219,7 +217,7 @@ describe('the check in the manual refuses a client that', () => {
     const otherwise = support.call<ParticipantContract>('orders')[receiveOperation]?.(input) as never
     await support.transaction((tx) => tx.after<ParticipantContract>('cards', { otherwise })['charge']?.(undefined))
     await verdict.idle()
-    const { calls } = (await send(support, 'orders', callsOperation, {})) as CallReport
+    const { calls } = await requestCalls(verdict, 'orders')
     expect([calls.some(({ operation }) => operation === receiveOperation), refusals]).toEqual([true, []])
   })
 

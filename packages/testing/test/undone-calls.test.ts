@@ -5,7 +5,6 @@ import {
   type CallEnd,
   type CallKey,
   type CallReport,
-  callsOperation,
   deferOperation,
   encodePayload,
   groupOf,
@@ -19,7 +18,7 @@ import type { ReplicaId } from '@verdict/raft'
 import { systemRandom } from '@verdict/runtime'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { memoryDatabase, memoryResource, startInProcess } from '../src/index.ts'
-import { endCall, type OperatorAnswer } from './operator.ts'
+import { endCall, type OperatorAnswer, requestCalls } from './operator.ts'
 
 /** What the provider of cards does with the next request. */
 let provider: 'pays' | 'declines' | 'is down' = 'pays'
@@ -111,12 +110,7 @@ async function order(name: string): Promise<string> {
   return `${receipt.id}.1`
 }
 
-async function queryCards(input: object): Promise<CallReport> {
-  const { value } = await verdict.client.transaction((tx) =>
-    tx.on<ParticipantContract>('cards')[callsOperation]?.(input),
-  )
-  return value as CallReport
-}
+const queryCards = (request: object): Promise<CallReport> => requestCalls(verdict, 'cards', request)
 
 const by = { by: 'alice', because: 'the provider has no such payment' }
 

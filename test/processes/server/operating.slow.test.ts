@@ -68,6 +68,16 @@ describe.skipIf(whyNoNatsServer() !== undefined)('one server', () => {
     expect(JSON.stringify(server.log)).not.toContain('could not be saved')
   })
 
+  test.each(['list orders', 'retry orders --failed'])(
+    "verdict call %s is refused with a service's token",
+    async (command) => {
+      const login = { VERDICT_NATS_URL: await tokenOf('newsletter') }
+      const { code, err } = await verdictUnder(login, 'call', ...command.split(' '))
+      expect(code).not.toBe(0)
+      expect(err).toContain('--role operator')
+    },
+  )
+
   describe.each(['token', 'machine'] as const)('with only the variables of the %s', (login) => {
     test.each([
       'status',

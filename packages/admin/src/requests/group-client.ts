@@ -56,6 +56,8 @@ export interface GroupRequest<T extends Answer['type']> {
    * broken link.
    */
   readonly usesEveryServer?: true
+  /** Set for a request that is not idempotent. */
+  readonly isSentOnce?: boolean
   /** That of the client by default. */
   readonly timeoutMs?: number | undefined
 }
@@ -65,8 +67,8 @@ interface PendingRequest {
 }
 
 /**
- * Sends the requests of a command, and repeats them until there is a reply. All of them are idempotent. It has its own
- * inbox, because that of `@verdict/client` rejects the replies to operator commands, and prints warnings.
+ * Sends the requests of a command, and repeats them until there is a reply. It has its own inbox,
+ * because that of `@verdict/client` rejects the replies to operator commands, and prints warnings.
  */
 export class GroupClient {
   readonly subjects: Subjects
@@ -108,9 +110,14 @@ export class GroupClient {
    * the same.
    * @throws as `request`
    */
-  sendOrder<T extends Answer['type']>(group: GroupId, message: Request, answer: T): Promise<GroupReply<T> | undefined> {
+  sendOrder<T extends Answer['type']>(
+    group: GroupId,
+    message: Request,
+    answer: T,
+    options: Pick<GroupRequest<T>, 'isSentOnce' | 'timeoutMs'> = {},
+  ): Promise<GroupReply<T> | undefined> {
     const subject = this.subjects.operate(group, this.owner)
-    return this.request({ subject, message, answer, from: (by) => by.group === group })
+    return this.request({ subject, message, answer, from: (by) => by.group === group, ...options })
   }
 
   /**
@@ -140,7 +147,7 @@ export class GroupClient {
     const advance = (kind: 'begun' | 'timer'): void => {
       for (const effect of advanceResending(resending, { kind }, clock.nowMs(), noSpread, timing)) {
         if (effect.kind === 'giveUp') giveUp()
-        else send(kind === 'timer')
+        else if (kind === 'begun' || !options.isSentOnce) send(kind === 'timer')
       }
       if (resending.over) return
       const wakeAtMs = Math.min(resending.resendAtMs, resending.deadlineMs)
@@ -194,7 +201,7 @@ export class GroupClient {
  * No leader replied in time. `advice` explains what the user can do; an operator command may have been run (`unknown`).
  */
 export function noReplyError(
-  { timeoutMs }: GroupClient,
+  { timeoutMs }: Pick<GroupClient, 'timeoutMs'>,
   group: GroupId,
   failure: 'unavailable' | 'unknown',
   advice: string,
@@ -218,7 +225,7 @@ function unreadable(why: string, request: Request): CommandError {
   const isOrder =
     ['operate', 'upgrade', 'reconfigure', 'dismiss', 'act'].includes(request.type) ||
     (request.type === 'move' && 'order' in request) ||
-    (request.type === 'endCall' && 'end' in request)
+    (request.type === 'endCall' && ('end' in request || 'request' in request))
   if (!isOrder) return new CommandError('failure', why)
   return new CommandError(
     'unknown',

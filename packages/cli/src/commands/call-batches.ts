@@ -1,7 +1,7 @@
 import { CommandError } from '@verdict/admin'
 import type { CallEnd, CallFilter, CallKey } from '@verdict/protocol'
 import { type CallPage, maxCallsPerPage, severalCalls } from '@verdict/protocol/internal'
-import { type CommandContext, print, withGroup } from '../command-context.ts'
+import { type CommandContext, print } from '../command-context.ts'
 import { type CallReader, callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
 import { operationAdvice } from './call-filter.ts'
 import { describeCalls, showCall } from './call-list.ts'
@@ -34,8 +34,8 @@ export async function changeMatching(
 ): Promise<void> {
   const target = callTarget(typed, options)
   const { participant } = target
-  await withGroup(context, options, (client, group) =>
-    withCallReader(client, target, async (reader) => {
+  await context.withGroupClient(options, (client) =>
+    withCallReader(client, target, async (reader, group) => {
       const { matching = 0, calls } = await reader.page({ filter, limit: previewed, count: true })
       const waiting = action.how === 'discarded' ? await waitingAdvice(reader, participant, filter) : ''
       if (matching === 0)

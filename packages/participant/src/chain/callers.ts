@@ -44,7 +44,7 @@ export function describeOrigin({ id, origin, job }: Run): Omit<CallContext, 'on'
 }
 
 /**
- * `tx.local` needs a key that only this process knows, and the requests of operators do not come from a service. The
+ * `tx.local` needs a key that only this process knows, and `(calls)` withdraws only its sender's own calls. The
  * steps that open a snapshot, which a backup needs, run none of the service's code and return none of its rows. Each
  * call in the open snapshot is checked like any other.
  */

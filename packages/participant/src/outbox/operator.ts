@@ -18,7 +18,7 @@ import type { OutboxContext } from './host.ts'
 
 type Context = Pick<OutboxContext, 'participant' | 'facts' | 'operations' | 'settings' | 'checkOperation' | 'relay'>
 
-/** Answers the reserved operation `(calls)`, with which an operator lists, shows and retries jobs. */
+/** Answers an operator's request to list, show or retry jobs. */
 export async function answerCallsRequest(
   context: Context,
   group: GroupId,

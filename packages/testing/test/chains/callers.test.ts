@@ -37,11 +37,16 @@ describe('a list of callers', () => {
     expect(await rows()).toEqual({ stock: 4, ledger: 0 })
   })
 
-  test("does not apply to the participant's own name, to tx.local, or to operators", async () => {
+  test("does not apply to the participant's own name, to tx.local, to a withdrawal, or to operators", async () => {
     const { client, connectAs, services, rows, jobs } = await start({ stock: { callers: [] } })
     await (await connectAs('stock')).transaction((tx) => call(tx, 'stock', write))
     await client.transaction((tx) => tx.local(services.stock, ({ table }) => table.add('n', 1)))
     expect(await rows()).toEqual({ stock: 2 })
+    const withdraw = `${client.newId()}.1`
+    const { value } = await client.transaction((tx) =>
+      tx.on<ParticipantContract>('stock')[callsOperation]?.({ withdraw }),
+    )
+    expect(value).toEqual({ isWithdrawn: true })
     expect(await jobs('stock')).toMatchObject({ waiting: 0 })
   })
 

@@ -7,11 +7,12 @@ import {
   type ParticipantEvent,
   type ParticipantSettings,
 } from '@verdict/participant'
-import { type CallReport, callsOperation, type ParticipantContract, type Reason } from '@verdict/protocol'
+import type { CallReport, Reason } from '@verdict/protocol'
 import type { Clock } from '@verdict/runtime'
 import { onTestFinished } from 'vitest'
 import { memoryDatabase, memoryResource, type SimulatedSession, startInProcess } from '../../src/index.ts'
 import type { AmbientStore } from '../ambient-store.ts'
+import { requestCalls } from '../operator.ts'
 
 // Services whose only operation, `run`, executes a function of the test. So a test shows a whole chain of calls in one
 // place.
@@ -93,11 +94,7 @@ export async function start<Name extends string>(
       return Object.fromEntries(names.map((name) => [name, services[name].value()]))
     },
     /** The deferred calls that a service stores, as an operator sees them. */
-    jobs: async (service: Name): Promise<CallReport> => {
-      const operator = await connectAs('ops')
-      const { value } = await operator.transaction((tx) => tx.on<ParticipantContract>(service)[callsOperation]?.({}))
-      return value as CallReport
-    },
+    jobs: (service: Name): Promise<CallReport> => requestCalls(verdict, service),
   }
 }
 
