@@ -94,7 +94,7 @@ export async function start<Name extends string>(
       return Object.fromEntries(names.map((name) => [name, services[name].value()]))
     },
     /** The deferred calls that a service stores, as an operator sees them. */
-    jobs: (service: Name): Promise<CallReport> => requestCalls(verdict, service),
+    jobs: (service: Name): Promise<CallReport> => requestCalls({ world: verdict.world, client }, service),
   }
 }
 
