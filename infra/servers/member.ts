@@ -251,7 +251,8 @@ export class Member {
     return new Process({
       ...common,
       command: [...command, 'server', ...own, ...health, ...args],
-      environment: { PATH: pathWithNats(), VERDICT_SECRET: secret, ...environment },
+      // The volumes of a test may be in memory.
+      environment: { PATH: pathWithNats(), NODE_ENV: 'test', VERDICT_SECRET: secret, ...environment },
       onLine: (line) => {
         const found = natsStarted.exec(line)
         if (found) this.#natsPid = Number(found[1])

@@ -99,7 +99,8 @@ export class Server extends Member implements Disposable {
   protected override launch(): Process {
     const { folder, environment } = this.#cluster
     const args = ['server', '--data', this.data, '--backups', `${this.data}-backups`, ...this.#options.args]
-    return this.launcher({ host: this.host, args, env: { ...environment, ...this.#options.env }, folder })
+    const env = { NODE_ENV: 'test', ...environment, ...this.#options.env } // the volume may be in memory
+    return this.launcher({ host: this.host, args, env, folder })
   }
 }
 

@@ -1,4 +1,4 @@
-import { attack, type Mutant, test } from './mutant.ts'
+import { attack, inFile, type Mutant, test } from './mutant.ts'
 
 /** A rule of `nextStep` or `mergeCounts`, and the end of the title of its test. */
 function rule(fault: string, code: string, replacement: string, title: string): Mutant {
@@ -227,6 +227,59 @@ export const formingMutants: readonly Mutant[] = [
     replacement: '',
     caughtBy: [attack('lost-stores', 'does not abort half of a committed transaction')],
   },
+  {
+    fault: 'a lone replica aborts what a journal has committed',
+    package: 'coordinator',
+    code: 'if (!isCommitted) return this.#propose',
+    replacement: 'if (true) return this.#propose',
+    caughtBy: [attack('lost-stores', 'keeps the branch prepared if only a journal has the commit')],
+  },
+  {
+    fault: 'a lone replica keeps leading although a service remembers a lost commit',
+    package: 'coordinator',
+    code: 'if (wasDecided) return observe',
+    replacement: 'if (false) return observe',
+    caughtBy: [attack('lost-stores', 'stops if a service remembers the commit')],
+  },
+  {
+    fault: 'a branch that was committed by hand stops a lone replica',
+    package: 'coordinator',
+    code: 'if (wasDecided) return observe',
+    replacement: 'if (true) return observe',
+    caughtBy: [attack('lost-stores', 'and the other one waits')],
+  },
+  {
+    fault: 'a lone replica forgets the commit that a journal has shown',
+    package: 'coordinator',
+    code: 'const foundAt = this.#found.get(id)',
+    replacement: 'const foundAt = this.#found.get(id); this.#found.delete(id)',
+    caughtBy: [attack('lost-stores', 'the service with the commit is down again')],
+  },
+  {
+    fault: 'an old group is raised although a replica is silent',
+    package: 'server',
+    code: '(report?.newestFormat ?? 1) >= leastFormat',
+    replacement: 'true',
+    caughtBy: [inFile('test/processes/server/volumes', 'only when every replica has answered')],
+  },
+  rule(
+    'a group is founded on an unfit volume',
+    "refuseUnfitVolume(facts) ?? { kind: 'found' }",
+    "{ kind: 'found' }",
+    'it would found a group in memory',
+  ),
+  rule(
+    'an unfit volume joins a group',
+    "refuseUnfitVolume(facts) ?? { kind: 'join' }",
+    "{ kind: 'join' }",
+    'it would join a group on a network file system',
+  ),
+  rule(
+    'an existing unfit volume is refused',
+    'fileSystem === undefined || hasManifest',
+    'fileSystem === undefined',
+    'joins again after its store was set aside',
+  ),
   {
     fault: 'a participant can stop a group of three',
     package: 'coordinator',

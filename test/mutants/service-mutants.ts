@@ -35,6 +35,27 @@ export const serviceMutants: readonly Mutant[] = [
     caughtBy: [test('service/start-service', 'a service without callers stores no deferred call of another service')],
   },
   {
+    fault: 'a request to an https: origin crosses a NATS without TLS',
+    package: 'service',
+    code: '? { ...options, tls: {} } : options',
+    replacement: '? options : options',
+    caughtBy: [test('service/https-origin', 'unless that is local')],
+  },
+  {
+    fault: 'other users can read the folder of a new LMDB store',
+    package: 'lmdb',
+    code: ', mode: 0o700 })',
+    replacement: ' })',
+    caughtBy: [test('lmdb/files', 'an existing folder keeps its mode')],
+  },
+  {
+    fault: "the console's cookie goes to every local server",
+    package: 'cli',
+    code: `Path=\${home}`,
+    replacement: 'Path=/',
+    caughtBy: [test('cli/console', 'and so to no other local server')],
+  },
+  {
     fault: 'a real group may get the id of a test group',
     package: 'coordinator',
     code: 'drawn.startsWith(testGroupPrefix)',

@@ -104,6 +104,14 @@ test('pages are refused without the session cookie', async () => {
   expect(links).not.toContain(link)
 })
 
+test('the browser sends the cookie only to the secret path, and so to no other local server', async () => {
+  const { links } = await browse({})
+  const { headers } = await fetch(links[0] ?? '')
+  const home = headers.get('refresh')?.replace('0; url=', '')
+  expect(home).toMatch(/^\/.{16,}\/$/)
+  expect(headers.get('set-cookie')?.split('; ')).toContain(`Path=${home}`)
+})
+
 const page = `/transaction?name=${recorded.id}`
 
 test('the cookie alone reads no page, and neither reveals the secret path nor runs a command', async () => {

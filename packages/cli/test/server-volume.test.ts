@@ -1,10 +1,10 @@
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { groupIdOf, makeManifest, restoreGroup } from '@verdict/coordinator'
 import { identifyLmdbStore, initLmdbStore, openLmdbStore, type ReplicaId } from '@verdict/raft'
 import { systemRandom } from '@verdict/runtime'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { Volume } from '../../server/src/server/volume.ts'
 import { restoreReplica } from '../src/commands/backup.ts'
 
@@ -23,6 +23,24 @@ beforeEach(async () => {
 afterEach(() => {
   volume.release()
   rmSync(data, { recursive: true })
+})
+
+const memory = '/dev/shm'
+const tmpfs = 0x01021994
+
+test.runIf(existsSync(memory) && statfsSync(memory).type === tmpfs).each([
+  ['production', 'tmpfs'],
+  ['test', undefined],
+])('with NODE_ENV=%s, the unfit file system of a volume in memory is %s', (mode, fileSystem) => {
+  vi.stubEnv('NODE_ENV', mode)
+  const folder = mkdtempSync(join(memory, 'verdict-volume-'))
+  const inMemory = new Volume(folder, 'a')
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+    inMemory.release()
+    rmSync(folder, { recursive: true })
+  })
+  expect(inMemory.unfitFileSystem).toBe(fileSystem)
 })
 
 test('a store without a log and a manifest is what a crash has left', async () => {

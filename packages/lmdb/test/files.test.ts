@@ -1,4 +1,4 @@
-import { readFileSync, truncateSync, writeFileSync } from 'node:fs'
+import { chmodSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { commit, TestStore } from './test-store.ts'
@@ -30,6 +30,18 @@ test.for<[string, (file: string) => void]>([
   )
   writeFileSync(file, whole)
   expect((await testStore.start()).read('a')).toHaveLength(10_000)
+})
+
+test('only its owner can read the folder of a new store, and an existing folder keeps its mode', async () => {
+  await using testStore = new TestStore()
+  const modeAfterStart = async (): Promise<number> => {
+    await (await testStore.start()).stop()
+    return statSync(testStore.path).mode & 0o777
+  }
+  rmSync(testStore.path, { recursive: true, force: true })
+  expect(await modeAfterStart()).toBe(0o700)
+  chmodSync(testStore.path, 0o750)
+  expect(await modeAfterStart()).toBe(0o750)
 })
 
 test('a store whose data file is empty is created again', async () => {

@@ -33,6 +33,28 @@ export function diskSpace(path: string): { readonly freeBytes: number; readonly 
   }
 }
 
+// Magic numbers of statfs(2), from linux/magic.h.
+const networked: Readonly<Record<number, string>> = {
+  26985: 'NFS',
+  20859: 'SMB',
+  4283649346: 'CIFS',
+  4266872130: 'SMB2',
+  16914839: '9P',
+  1702057286: 'FUSE',
+  12805120: 'Ceph',
+}
+const volatile: Readonly<Record<number, string>> = { 16914836: 'tmpfs', 2240043254: 'ramfs' }
+
+/** Names the file system of an existing path if it is on the network or in memory. Only Linux reports that. */
+export function unfitFileSystem(path: string): {
+  readonly network?: string | undefined
+  readonly memory?: string | undefined
+} {
+  if (process.platform !== 'linux') return {}
+  const type = statfsSync(path).type >>> 0
+  return { network: networked[type], memory: volatile[type] }
+}
+
 /**
  * Errors of flushing a folder that are ignored. A process that may not read or write a folder has created no names in
  * it, and some file systems do not flush folders.

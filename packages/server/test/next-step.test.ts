@@ -68,6 +68,16 @@ const problems: readonly (readonly [string, Facts, Problem])[] = [
     facts(stopped('a'), [running(b1), running(c1, { group: 'main_two' })]),
     { code: 'different-groups', groups: [group, 'main_two'] },
   ],
+  [
+    'it would found a group in memory',
+    facts(empty('a'), emptyPeers, { hasManifest: false, unfitFileSystem: 'tmpfs' }),
+    { code: 'unfit-volume', fileSystem: 'tmpfs' },
+  ],
+  [
+    'it would join a group on a network file system',
+    facts(wiped('a'), runningPeers, { ...led({ silent: ['a'] }), hasManifest: false, unfitFileSystem: 'NFS' }),
+    { code: 'unfit-volume', fileSystem: 'NFS' },
+  ],
   ['another server has its name', facts(empty('a'), [empty('a'), ...emptyPeers]), { code: 'same-name' }],
   [
     'no leader can give it a store',
@@ -120,6 +130,14 @@ const problems: readonly (readonly [string, Facts, Problem])[] = [
 test.each(problems)('a server stops and asks the operator if %s', (_, given, problem) => {
   expect(nextStep(given)).toEqual({ kind: 'ask', problem })
   expect(describeProblem(problem, given.me, '/data')).toMatch(/docs\/operate\/runbooks\/[a-z-]+\.md/)
+})
+
+test.each([
+  ['starts', stopped('a'), 'run'],
+  ['keeps running', running('a'), 'idle'],
+  ['joins again after its store was set aside', wiped('a'), 'join'],
+])('an existing volume on a network file system %s', (_, me, kind) => {
+  expect(nextStep(facts(me, runningPeers, { ...led({ silent: ['a'] }), unfitFileSystem: 'NFS' }))).toEqual({ kind })
 })
 
 test.each([0, epoch, undefined])(

@@ -1,4 +1,5 @@
 import { connect } from '@verdict/client'
+import { defaultSettings } from '@verdict/coordinator'
 import { type Epoch, makeId, namespace, ownerName, parseId, participantName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import { GroupClient } from '../../../packages/admin/src/requests/group-client.ts'
@@ -50,6 +51,88 @@ test('R15: a lone replica on an old copy of its store stops, and does not abort 
   await stage.until(() => stage.beta.database.prepared().length === 0)
   await stage.rest()
   expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
+})
+
+/** Starts the only replica on a copy of its store from the same epoch, after a commit that only alpha has received. */
+async function startOnYoungCopy(meanwhile: (stage: Stage) => void): Promise<{ stage: Stage; putBack: () => void }> {
+  const stage = await Stage.set({ size: 1 })
+  const replica = stage.group.leader
+  await stage.pass(1_000)
+  const [copy, epoch] = [replica.disk.snapshot(), stage.group.status().epoch]
+  const endFault = await commitHalf(stage)
+  expect(stage.group.status().epoch).toBe(epoch) // so the check by epoch finds nothing
+  replica.crash()
+  stage.beta.restart()
+  meanwhile(stage)
+  const current = replica.disk.snapshot()
+  replica.disk.restore(copy)
+  endFault()
+  replica.start()
+  await stage.pass(90_000)
+  const putBack = (): void => {
+    replica.crash()
+    replica.disk.restore(current)
+    replica.start()
+  }
+  return { stage, putBack }
+}
+
+test.each([
+  ['stops if a service remembers the commit', () => undefined, ['outdated by alpha']],
+  ['keeps the branch prepared if only a journal has the commit', (stage: Stage) => stage.alpha.restart(), []],
+])('R15: a lone replica on a young copy of its store %s', async (_, meanwhile, failures) => {
+  const { stage, putBack } = await startOnYoungCopy(meanwhile)
+  expect([stage.beta.database.prepared().length, stage.balances()]).toEqual([1, { alpha: 90, beta: 100 }])
+  expect([...stage.group.failures.values()].map(({ message }) => message)).toEqual(failures)
+  putBack()
+  await stage.until(() => stage.beta.database.prepared().length === 0)
+  expect(stage.balances()).toEqual({ alpha: 90, beta: 110 })
+})
+
+test('R15: a lone replica keeps the branch prepared while the service with the commit is down again', async () => {
+  const { stage } = await startOnYoungCopy(({ alpha }) => alpha.restart())
+  stage.alpha.crash()
+  await stage.pass(90_000)
+  expect(stage.beta.database.prepared()).toHaveLength(1)
+})
+
+/** Prepares both branches of a transfer, and then ends the client, the only replica and all memory of the list. */
+async function loseUndecided() {
+  const stage = await Stage.set({ size: 1 })
+  const endLoss = stage.wire.lose('vote')
+  stage.client.transfer('alpha', 'beta', { budgetMs: 60_000 })
+  await stage.until(() => stage.wire.has('vote from alpha') && stage.wire.has('vote from beta'))
+  const replica = stage.group.leader
+  stage.client.process.crash()
+  replica.crash()
+  stage.beta.restart()
+  endLoss()
+  return { stage, replica, id: stage.wire.idOf('commit from client') }
+}
+
+test('R15: a branch that an operator has committed does not stop a lone replica, and the other one waits', async () => {
+  const { stage, replica, id } = await loseUndecided()
+  const commitByHand = (name: string) => stage.service(name).database.endByHand(participantName(name), id, 'commit')
+  const first = commitByHand('alpha')
+  await stage.pass(10_000)
+  expect(await first).toBe(true)
+  replica.start()
+  await stage.pass(90_000)
+  expect([[...stage.group.failures], stage.beta.database.prepared().length]).toEqual([[], 1])
+  const second = commitByHand('beta')
+  const later = (await stage.anotherClient('later')).transfer('alpha', 'beta')
+  await stage.until(() => later.done)
+  await stage.pass(1_000)
+  expect([await second, later.result, stage.balances()]).toEqual([true, 'committed', { alpha: 80, beta: 120 }])
+})
+
+test('R15: a lone replica aborts an undecided transaction in the usual time, although a journal does not answer', async () => {
+  const { stage, replica, id } = await loseUndecided()
+  stage.alpha.crash()
+  replica.start()
+  await stage.until(() => stage.wire.has('inquiryAnswer to beta'))
+  await stage.until(() => stage.group.record(id) !== undefined, defaultSettings.takeUpBudgetMs + 500)
+  expect(stage.group.record(id)).toMatchObject({ outcome: 'aborted' })
 })
 
 test.each(['crash', 'powerCut', 'restore'] as const)(

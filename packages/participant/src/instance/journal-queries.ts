@@ -6,20 +6,22 @@ import type { InstanceContext } from './instance-context.ts'
 /** More than a participant can have prepared. */
 const maxPrepared = 10_000
 
-/** Answers an operator's queries about the journal (rule R41). */
+/** Answers the queries of an operator (rule R41) or of a leader (rule R15) about the journal. */
 export class JournalQueries {
   readonly #context: InstanceContext
   readonly #branches: Branches
+  readonly #wasDecided: (id: TransactionId) => boolean
   #isReading = false
 
-  constructor(context: InstanceContext, branches: Branches) {
+  constructor(context: InstanceContext, branches: Branches, wasDecided: (id: TransactionId) => boolean) {
     this.#context = context
     this.#branches = branches
+    this.#wasDecided = wasDecided
   }
 
   /**
    * The first answer has no entries, and shows that the instance runs even if its store hangs. One query is read at a
-   * time, which loses nothing, because the operator repeats it. Never rejects.
+   * time, which loses nothing, because it is repeated. Never rejects.
    */
   async answer(group: GroupId, query: JournalQuery): Promise<void> {
     const { publisher, emit, isDraining } = this.#context
@@ -28,7 +30,7 @@ export class JournalQueries {
     this.#isReading = true
     try {
       await this.#finish(query)
-      const entries = await (query.ids.length === 0 ? this.#listOrphans(group) : this.#read(query.ids))
+      const entries = await (query.ids.length === 0 ? this.#listOrphans(group) : this.#read(query))
       publisher.journalAnswer(group, { n: query.n, entries })
     } catch (error) {
       if (!isDraining()) emit({ kind: 'failed', what: 'reading the journal for an operator', error })
@@ -55,7 +57,7 @@ export class JournalQueries {
       .map(({ id, digest, token }) => ({ id, state: 'prepared', digest, token }))
   }
 
-  async #read(ids: readonly TransactionId[]): Promise<readonly JournalEntry[]> {
+  async #read({ ids, skipsKeys }: JournalQuery): Promise<readonly JournalEntry[]> {
     const { resource } = this.#context
     const entries: JournalEntry[] = []
     const absent: TransactionId[] = []
@@ -64,9 +66,16 @@ export class JournalQueries {
       if (row.state === 'nothing') absent.push(id)
       else if (row.state === 'aborted') entries.push({ id, state: 'aborted' })
       else if (row.state === 'underway' || ('mode' in row && row.mode === 'lone')) entries.push({ id, state: 'other' })
-      else entries.push({ id, state: row.state, digest: row.digest, token: row.token })
+      else
+        entries.push({
+          id,
+          state: row.state,
+          digest: row.digest,
+          token: row.token,
+          ...(this.#wasDecided(id) && { wasDecided: true }),
+        })
     }
-    const withKeys = absent.length === 0 ? [] : ((await resource.findKeysOf?.(absent)) ?? [])
+    const withKeys = absent.length === 0 || skipsKeys ? [] : ((await resource.findKeysOf?.(absent)) ?? [])
     return [...entries, ...[...new Set(withKeys)].map((id): JournalEntry => ({ id, state: 'key' }))]
   }
 }

@@ -9,7 +9,7 @@ import { flushNames } from '@verdict/runtime'
 const markFile = 'outdated.txt'
 
 export const outdatedStoreProblem: string =
-  'A service holds a prepared transaction that is newer than this store, so the store is an old copy. Running it would abort transactions that were ' +
+  'A service has a transaction that is newer than this store, so the store is an old copy. Running it would abort transactions that were ' +
   'committed. If the current store still exists, put it back. Otherwise run `verdict group restore` on this one: docs/operate/runbooks/lost-group.md.'
 
 /** The replica must not run on this store again. */
@@ -33,6 +33,6 @@ interface Evidence {
 }
 
 export async function markOutdated(dataFolder: string, { participant, id }: Evidence): Promise<void> {
-  writeFileSync(join(dataFolder, markFile), `${outdatedStoreProblem}\n${participant} holds ${id}.\n`, { flush: true })
+  writeFileSync(join(dataFolder, markFile), `${outdatedStoreProblem}\n${participant} has ${id}.\n`, { flush: true })
   await flushNames(dataFolder)
 }

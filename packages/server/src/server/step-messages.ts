@@ -22,6 +22,8 @@ export function describeProblem(problem: Problem, { name, group, replica = name 
       return `All volumes are empty, but the secret is over an hour old or comes from a rotation, so a group may have existed. Check --data, and that the volumes are mounted. If they are lost, restore the group from a backup: ${restore('BACKUP')}. If this is the first start, replace the secret with the output of \`verdict secret --renew\`, which keeps all tokens valid. See ${manual}.`
     case 'earlier-group':
       return `All volumes are empty, but a service still uses the group ${problem.group}. Restore that group from a backup: ${restore('BACKUP')}. If it is no longer needed, stop that service. See ${manual}.`
+    case 'unfit-volume':
+      return `The volume ${data} is on ${problem.fileSystem}, which can lose decisions, so this server founds or joins no group. Set --data to a folder on a local disk. For a test, set NODE_ENV=test. See ${manual}.`
     case 'no-store':
       return `This volume has no store, and the group ${group} has no leader that could give it one. If most volumes are lost, restore the group on a server that still has its store, or from a backup: ${restore('BACKUP')}. If the group has never been used, empty all volumes. See ${manual}.`
     case 'no-manifest':

@@ -7,6 +7,7 @@ import { messageOf } from '@verdict/protocol/internal'
 import { identifyLmdbStore, initLmdbStore, openLmdbStore, type ReplicaId, type StoreIdentity } from '@verdict/raft'
 import { inspectLmdbStore, latestMembership } from '@verdict/raft/internal'
 import { describeDiskError, flushNames, Ownership, readText } from '@verdict/runtime'
+import { unfitFileSystem } from '@verdict/runtime/internal'
 import { z } from 'zod'
 import { readRestoreEpoch } from '../replica/last-restore.ts'
 import { hasName } from '../replica/replica-id.ts'
@@ -39,6 +40,8 @@ export type VolumeContent = Pick<Card, 'group' | 'replica' | 'voters' | 'learner
  */
 export class Volume {
   readonly location: StoreLocation
+  /** The name of its file system, if that cannot keep a decision. A test may use any. */
+  readonly unfitFileSystem: string | undefined
   readonly #data: string
   readonly #name: string
   readonly #ownership: Ownership
@@ -55,6 +58,8 @@ export class Volume {
     this.location = storeLocation(data, name)
     try {
       mkdirSync(data, { recursive: true, mode: 0o700 })
+      const { network, memory } = unfitFileSystem(data)
+      this.unfitFileSystem = process.env['NODE_ENV'] === 'test' ? undefined : (network ?? memory)
       this.#ownership = new Ownership(join(data, 'server.lock'))
     } catch (cause) {
       const why =

@@ -24,6 +24,8 @@ export interface Facts {
   /** Whether a participant has shown that this store is an old copy. */
   readonly isOutdated: boolean
   readonly hasManifest: boolean
+  /** The file system of the volume, if it is on the network or in memory. */
+  readonly unfitFileSystem?: string | undefined
   /** Undefined if no leader has answered. */
   readonly leadership?: Leadership | undefined
   /** Whether no leader has answered for longer than elections take. */
@@ -44,6 +46,7 @@ export type Problem =
       readonly epoch: number
     }
   | { readonly code: 'same-name' | 'old-secret' | 'outdated' | 'no-store' | 'no-manifest' }
+  | { readonly code: 'unfit-volume'; readonly fileSystem: string }
   | { readonly code: 'earlier-group'; readonly group: string }
   | { readonly code: 'lost-majority'; readonly lost: readonly string[] }
   | { readonly code: 'different-voters'; readonly absent: readonly string[] }
@@ -121,7 +124,13 @@ function founding(facts: Facts): Step {
   if (wanted !== undefined) return ask({ code: 'earlier-group', group: wanted })
   if (!mayFound) return ask({ code: 'old-secret' })
   const [founder = me.name] = me.peers
-  return founder === me.name && hasListened ? { kind: 'found' } : wait({ code: 'founder', name: founder })
+  if (founder !== me.name || !hasListened) return wait({ code: 'founder', name: founder })
+  return refuseUnfitVolume(facts) ?? { kind: 'found' }
+}
+
+/** Keeps a new volume out of a group if it could lose decisions. A volume that has had a store is never refused. */
+function refuseUnfitVolume({ unfitFileSystem: fileSystem, hasManifest }: Facts): Step | undefined {
+  return fileSystem === undefined || hasManifest ? undefined : ask({ code: 'unfit-volume', fileSystem })
 }
 
 /** The volume knows its group, and has no store (rule 5). */
@@ -139,7 +148,7 @@ function joining(facts: Facts): Step {
   if (alive !== undefined) return wait({ code: 'former-self', name: alive })
   // A crash has interrupted an earlier attempt to join.
   const learner = former.find((id) => leadership.learners.includes(id))
-  return learner === undefined ? { kind: 'join' } : { kind: 'remove', replica: learner }
+  return learner === undefined ? (refuseUnfitVolume(facts) ?? { kind: 'join' }) : { kind: 'remove', replica: learner }
 }
 
 /**
