@@ -230,22 +230,22 @@ export const formingMutants: readonly Mutant[] = [
   {
     fault: 'a lone replica aborts what a journal has committed',
     package: 'coordinator',
-    code: 'if (!isCommitted) return this.#propose',
-    replacement: 'if (true) return this.#propose',
+    code: 'if (isCommitted) {\n      this.#drop',
+    replacement: 'if (false) {\n      this.#drop',
     caughtBy: [attack('lost-stores', 'keeps the branch prepared if only a journal has the commit')],
   },
   {
     fault: 'a lone replica keeps leading although a service remembers a lost commit',
     package: 'coordinator',
-    code: 'if (wasDecided) return observe',
-    replacement: 'if (false) return observe',
+    code: 'if (!wasDecided) continue',
+    replacement: 'continue',
     caughtBy: [attack('lost-stores', 'stops if a service remembers the commit')],
   },
   {
     fault: 'a branch that was committed by hand stops a lone replica',
     package: 'coordinator',
-    code: 'if (wasDecided) return observe',
-    replacement: 'if (true) return observe',
+    code: 'if (!wasDecided) continue',
+    replacement: '',
     caughtBy: [attack('lost-stores', 'and the other one waits')],
   },
   {

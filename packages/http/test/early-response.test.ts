@@ -20,7 +20,7 @@ let row = 0
 const store = new AmbientStore()
 const stockData = memoryResource()
 const operations = { take: (name: string, { table }: SimulatedSession) => table.add(name, 1) }
-const stock = cleanup.use(await startService({ name: 'stock', database: stockData, operations }))
+const stock = cleanup.use(await startService({ name: 'stock', database: stockData, callers: ['orders'], operations }))
 const orders = cleanup.use(await startService<{ stock: typeof stock }>({ name: 'orders', database: store.resource }))
 type Tx = Transaction<{ stock: typeof stock }>
 

@@ -105,7 +105,7 @@ async function loseUndecided() {
   const replica = stage.group.leader
   stage.client.process.crash()
   replica.crash()
-  stage.beta.restart()
+  for (const service of [stage.alpha, stage.beta]) service.restart()
   endLoss()
   return { stage, replica, id: stage.wire.idOf('commit from client') }
 }

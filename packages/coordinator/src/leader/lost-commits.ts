@@ -66,7 +66,9 @@ export class LostCommits {
       // The group may have decided meanwhile, or deleted the record as usual (rule R11).
       if (recordOf(space, id) !== undefined || parseId(id).epoch <= horizonOf(space)) continue
       this.#found.set(id, participant)
-      if (wasDecided) return observe({ kind: 'outdatedStore', id, participant })
+      if (!wasDecided) continue
+      observe({ kind: 'outdatedStore', id, participant })
+      return
     }
   }
 
