@@ -124,8 +124,8 @@ function founding(facts: Facts): Step {
   if (wanted !== undefined) return ask({ code: 'earlier-group', group: wanted })
   if (!mayFound) return ask({ code: 'old-secret' })
   const [founder = me.name] = me.peers
-  if (founder !== me.name || !hasListened) return wait({ code: 'founder', name: founder })
-  return refuseUnfitVolume(facts) ?? { kind: 'found' }
+  if (founder === me.name && hasListened) return refuseUnfitVolume(facts) ?? { kind: 'found' }
+  return wait({ code: 'founder', name: founder })
 }
 
 /** Keeps a new volume out of a group if it could lose decisions. A volume that has had a store is never refused. */
