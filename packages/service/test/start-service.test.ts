@@ -63,7 +63,7 @@ test('operations have types, and the service is their contract and the participa
 
 test('with an empty list of callers, only the service itself calls its operations', async () => {
   await using _verdict = await startInProcess()
-  const operations = { refund: (_: undefined) => 'refunded' }
+  const operations = { refund: (_input: undefined) => 'refunded' }
   await using payments = await startService({ name: 'payments', database: memoryResource(), callers: [], operations })
   await using newsletter = await startService({ name: 'newsletter' })
   const refundAs = (service: typeof payments | typeof newsletter) =>
