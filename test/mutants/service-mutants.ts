@@ -22,16 +22,23 @@ const usualHistories: Mutant['caughtBy'] = [
 export const serviceMutants: readonly Mutant[] = [
   {
     fault: 'a service starts with operations but no callers',
-    package: 'service',
-    code: 'callers === undefined && Object.keys(operations ?? {}).length > 0',
-    replacement: 'false',
+    package: 'participant',
+    code: 'if (Object.keys(operations ?? {}).length === 0) return []',
+    replacement: 'return []',
     caughtBy: [test('service/start-service', 'the start fails for operations without callers')],
+  },
+  {
+    fault: 'a participant is served with operations but no callers',
+    package: 'participant',
+    code: 'isTest ? callers : requireCallers(name, callers, operations)',
+    replacement: 'callers',
+    caughtBy: [test('participant/define', 'is not served without callers outside of tests')],
   },
   {
     fault: 'a service without callers accepts every service',
     package: 'service',
-    code: 'callers ?? (http === undefined ? [] : undefined)',
-    replacement: 'callers',
+    code: 'requireCallers(name, callers, operations) : callers',
+    replacement: 'callers : callers',
     caughtBy: [test('service/start-service', 'a service without callers stores no deferred call of another service')],
   },
   {

@@ -57,6 +57,7 @@ export const missingCallers: Readonly<Record<string, readonly string[]>> = {
   'examples/express-and-nestjs/swapped/stock/stock.module.ts': ['orders'],
   'examples/locks/inventory.ts': ['jobs', 'nightly', 'restock', 'routing', 'worker'],
   'test/processes/install/test-runners.slow.test.ts': ['orders'],
+  'test/processes/readme/card-service.ts': ['cards', 'checkout', 'shop'],
   'test/processes/readme/existing-service.slow.test.ts': [],
   'test/processes/readme/transactions/{inventory,stock}.ts': ['orders'],
   'test/processes/recipes/{errors-and-retries,pg-boss,schedules,service-life}.slow.test.ts': [],

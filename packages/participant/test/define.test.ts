@@ -1,6 +1,6 @@
 import type { InputOf, OutputOf, ParticipantContract } from '@verdict/protocol'
 import { Simulation } from '@verdict/runtime/simulated'
-import { describe, expect, expectTypeOf, test } from 'vitest'
+import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { defineParticipant, operation, Refusal, refuse } from '../src/index.ts'
 import { type MemorySession, MemoryStore } from './memory-store.ts'
 import { fields } from './schema.ts'
@@ -131,4 +131,12 @@ describe('a refusal', () => {
     expect(refusal).toBeInstanceOf(Refusal)
     expect(refusal).toMatchObject({ code: 'sold-out', message, retryable: false })
   })
+})
+
+test('a participant with operations is not served without callers outside of tests', async () => {
+  vi.stubEnv('NODE_ENV', undefined)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const resource = new MemoryStore().resource()
+  const payments = defineParticipant({ name: 'payments', resource, operations: { refund() {} } })
+  await expect(payments.serve({ servers: [] })).rejects.toThrow('payments has operations but no callers')
 })

@@ -1,4 +1,5 @@
 import { defineParticipant, type HttpOptions, type Participant, ParticipantError } from '@verdict/participant'
+import { requireCallers } from '@verdict/participant/internal'
 import { resourceOf } from './database.ts'
 import type { AllOptions } from './options.ts'
 
@@ -23,17 +24,11 @@ export function defineService(options: AllOptions): AnyParticipant | undefined {
       'bad-definition',
       `${name} has ${http === undefined ? 'routes but no http' : 'http but no routes'}. Pass the application and the routes that may run in a transaction: { http: app, routes: ['POST /reservations'] }.`,
     )
-  if (callers === undefined && Object.keys(operations ?? {}).length > 0)
-    throw new ParticipantError(
-      'bad-definition',
-      `${name} has operations but no callers. List the services that may call them, such as callers: ['orders'], or write callers: [] if only ${name} itself does.`,
-    )
   const definition = {
     name,
     resource: resourceOf(database),
     http: http && { server: serverOf(http), routes },
-    // A service that accepts everybody would forward anybody's deferred calls in its own name. `http` demands a list.
-    callers: callers ?? (http === undefined ? [] : undefined),
+    callers: http === undefined ? requireCallers(name, callers, operations) : callers, // `http` has its own message
     around,
     operations,
     refusals,

@@ -7,6 +7,7 @@ export function defineInventory(path: string, delivered: Delivered) {
   return defineParticipant({
     name: 'inventory',
     resource: lmdb({ path }),
+    callers: ['checkout', 'audit', 'teller'],
     operations: {
       reserve: {
         input: reservationSchema,

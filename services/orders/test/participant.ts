@@ -7,6 +7,7 @@ export function defineOrders(connectionString: string) {
   return defineParticipant({
     name: 'orders',
     resource: postgres({ connectionString }),
+    callers: ['checkout', 'audit', 'teller'],
     operations: {
       place: { input: orderSchema, run: (input, { sql }) => saveOrder(sql, input) },
     },

@@ -7,6 +7,7 @@ export function definePayments(connectionString: string) {
   return defineParticipant({
     name: 'payments',
     resource: postgres({ connectionString }),
+    callers: ['checkout', 'audit', 'teller'],
     operations: {
       charge: {
         input: chargeSchema,

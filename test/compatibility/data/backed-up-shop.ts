@@ -87,14 +87,16 @@ export class Shop {
       }
       const resource = postgres({ connectionString: this.database(database).url })
       const operations = { add: insertInto(name), mail: insertInto('mailed') }
-      this.#running.use(await defineParticipant({ name, resource, operations }).serve({ servers }))
+      this.#running.use(await defineParticipant({ name, resource, callers: ['shop'], operations }).serve({ servers }))
     }
     const stock = lmdb({ path: this.stockFolder, durability: 'weak' })
     const operations = {
       add: (transfer: number, { store }: LmdbSession) => store.put(`transfer/${transfer}`, transfer),
       backup: (folder: string, { store }: LmdbSession) => stock.backup(store, folder),
     }
-    this.#running.use(await defineParticipant({ name: 'stock', resource: stock, operations }).serve({ servers }))
+    this.#running.use(
+      await defineParticipant({ name: 'stock', resource: stock, callers: ['shop'], operations }).serve({ servers }),
+    )
     return { verdict: this.#running.use(await connect({ servers, owner: 'shop' })), stock }
   }
 

@@ -40,6 +40,7 @@ export async function serveBank(
   const bank = defineParticipant({
     name,
     resource,
+    callers: ['kiosk', 'shop'],
     operations: {
       async add(cents: number, { store }) {
         await store.put('cents', Number((await store.get('cents')) ?? 0) + cents)

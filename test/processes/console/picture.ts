@@ -53,6 +53,7 @@ function defineService(name: string, folder: string) {
   return defineParticipant({
     name,
     resource: lmdb({ path: join(folder, name), durability: 'weak' }),
+    callers: ['checkout'],
     operations: {
       read: (key: string, { store }: LmdbSession) => store.get(key),
       write: (key: string, { store }: LmdbSession) => store.put(key, true),

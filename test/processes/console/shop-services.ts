@@ -17,6 +17,7 @@ function defineService({ name, database }: ServiceAddresses) {
   return defineParticipant({
     name,
     resource: postgres({ connectionString: database }),
+    callers: ['checkout', 'reports'],
     operations: {
       async record(isSoldOut: boolean, { sql }: PostgresSession) {
         if (isSoldOut) throw refuse('sold-out', 'The item is sold out.')

@@ -8,12 +8,22 @@ import { cancel } from '../../../examples/outbox/cancel.ts'
 import { charge } from '../../../examples/outbox/charge.ts'
 
 export function defineCards(connectionString: string) {
-  return defineParticipant({ name: 'cards', resource: postgres({ connectionString }), operations: { charge } })
+  return defineParticipant({
+    name: 'cards',
+    resource: postgres({ connectionString }),
+    callers: ['cards', 'checkout', 'shop'],
+    operations: { charge },
+  })
 }
 export type Cards = ReturnType<typeof defineCards>
 
 export function defineOrders(connectionString: string) {
-  return defineParticipant({ name: 'orders', resource: postgres({ connectionString }), operations: { cancel } })
+  return defineParticipant({
+    name: 'orders',
+    resource: postgres({ connectionString }),
+    callers: ['cards', 'checkout', 'shop'],
+    operations: { cancel },
+  })
 }
 export type Orders = ReturnType<typeof defineOrders>
 

@@ -21,7 +21,12 @@ async function start(): Promise<Verdict<{ billing: Contract<{ add(): void }> }>>
     await startService({ name: 'billing', database: billing, callers: ['shop'], operations: { add } })
     return await startService({ name: 'shop', database: shop })
   }
-  await defineParticipant({ name: 'billing', resource: postgres(billing as pg.Pool), operations: { add } }).serve()
+  await defineParticipant({
+    name: 'billing',
+    resource: postgres(billing as pg.Pool),
+    callers: ['shop'],
+    operations: { add },
+  }).serve()
   await defineParticipant({ name: 'shop', resource: postgres(shop) }).serve({ until: 'SIGTERM' })
   return await connect({ owner: 'shop' })
 }

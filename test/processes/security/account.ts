@@ -8,6 +8,7 @@ const { ACCOUNTS_NAME: name = '', ACCOUNTS_FOLDER: path = '' } = process.env
 const accounts = defineParticipant({
   name,
   resource: lmdb({ path }),
+  callers: ['teller'],
   operations: {
     add: {
       input: z.object({ account: z.string(), cents: z.number() }),

@@ -16,8 +16,8 @@ import type { Run } from '../contract/run.ts'
 import { ParticipantError } from '../core/errors.ts'
 
 /**
- * The services that may call a participant. Undefined if it has no list: then any client may call it directly, and no
- * delegated call is accepted.
+ * The services that may call a participant. Undefined if the participant of a test has no list: then any client may
+ * call it directly, and no delegated call is accepted.
  */
 export type Callers = readonly ParticipantName[] | undefined
 
@@ -32,6 +32,20 @@ export function readCallers(participant: string, option: unknown): Callers {
   throw new ParticipantError(
     'bad-definition',
     `The callers of ${participant} are ${kindOf(option)}: expected a list of service names, such as ['orders'].`,
+  )
+}
+
+/**
+ * Returns the callers of a participant that must not accept every client. Even one without operations must not, because
+ * it would forward anybody's deferred calls in its own name.
+ * @throws ParticipantError `bad-definition`
+ */
+export function requireCallers<List>(participant: string, callers: List | undefined, operations: unknown): List | [] {
+  if (callers !== undefined) return callers
+  if (Object.keys(operations ?? {}).length === 0) return []
+  throw new ParticipantError(
+    'bad-definition',
+    `${participant} has operations but no callers. List the services that may call them, such as callers: ['orders'], or write callers: [] if only ${participant} itself does.`,
   )
 }
 

@@ -10,6 +10,7 @@ const { loads, stockFolder = '' } = process
 export const stock = defineParticipant({
   name: 'stock',
   resource: lmdb({ path: stockFolder, durability: 'weak' }),
+  callers: ['checkout'],
   operations: {
     load: { input: z.object({}), run: () => loads },
     add: {

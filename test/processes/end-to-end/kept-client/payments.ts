@@ -5,6 +5,7 @@ import { z } from 'zod'
 export const payments = defineParticipant({
   name: 'payments',
   resource: memoryResource({ anna: 10 }),
+  callers: ['checkout'],
   operations: {
     charge: { input: z.number(), run: (cents, { table }: SimulatedSession) => table.add('anna', -cents) },
   },

@@ -12,6 +12,7 @@ export function defineBank(name: string, connectionString: string) {
   return defineParticipant({
     name,
     resource: postgres({ connectionString }),
+    callers: ['teller'],
     operations: {
       move: {
         input: z.object({ transfer: z.string(), account: z.number().int(), cents: z.number().int() }),
