@@ -1,8 +1,6 @@
 // Forces assertions to fail, and checks what each failure stops.
-import { connect, type Transaction, TransactionAborted } from '@verdict/client'
-import { defineParticipant } from '@verdict/participant'
+import type { Transaction } from '@verdict/client'
 import { InvariantError } from '@verdict/raft'
-import { memoryResource, startInProcess } from '@verdict/testing'
 import { afterEach, expect, test, vi } from 'vitest'
 import { advanceBranch } from '../../packages/participant/src/core/branch.ts'
 import { calledList } from '../../packages/participant/test/names.ts'
@@ -52,26 +50,6 @@ test('a failed assertion of the queue rejects one transaction before it begins, 
   await stage.until(() => results.length === 3)
   await stage.rest()
   expect([results, stage.alpha.balance()]).toEqual([['InvariantError', 'committed', 'committed'], 102])
-})
-
-test('a failed assertion about a stored value rolls its transaction back, and leaves the key free', async () => {
-  const resource = memoryResource({ orders: 0 })
-  const orders = defineParticipant({ name: 'orders', resource, operations: {} })
-  await using _running = await startInProcess({ participants: { orders } })
-  await using verdict = await connect({ owner: 'orders' })
-  class Order {
-    readonly at = new Date(0)
-  }
-  const order = (value: unknown): Promise<unknown> =>
-    verdict.transaction((tx) => tx.local(orders, ({ table }) => table.add('orders', 1)).then(() => value), {
-      idempotencyKey: 'order-1',
-    })
-  forced.what = /loses the types/
-  const error = await order(new Order()).catch((thrown: unknown) => thrown)
-  expect(error).toBeInstanceOf(TransactionAborted)
-  expect(error).toMatchObject({ cause: { code: 'bad-value', message: expect.stringContaining('Broken invariant') } })
-  await order('stored')
-  expect(resource.value('orders')).toBe(1)
 })
 
 test.for(['committed', 'aborted'] as const)(

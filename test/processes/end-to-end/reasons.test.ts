@@ -1,4 +1,4 @@
-import { connect, isTransactionAborted, type TransactionAborted, type Verdict } from '@verdict/client'
+import { connect, isTransactionAborted, outside, type TransactionAborted, type Verdict } from '@verdict/client'
 import { defineParticipant, operation } from '@verdict/participant'
 import { type PostgresSession, postgres, type Sql } from '@verdict/postgres'
 import { type InProcess, startInProcess } from '@verdict/testing'
@@ -103,7 +103,7 @@ function fail(work: Work, budgetMs = 10_000): Promise<TransactionAborted> {
 
 /** Another session locks Bob's account meanwhile. */
 async function whileLocked(work: () => Promise<unknown>): Promise<void> {
-  await stranger.query("begin; update account set cents = 6 where id = 'bob'")
+  await outside(() => stranger.query("begin; update account set cents = 6 where id = 'bob'"))
   try {
     await work()
   } finally {
@@ -148,7 +148,7 @@ const works: Readonly<Record<string, Work>> = {
   'a change since the snapshot': async (sql) => {
     await sql.query('set transaction isolation level repeatable read')
     await sql.query('select * from account')
-    await stranger.query("update account set cents = 5 where id = 'bob'")
+    await outside(() => stranger.query("update account set cents = 5 where id = 'bob'"))
     await sql.query("update account set cents = 7 where id = 'bob'")
   },
   'a session that is ended': (sql) => sql.query('select pg_terminate_backend(pg_backend_pid())'),

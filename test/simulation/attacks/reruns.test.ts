@@ -157,11 +157,8 @@ test('R17: a rerun of a committed id does not execute, and gets committed', asyn
   const again = stage.client.transfer('alpha', 'beta', { id })
   const once = stage.client.submit('alpha', 'beta', { id })
   await stage.until(() => again.done && once.done)
-  expect([first.value, again.value, once.value]).toMatchObject([
-    { replayed: false },
-    { replayed: true },
-    { replayed: true },
-  ])
+  expect([first.value, again.value]).toMatchObject([{ replayed: false }, { replayed: true }])
+  expect(once.result).toBe('refused') // its calls cannot be compared with those of a callback
   expect([stage.wire.all('call').length, stage.wire.all('commit').length]).toEqual([2, 1])
   await expectBalancesToMatch(stage, [first, again, once])
 })

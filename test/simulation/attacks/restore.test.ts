@@ -91,7 +91,8 @@ test.each([['abort'], ['commit', '--partly'], ['commit', '--partly', '--against-
 // for the outcome of the id.
 test.each([
   { command: ['abort'], result: 'aborted', balances: paidOnce },
-  { command: ['commit', '--partly'], result: 'committed', balances: { ...paidOnce, gamma: 90, delta: 110 } },
+  // The id now has the calls of the losing run, so the rerun is refused.
+  { command: ['commit', '--partly'], result: 'refused', balances: { ...paidOnce, gamma: 90, delta: 110 } },
 ])(
   'R13, R17: known limit: txn $command.0 of the losing run replaces the deleted commit of the id',
   async ({ command, result, balances }) => {
