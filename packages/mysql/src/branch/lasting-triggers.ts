@@ -1,8 +1,9 @@
 // A lock timeout undoes its statement, but not all that the statement's triggers have done.
+import type { InternalValue } from '../connection/connection.ts'
 import { firstWord } from './statement.ts'
 
 /** Sends a query of Verdict on the session of the branch. */
-type Query = <Row>(text: string, values: readonly unknown[]) => Promise<readonly Row[]>
+type Query = <Row extends object>(text: string, values: readonly InternalValue[]) => Promise<readonly Row[]>
 
 /** A statement names the tables that it changes before its values, and a trigger is rarely longer. */
 const maxNames = 1_000
