@@ -17,6 +17,20 @@ export const consoleMutants: readonly Mutant[] = [
     caughtBy: [test('cli/console', 'pages are refused without the session cookie')],
   },
   {
+    fault: 'a form of the console that is sent twice runs its command twice',
+    package: 'cli',
+    code: 'use.result ??= run()',
+    replacement: 'use.result = run()',
+    caughtBy: [test('cli/console', 'a form takes effect once')],
+  },
+  {
+    fault: 'a form of the console runs with a ticket that was not issued, or has been forgotten',
+    package: 'cli',
+    code: 'const use = this.#tickets.get(ticket)',
+    replacement: 'const use = this.#tickets.get(ticket) ?? {}',
+    caughtBy: [test('cli/console', 'is not run')],
+  },
+  {
     fault: 'a message can reorder the text of the console',
     package: 'cli',
     code: 'escapeLines(String(part))',

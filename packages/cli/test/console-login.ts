@@ -13,3 +13,12 @@ export async function logIn(link: string): Promise<ConsoleLogin> {
   const home = new URL(headers.get('refresh')?.replace('0; url=', '') ?? '', link)
   return { cookie, urlOf: (path) => new URL(path.replace(/^\//, './'), home) }
 }
+
+/** The hidden fields of each form on a page that runs a command, by the name of that command. */
+export function formsOf(html: string): Readonly<Record<string, Readonly<Record<string, string>>>> {
+  const forms = Array.from(html.matchAll(/<form method="post">.*?<\/form>/gs), ([form]) => {
+    const fields = form.matchAll(/<input type="hidden" name="(\w+)" value="([^"]*)">/g)
+    return Object.fromEntries(Array.from(fields, ([, name = '', value = '']) => [name, value]))
+  })
+  return Object.fromEntries(forms.map((fields) => [fields['order'], fields]))
+}

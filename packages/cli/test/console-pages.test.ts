@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { writeActivity } from '../src/console/activity-view.ts'
+import { writeOutboxes } from '../src/console/calls-page.ts'
 import { drawChart } from '../src/console/chart.ts'
 import { writeLocks } from '../src/console/locks-page.ts'
 import { overviewPage } from '../src/console/overview-page.ts'
@@ -80,7 +81,9 @@ test('the page of a service shows its findings, instances and errors, and counts
   const words = wordsOf(writeService(busy, 'payments'))
   expect(words).toContain('20 of the last 40 branches have failed in payments')
   expect(words).toContain('gateway-down 0.4.0 gateway-down 3 1')
-  expect(words).toContain('Due 12 Overdue for 2 min Failed 0 Failing gateway-down has failed 2 times')
+  expect(words).toContain(
+    'Due 12 Overdue for 2 min Failed 0 Being retried 1 or more Failing gateway-down has failed 2 times',
+  )
   expect(words).toMatch(/Recent errors .* 10 2 s ago/)
   expect(wordsOf(writeService(busy, 'coupons'))).not.toContain('Findings')
   expect(wordsOf(writeService(busy, 'other'))).toContain('has not listed a service with this name')
@@ -127,4 +130,17 @@ test('a finding links to its runbook', () => {
   expect(overviewPage('main', busy).main.text).toContain(
     'href="manual?page=docs/operate/runbooks/transactions-failing.md"',
   )
+})
+
+test('the list of outboxes counts the calls that are being retried, and not once for each instance', () => {
+  const instances = busy.instances.map((each, at) => ({ ...each, calls: { failed: 2, dueForMs: 0, retried: 3 - at } }))
+  expect(wordsOf(writeOutboxes({ ...busy, instances }))).toContain('Being retried Failed payments 3 or more 2')
+})
+
+test('a finding about deferred calls links to its call, or else to the failed ones', () => {
+  const failing = { key: 'k.1', operation: 'send', tries: 20, code: 'timeout' }
+  const instances = busy.instances.map((each) => ({ ...each, calls: { failed: 2, dueForMs: 0, failing } }))
+  const { text } = overviewPage('main', { ...busy, instances }).main
+  expect(text).toContain('href="calls?name=payments&#38;key=k.1"')
+  expect(text).toContain('href="calls?name=payments&#38;state=failed"')
 })

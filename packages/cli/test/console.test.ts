@@ -1,14 +1,16 @@
 import { once } from 'node:events'
 import { type IncomingMessage, request as startRequest } from 'node:http'
-import { participantName } from '@verdict/protocol'
+import { encodePayload, type Found, participantName, type Revision, type StatusReport } from '@verdict/protocol'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { viewCalls } from '../src/console/calls-page.ts'
 import { Console, refusalOf, Session } from '../src/console/console.ts'
+import type { RunCommand } from '../src/console/run-command.ts'
 import type { Observation } from '../src/findings/observation.ts'
 import { busySituation } from './busy-situation.ts'
-import { logIn } from './console-login.ts'
+import { formsOf, logIn } from './console-login.ts'
 import { FakeGroup, type FakeGroupOptions } from './fake-group.ts'
 import { controls, examples, randomMessage } from './random-text.ts'
-import { recorded } from './samples.ts'
+import { collecting, id, inDoubt, recorded } from './samples.ts'
 import { situations } from './situations.ts'
 
 test('a link works once, and the browser that used it stays logged in', () => {
@@ -42,10 +44,11 @@ test.each([
   { what: 'by a foreign name', headers: { host: 'evil.example' }, code: 421 },
   { what: 'of another site', headers: { origin: 'http://evil.example' }, code: 403 },
 ])('a command $what is refused before it is read', async ({ headers, code }) => {
-  const { group, send } = await browse({ leader: 'n1', found: recorded })
+  const { group, send, fill } = await browse({ leader: 'n1', found: recorded })
+  const form = await fill()
   expect(await send(page, headers, form)).toBe(code)
   expect(group.orders).toEqual([])
-  expect(await send(page, {}, form)).toBe(200)
+  expect(await send(page, {}, form)).toBe(303)
   expect(group.orders).not.toEqual([])
 })
 
@@ -75,7 +78,7 @@ async function browse(options: FakeGroupOptions, maySendOrders = true, seen: Obs
   const request = async (path: string, form?: Readonly<Record<string, string>>) => {
     const sent = form && { method: 'POST', body: new URLSearchParams(form) }
     const response = await fetch(urlOf(path), { ...sent, headers: { cookie, origin } })
-    return { code: response.status, text: await response.text() }
+    return { code: response.status, url: response.url, text: await response.text() }
   }
   /** Sends a form with other headers than a browser would. Returns the status code. */
   const send = async (
@@ -93,7 +96,9 @@ async function browse(options: FakeGroupOptions, maySendOrders = true, seen: Obs
     response.resume()
     return response.statusCode
   }
-  return { group, link, links, cookie, urlOf, request, send }
+  /** Loads the page of the recorded transaction, and fills in its form for a repair. */
+  const fill = async () => ({ ...formsOf((await request(page)).text)['resolve'], ...repair })
+  return { group, link, links, cookie, urlOf, request, send, fill }
 }
 
 test('pages are refused without the session cookie', async () => {
@@ -115,12 +120,13 @@ test('the browser sends the cookie only to the secret path, and so to no other l
 const page = `/transaction?name=${recorded.id}`
 
 test('the cookie alone reads no page, and neither reveals the secret path nor runs a command', async () => {
-  const { group, link, cookie, urlOf, request } = await browse({ leader: 'n1', found: recorded })
+  const { group, link, cookie, urlOf, request, fill } = await browse({ leader: 'n1', found: recorded })
+  const form = await fill()
   const { origin } = new URL(link)
   const headers = { cookie, origin, 'sec-fetch-site': 'same-origin' }
   const secretPath = urlOf('/').pathname.slice(1, -1)
   for (const prefix of ['', '/other', `/${cookie.split('=')[1]}`]) {
-    const paths = ['/', '/checks', '/live.js', '/calls', '/store', '/service', '/locks', page]
+    const paths = ['/', '/checks', '/live.js', '/calls', '/store', '/service', '/locks', '/settings', '/live', page]
     const reads: Response[] = []
     for (const path of paths) reads.push(await fetch(`${origin}${prefix}${path}`, { headers }))
     const sent = await fetch(`${origin}${prefix}${page}`, { method: 'POST', headers, body: new URLSearchParams(form) })
@@ -189,7 +195,7 @@ test('no page, picture or live update contains a character that changes the dire
     let live = ''
     for await (const chunk of (await fetch(urlOf('/live'), { headers: { cookie } })).body ?? []) {
       live += Buffer.from(chunk).toString()
-      if (live.includes('event: beat')) break
+      if (live.includes('event: read')) break
     }
     for (const text of [...texts, live]) {
       expect(text).toContain('MESSAGE\\u061c')
@@ -203,6 +209,12 @@ test('no page reports an empty list while the state of the group is unknown', as
   const { text } = await request('/transaction')
   expect(text).toContain('Transactions cannot be listed')
   expect(text).not.toContain('0 in progress')
+  for (const path of ['/calls', '/store', '/service', '/schedules', '/locks'])
+    expect((await request(path)).text, path).toMatch(/(is|are) unknown, because no leader/)
+  const { activity: _, ...withoutActivity } = situations.well
+  expect((await (await browse({}, true, withoutActivity)).request('/transaction')).text).toContain(
+    'transactions are unknown',
+  )
 })
 
 test('the checks page shows the findings of `verdict doctor` with their fixes', async () => {
@@ -218,18 +230,132 @@ test('the checks page does not say that a finding can wait if the state is unkno
   expect((await request('/checks')).text).toContain('Unknown</dt><dd>The state of the services is unknown')
 })
 
-const form = { order: 'resolve', participant: 'orders', by: 'alice', because: 'entered again' }
+const repair = { participant: 'orders', by: 'alice', because: 'entered again' }
 
 test('the page reports that a command without a reply may have taken effect', async () => {
-  const { request } = await browse({ leader: 'n1', found: recorded, ignoresOrders: true })
-  expect((await request(page, form)).text).toContain('There was no reply, so the command may have taken effect')
+  const { request, fill } = await browse({ leader: 'n1', found: recorded, ignoresOrders: true })
+  expect((await request(page, await fill())).text).toContain('There was no reply, so the command may have taken effect')
 })
 
 test.each([
-  { what: 'another subject', path: '/store?name=orders', given: form },
-  { what: 'an unknown name', path: page, given: { ...form, order: 'toString' } },
-])('a command for $what is not run', async ({ path, given }) => {
-  const { group, request } = await browse({ leader: 'n1', found: recorded })
-  await request(path, given)
+  { what: 'another subject', path: '/store?name=orders', given: {}, why: 'no such command' },
+  { what: 'an unknown name', path: page, given: { order: 'toString' }, why: 'no such command' },
+  { what: 'an unknown ticket', path: page, given: { ticket: 'other' }, why: 'The form was out of date' },
+  { what: 'a blank name', path: page, given: { by: ' ' }, why: 'Enter your name and a reason' },
+])('a command with $what is not run', async ({ path, given, why }) => {
+  const { group, request, fill } = await browse({ leader: 'n1', found: recorded })
+  expect((await request(path, { ...(await fill()), ...given })).text).toMatch(new RegExp(`Not done\\. [^<]*${why}`))
   expect(group.orders).toEqual([])
+})
+
+test('a form takes effect once, however often it is sent or its result is reloaded', async () => {
+  const operated = { done: 'recorded', found: recorded } as const
+  const { group, request, fill } = await browse({ leader: 'n1', found: recorded, operated })
+  const form = await fill()
+  const [first, second] = await Promise.all([request(page, form), request(page, form)])
+  for (const { text } of [first, second, await request(page, form), await request(first.url)])
+    expect(text).toContain('Done. The transaction no longer waits for orders.')
+  expect((await request(page, { ...form, order: 'retry' })).text).toContain('The form was out of date')
+  expect(group.orders).toHaveLength(1)
+  await request(page, await fill())
+  expect(group.orders).toHaveLength(2)
+})
+
+function withLeader(report: Partial<StatusReport>): Observation {
+  const replicas = situations.well.replicas.map((each) => ({
+    ...each,
+    report: each.report && { ...each.report, ...report },
+  }))
+  return { ...situations.well, replicas } as Observation
+}
+
+const orders = participantName('orders')
+const once1 = id(1, 'once')
+const trouble = { id: once1, participant: orders, note: '', ageMs: 1 }
+
+test.each([
+  { what: 'that has an unknown outcome', of: once1, offered: [] },
+  { what: 'that was refused', of: once1, isRefused: true, offered: [] },
+  { what: 'with a kept id that was refused', of: id(1), isRefused: true, offered: [] },
+  { what: 'with a kept id and no outcome', of: id(1), offered: ['abort'] },
+  {
+    what: 'that waits for a vote',
+    of: once1,
+    report: { collecting: collecting.map((each) => ({ ...each, id: once1 })) },
+    offered: ['abort'],
+  },
+  {
+    what: 'in quarantine',
+    of: once1,
+    report: { troubles: [{ ...trouble, kind: 'quarantined' as const }] },
+    offered: ['resolve'],
+  },
+  {
+    what: 'that is poisoned',
+    of: once1,
+    report: { troubles: [{ ...trouble, kind: 'poisoned' as const }] },
+    offered: ['retry'],
+  },
+])('an unrecorded transaction $what offers $offered', async ({ of, isRefused, report = {}, offered }) => {
+  const matches = isRefused ? [{ id: of, outcome: 'aborted' as const, recorded: false, atMs: 1 }] : []
+  const found: Found = { kind: 'none', id: of }
+  const { request } = await browse(
+    { leader: 'n1', found, search: () => ({ type: 'searched', matches }) },
+    true,
+    withLeader(report),
+  )
+  expect(Object.keys(formsOf((await request(`/transaction?name=${of}`)).text))).toEqual(offered)
+})
+
+test('the page and `txn show` name the service and the code of a refusal that only the search has', async () => {
+  const refused = { id: once1, about: 'order 1', outcome: 'aborted', recorded: false, atMs: 1 } as const
+  const matches = [{ ...refused, code: 'sold-out', participant: participantName('stock') }]
+  const { request, group } = await browse({
+    leader: 'n1',
+    found: { kind: 'none', id: once1 },
+    search: () => ({ type: 'searched', matches }),
+  })
+  const cause = 'stock refused it with the code sold-out.'
+  expect((await request(`/transaction?name=${once1}`)).text).toMatch(
+    new RegExp(`Cause</dt><dd>${cause}.*<details`, 's'),
+  )
+  expect((await group.run('txn', 'show', once1)).err).toContain(cause)
+  expect((await request('/search?q=order')).text).toContain('aborted (reported by the client): stock, sold-out')
+})
+
+test('an unfinished transaction names the services that have not applied it, and offers to repair only those', async () => {
+  const waiting = inDoubt.map((each) => ({ ...each, id: recorded.id, waitingFor: [orders] }))
+  const { request } = await browse(
+    { leader: 'n1', found: { ...recorded, hazards: [] } },
+    true,
+    withLeader({ inDoubt: waiting }),
+  )
+  const { text } = await request(page)
+  expect(text).toContain('orders has not applied the outcome yet.')
+  expect(text).toContain('<select name="participant"><option>orders</option></select>')
+})
+
+test('the settings page shows the values in pages, and never calls unknown settings empty', async () => {
+  const names = Array.from({ length: 60 }, (_, n) => `limit-${n + 10}`)
+  const value = encodePayload({ note: '<b>' }, 'A value')
+  const keys = Object.fromEntries(names.map((name) => [`setting/${name}`, [{ mark: 7 as Revision, value }]]))
+  const { request, group } = await browse({ leader: 'n1', keys })
+  const first = (await request('/settings')).text
+  expect(first).toContain('{&#34;note&#34;:&#34;&#60;b&#62;&#34;}')
+  expect(group.requestCounts.get('view')).toBe(51)
+  const [, next = ''] = /href="([^"]*)">Next page/.exec(first) ?? []
+  const second = (await request(next)).text
+  expect([...`${first}${second}`.matchAll(/<td>(limit-\d+)/g)].map(([, name]) => name)).toEqual(names)
+  expect(second).not.toContain('Next page')
+  expect((await (await browse({})).request('/settings')).text).toContain('The settings are unknown.')
+})
+
+test('a service whose outbox cannot page still lists its first calls, and says that the list is cut', async () => {
+  const call = { key: `${once1}.1`, operation: 'send', state: 'failed', tries: 1, due: '', reason: null, notes: [] }
+  const out = JSON.stringify({ waiting: 70, failed: 1, foreign: 0, calls: [call] })
+  const run: RunCommand = async (...args) =>
+    args.some((arg) => arg.startsWith('--limit')) ? { code: 1, out: '', err: 'no bulk' } : { code: 0, out, err: '' }
+  const query = new URLSearchParams()
+  const options = { run, group: 'main', observed: situations.well, query, ticket: undefined, result: undefined }
+  expect((await viewCalls('mailer', options)).body.text).toContain('Showing 1 of 71 calls.')
 })

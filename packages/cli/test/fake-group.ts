@@ -261,7 +261,10 @@ export class FakeGroup {
       if (message.type === 'view') return viewed(message.place, options.keys?.[message.place] ?? [])
       if (message.type === 'survey') {
         const places = Object.keys(options.keys ?? {}) as Key[]
-        return { type: 'surveyed', places: places.filter((key) => key.startsWith(`${message.kind}/`)) }
+        return {
+          type: 'surveyed',
+          places: places.filter((key) => key.startsWith(`${message.kind}/`) && key > (message.after ?? '')),
+        }
       }
       if (options.found === undefined) return undefined
       const notes = message.type === 'look' && message.notes && options.notes

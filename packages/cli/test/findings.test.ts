@@ -44,11 +44,11 @@ None. If one more replica fails, transactions across several services cannot com
 Once n3 is back, it catches up.
 Start n3.
 $ systemctl start verdict-replica@n3`,
-  'NATS away': `act: NATS is not accessible, so the state of the group is unknown.
-Unknown. While NATS is down, nothing is decided and nothing is lost.
-None, if services can still reach NATS. Otherwise their transactions are blocked, and their rows stay locked.
-Replicas, services and this page reconnect within a second once NATS accepts their connections.
-If no NATS server is running at tls://nats.example.com, start it. No repair is needed afterwards. Otherwise fix the error shown above.
+  'NATS away': `act: No server is accessible, so the state of the group is unknown.
+Unknown. While the servers are down, nothing is decided and nothing is lost.
+If the servers are down, no transaction across services can commit, and prepared transactions keep their rows locked.
+Services and this page reconnect within a second once a server accepts their connections.
+Start the Verdict servers at tls://nats.example.com with \`verdict server\`, or your own NATS if you use one. No repair is needed afterwards. If they are running, fix the error shown above.
 ${warning}`,
   'a service down': `wait: The payments service does not answer. 3 transactions wait for it.
 Safe. All are decided, and payments commits or rolls back when it is back.

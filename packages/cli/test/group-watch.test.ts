@@ -57,3 +57,17 @@ test('a service that does not report its deferred calls does not delay the obser
   await pass(10_000)
   expect(observation.length).toBeGreaterThan(5)
 })
+
+test('deferred calls from before a pause are not shown as current', async () => {
+  const replies = [situations['a failed call'].calls]
+  const { watch, pass } = watchGroup({ requestCalls: () => new Promise((resolve) => replies.splice(0).map(resolve)) })
+  const seen: Observation[] = []
+  const close = watch.follow((observed) => seen.push(observed))
+  await pass(5_000)
+  expect(seen.at(-1)?.calls).toHaveLength(1)
+  close()
+  await pass(60_000)
+  const looked = watch.look()
+  await pass(1_000)
+  expect((await looked).calls).toEqual([])
+})

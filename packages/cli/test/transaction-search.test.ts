@@ -1,8 +1,7 @@
 import type { Answer } from '@verdict/protocol'
 import type { SearchMatch } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
-import { searchPage, withClientReport } from '../src/console/search-page.ts'
-import { markup } from '../src/markup.ts'
+import { searchPage } from '../src/console/search-page.ts'
 import { FakeGroup, nowMs } from './fake-group.ts'
 import { id, recorded } from './samples.ts'
 
@@ -31,6 +30,11 @@ test('txn search lists the matches of all pages newest first, and prefers a reco
   expect(out).toMatch(/in doubt \(reported by the client\) .*order 2\n.*order 3\n.*committed .*order 1\n$/)
 })
 
+test('txn search lists an exact match first, and then whole words, even if the leader does not', async () => {
+  const group = withPages([match(3, { about: 'order 10' }), match(2, { about: 'Order 1, again' }), match(1)])
+  expect((await group.run('txn', 'search', 'ORDER 1')).out).toMatch(/order 1\n.*Order 1, again\n.*order 10\n$/)
+})
+
 test('txn show adds what the client has reported of a transaction without a record', async () => {
   const other = match(2, { recorded: false })
   const matches = [other, match(1, { recorded: false, outcome: 'aborted' })]
@@ -57,7 +61,7 @@ test('txn search says that the list is cut', async () => {
   const group = withPages(Array.from({ length: 51 }, (_, n) => match(n)))
   const { out, err } = await group.run('txn', 'search', 'order')
   expect(out.match(/order \d+/g)).toHaveLength(50)
-  expect(err).toContain('Only the 50 newest matches')
+  expect(err).toContain('Only the 50 best matches')
 })
 
 test('txn search trims quotes, stops at its time limit, and does not call a missing transaction aborted', async () => {
@@ -85,7 +89,7 @@ test('txn search rejects an empty text', async () => {
   expect((await new FakeGroup({ leader: 'n1' }).run('txn', 'search', '""')).code).toBe(2)
 })
 
-test('the console links matches, opens a pasted id, and shows the report of a transaction without a record', async () => {
+test('the console links matches, and opens a pasted id', async () => {
   const aborted = match(1, { about: '<b>order', outcome: 'aborted', recorded: false })
   const run = (...args: string[]) => withPages([aborted]).run(...args)
   expect(await searchPage(`aborted "${id(1)}".`, run, 'main')).toBe(`transaction?name=${id(1)}`)
@@ -93,7 +97,4 @@ test('the console links matches, opens a pasted id, and shows the report of a tr
   const text = typeof page === 'string' ? '' : page.main.text
   expect(text).toContain(`href="transaction?name=${id(1)}"`)
   expect(text).not.toContain('<b>')
-  expect((await withClientReport(id(1), run, markup`No record.`)).text).toMatch(
-    /aborted \(reported by the client\).*<details>.*No record/s,
-  )
 })

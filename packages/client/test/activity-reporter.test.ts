@@ -116,7 +116,7 @@ describe('ActivityReporter', () => {
         { id, about: 'lone', outcome: 'committed' },
         { id, about: 'read-only', outcome: 'committed' },
         { id, about: 'lost', outcome: 'in-doubt' },
-        { id, about: 'refused', outcome: 'aborted' },
+        { id, about: 'refused', outcome: 'aborted', code: 'sold-out', participant: payments },
       ],
     })
   })

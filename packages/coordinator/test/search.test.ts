@@ -1,4 +1,4 @@
-import type { TransactionId } from '@verdict/protocol'
+import { participantName, type TransactionId } from '@verdict/protocol'
 import type { LabelledTransaction, SearchCursor, Searched } from '@verdict/protocol/internal'
 import { expect, test } from 'vitest'
 import { advance } from '../src/core/machine/retention.ts'
@@ -74,4 +74,18 @@ test('a leader answers a search on the subject of tools with the newest matches'
   const request = harness.request({ type: 'search', text: 'order' }, { subject: on.look(group, owner) })
   const matches = Array.from({ length: 51 }, (_, at) => ({ atMs: 60 - at }))
   expect(harness.answers(request)).toMatchObject([{ matches }])
+})
+
+test('an exact match is not displaced by newer partial ones', () => {
+  const { record, find } = scene()
+  for (let n = 0; n < 60; n += 1) record(id(n), n === 0 ? 'order 4711' : `order 4711${n}`, n)
+  expect(find('order 4711')[0]?.about).toBe('order 4711')
+})
+
+test('a reported abort keeps its service and code, unless a later attempt is recorded', () => {
+  const cause = { code: 'sold-out', participant: participantName('stock') }
+  const { record, find } = scene([{ id: id(1), about: 'order 1', outcome: 'aborted', ...cause }])
+  expect(find('order 1')).toMatchObject([cause])
+  record(id(1), 'other')
+  expect(find('order 1')).toEqual([{ id: id(1), about: 'other', outcome: 'committed', recorded: true, atMs: 1 }])
 })

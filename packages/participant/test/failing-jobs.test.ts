@@ -34,9 +34,10 @@ test.each<[string, (store: Store) => void]>([
   jobs.note(key(1), 4)
   await jobs.check(store, [])
   expect(jobs.worst).toEqual({ key: key(1), operation: 'send', tries: 5, code: 'down' })
+  expect(jobs.count).toBe(1)
   end(store)
   await jobs.check(store, [])
-  expect(jobs.worst).toBeUndefined()
+  expect([jobs.worst, jobs.count]).toEqual([undefined, 0])
 })
 
 test('a new instance finds a failing job at the head of any queue, and keeps it when other jobs pass it', async () => {

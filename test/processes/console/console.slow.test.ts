@@ -10,7 +10,7 @@ import { GroupClient } from '../../../packages/admin/src/requests/group-client.t
 import { Console } from '../../../packages/cli/src/console/console.ts'
 import { GroupWatch } from '../../../packages/cli/src/console/group-watch.ts'
 import type { Observer } from '../../../packages/cli/src/console/live-streams.ts'
-import type { RunCommand } from '../../../packages/cli/src/console/run-command.ts'
+import type { CommandResult, RunCommand } from '../../../packages/cli/src/console/run-command.ts'
 import { diagnose } from '../../../packages/cli/src/findings/diagnose.ts'
 import type { Observation } from '../../../packages/cli/src/findings/observation.ts'
 import { busySituation, heldLock } from '../../../packages/cli/test/busy-situation.ts'
@@ -183,6 +183,40 @@ test('the pages of a service and of the locks stay up to date, and keep what is 
   group.now = { ...busy, locks: [heldLock('invoices', 1)] }
   await page.getByRole('cell', { name: 'invoices' }).waitFor()
   expect(await page.title()).toBe('Locks – Verdict')
+})
+
+test('a page that cannot be read again shows its age, and a new result ends that', async () => {
+  const report = (passed: string) =>
+    ({ code: 0, err: '', out: JSON.stringify({ findings: [], passed: [passed], skipped: [] }) }) as const
+  const hanging = Promise.withResolvers<CommandResult>()
+  const results = [report('clocks')]
+  const page = await open(await serve(group, async () => results.shift() ?? (await hanging.promise)))
+  await page.clock.install()
+  await page.getByRole('link', { name: 'Health checks' }).click()
+  await page.getByText('Checks passed: clocks').waitFor()
+  const age = page.getByText(/This page shows the state of \d+ s ago/)
+  expect(await age.isVisible()).toBe(false)
+  await page.clock.fastForward(25_000)
+  await age.waitFor()
+  hanging.resolve(report('disks'))
+  await page.getByText('Checks passed: disks').waitFor()
+  await age.waitFor({ state: 'hidden' })
+})
+
+test('long names wrap, so that all columns stay on the screen', async () => {
+  const busy = busySituation('W'.repeat(64))
+  const transactions = [
+    { id: recorded.id, outcome: 'committed', atMs: 1, about: 'W'.repeat(64), participants: [] },
+  ] as const
+  group.now = { ...busy, locks: [heldLock('W'.repeat(101), 2)], activity: { ...busy.activity, transactions } }
+  const page = await open(await serve())
+  await page.setViewportSize({ width: 1_000, height: 800 })
+  const home = page.url()
+  for (const path of ['locks', 'transaction', 'service?name=payments']) {
+    await page.goto(home + path)
+    const overflows = `[...document.querySelectorAll('.wide')].map((table) => table.scrollWidth - table.clientWidth)`
+    expect(new Set(await page.evaluate<number[]>(overflows)), path).toEqual(new Set([0]))
+  }
 })
 
 test('every page fits a phone even with long names, and has the search box', async () => {

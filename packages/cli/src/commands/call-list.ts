@@ -128,7 +128,8 @@ function describeList(
   return `${participant}: ${waiting} waiting, ${failed} failed, ${foreign} of other groups${matches}\n${describeCalls(calls, nowMs, paint)}`
 }
 
-const noteTexts: Readonly<Record<string, string>> = {
+/** The notes of a call in words. */
+export const noteTexts: Readonly<Record<string, string>> = {
   started: 'running or interrupted',
   'unknown-operation': 'unknown operation',
   'other-group': 'other group',

@@ -9,7 +9,7 @@ import {
   type ShownCall,
 } from '@verdict/protocol'
 import { transactionOfCall } from '@verdict/protocol/internal'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { callTarget, sendEndCall, withCallReader } from '../requests/calls.ts'
 import { typedCallKey } from '../requests/typed-ids.ts'
@@ -20,6 +20,7 @@ import {
   type DecisionOptions,
   type GroupOptions,
   groupOption,
+  positiveInteger,
   withDecisionOptions,
   withGroupOptions,
 } from './options.ts'
@@ -65,7 +66,7 @@ export function addCallCommand(commands: Command, context: CommandContext): void
   ])
     .description("list the waiting and failed calls in a service's outbox")
     .addOption(failedOption())
-    .option('--limit <count>', 'list this many calls, ordered by key; a page has 50 by default', count)
+    .option('--limit <count>', 'list this many calls, ordered by key; a page has 50 by default', positiveInteger)
     .option('--after <key>', 'list the page that follows this key')
     .addOption(new Option('--all', 'list every matching call, ordered by key').conflicts('limit'))
     .addHelpText('after', '\nExample:\n  verdict call list mailer --state waiting --older-than 10min --all')
@@ -124,11 +125,6 @@ export function addCallCommand(commands: Command, context: CommandContext): void
     .action((participant: string, key: string | undefined, options: EndOptions) =>
       endSelected(context, participant, key, 'discarded', options),
     )
-}
-
-function count(text: string): number {
-  if (/^\s*[1-9]\d{0,8}\s*$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('Expected a positive integer.')
 }
 
 async function retry(

@@ -154,6 +154,12 @@ export function revision(text: string): Revision {
   throw new InvalidArgumentError('Expected a positive integer, as reported by the group.')
 }
 
+/** Reads a number of items. */
+export function positiveInteger(text: string): number {
+  if (/^\s*[1-9]\d{0,8}\s*$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('Expected a positive integer.')
+}
+
 /** Reads minutes, also fractions. */
 export function minutes(text: string): number {
   const value = Number(text)

@@ -13,11 +13,16 @@ import { readText } from '@verdict/runtime'
 import { type Command, Option } from 'commander'
 import { type CommandContext, print, withGroup } from '../command-context.ts'
 import { assign, type WantedChange } from '../requests/assign.ts'
-import { readKey, readKeys, typedKey, waitForChange } from '../requests/keys.ts'
+import { listKeys, readKey, typedKey, waitForChange } from '../requests/keys.ts'
 import { escapeControlCharacters } from '../terminal/control-characters.ts'
 import { nameOf, toJson } from '../terminal/keys.ts'
 import { table } from '../terminal/table.ts'
-import { becauseOption, byOption, type GroupOptions, revision, withGroupOptions } from './options.ts'
+import { becauseOption, byOption, type GroupOptions, positiveInteger, revision, withGroupOptions } from './options.ts'
+
+interface ListOptions extends GroupOptions {
+  readonly limit?: number
+  readonly after?: string
+}
 
 interface ChangeOptions extends GroupOptions {
   readonly expect?: Revision
@@ -46,7 +51,9 @@ export function addSettingCommand(program: Command, context: CommandContext): vo
   const settings = program.command('setting').description('read and change settings that all processes share')
   withGroupOptions(settings.command('list'))
     .description('show all settings')
-    .action((options: GroupOptions) => list(context, options))
+    .option('--limit <count>', 'show only this many settings', positiveInteger)
+    .option('--after <name>', 'show the settings that follow this one')
+    .action((options: ListOptions) => list(context, options))
   withGroupOptions(settings.command('get <name>'))
     .description('print the value of a setting')
     .action((name: string, options: GroupOptions) => get(context, name, options))
@@ -78,10 +85,12 @@ function expectOption(): Option {
   ).argParser((text) => (['absent', '0'].includes(text.trim()) ? none : revision(text)))
 }
 
-async function list(context: CommandContext, options: GroupOptions): Promise<void> {
+async function list(context: CommandContext, options: ListOptions): Promise<void> {
+  const after = options.after === undefined ? undefined : typedKey('setting', options.after)
   const shown = await withGroup(context, options, async (client, group) => {
-    const viewed = await readKeys(client, group, 'setting', undefined)
-    return { group, settings: viewed.map(show) }
+    const keys = await listKeys(client, group, 'setting', options.limit ?? Infinity, after)
+    const viewed = await Promise.all(keys.map((key) => readKey(client, group, key)))
+    return { group, settings: viewed.filter(({ occupants }) => occupants.length > 0).map(show) }
   })
   print(context, options.json, shown, () => {
     const { group, settings } = shown // values are escaped after they are written as JSON, which keeps their meaning

@@ -16,6 +16,11 @@ export function milliseconds(value: number | undefined): string {
   return value === undefined ? amount(value) : `${amount(Number(value.toFixed(value < 10 ? 1 : 0)))}\u00a0ms`
 }
 
+/** A time in ISO 8601 as a date and a time of day in UTC. */
+export function time(iso: string): string {
+  return iso.slice(0, 19).replace('T', ' ')
+}
+
 /** Writes a list of names and values. A fact without a value is left out. */
 export function writeFacts(facts: Readonly<Record<string, string | Markup | undefined>>): Markup {
   const rows = Object.entries(facts).map(
@@ -30,5 +35,33 @@ export function writeTable(
   rows: readonly (readonly (string | Markup)[])[],
 ): Markup {
   return markup`<div class="wide"><table><thead><tr>${titles.map((title) => markup`<th scope="col">${title}</th>`)}</tr></thead>
-<tbody>${rows.map((cells) => markup`<tr>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`)}</tbody></table></div>`
+<tbody>${rows.map((cells) => markup`<tr>${cells.map(writeCell)}</tr>`)}</tbody></table></div>`
+}
+
+/** Only a cell with a long word may break within words, because the browser would squeeze the other cells too. */
+function writeCell(cell: string | Markup): Markup {
+  const hasLongWord = /[^ \n]{20}/.test(markup`${cell}`.text.replaceAll(/<[^>]*>/g, ' '))
+  return markup`<td${hasLongWord && markup` class="long"`}>${cell}</td>`
+}
+
+/** Writes a link to the page at `path` for each value of one filter. The links keep the other filters. */
+export function writeFilter(
+  path: string,
+  filter: URLSearchParams,
+  title: string,
+  choices: readonly (readonly [value: string, text: string])[],
+): Markup {
+  const name = title.toLowerCase()
+  const links = [['', 'All'] as const, ...choices].map(([value, text]) => {
+    const query = new URLSearchParams({ ...Object.fromEntries(filter), [name]: value })
+    return markup`<a href="${path}?${query.toString()}"${(filter.get(name) ?? '') === value && markup` aria-current="true"`}>${text}</a>`
+  })
+  return markup`<nav aria-label="${title}"><b>${title}</b>${links}</nav>`
+}
+
+/** Writes the links to the first and the next page of a list. `next` is the value of `after` for the next page. */
+export function writePager(path: string, query: URLSearchParams, next: string | undefined): Markup {
+  const link = (after: string, text: string): Markup =>
+    markup` <a href="${path}?${new URLSearchParams({ ...Object.fromEntries(query), after }).toString()}">${text}</a>`
+  return markup`${Boolean(query.get('after')) && link('', 'First page')}${next !== undefined && link(next, 'Next page')}`
 }

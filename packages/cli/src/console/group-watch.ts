@@ -175,6 +175,8 @@ export class GroupWatch {
 
   #forget(): void {
     this.#lastReplyMs.clear()
+    this.#calls.clear()
+    this.#callsAtMs = -Infinity
     this.#ledMs = undefined
     this.#unreachableSinceMs = undefined
   }

@@ -1,5 +1,7 @@
 import type { ServerResponse } from 'node:http'
+import { systemClock } from '@verdict/runtime'
 import type { Observation } from '../findings/observation.ts'
+import type { Page } from './page.ts'
 
 /** Observes a group while a window is open. */
 export interface Observer {
@@ -20,7 +22,13 @@ const retryMs = 2_000
 /** Bytes that may wait for a window. Beyond it the window hangs, or its tunnel is cut. */
 const maxUnsentBytes = 512 * 1024
 
-/** Sends the live part of a page to all open windows, whenever it has changed. */
+/** The shortest pause before a page that sends its own requests is read again. */
+const slowPauseMs = 3_000
+
+/** The pause is at least this many times as long as the last read, so that a large outbox is not counted all the time. */
+const pausePerRead = 3
+
+/** Sends each open window its page, whenever that has changed. */
 export class LiveStreams {
   readonly #watch: Observer
   readonly #streams: ServerResponse[] = []
@@ -29,20 +37,30 @@ export class LiveStreams {
     this.#watch = watch
   }
 
-  async open(response: ServerResponse, write: (observed: Observation) => string): Promise<void> {
+  open(response: ServerResponse, read: () => Promise<Page>): void {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`retry: ${retryMs}\n\n`)
     this.#streams.push(response)
     if (this.#streams.length > maxStreams) this.#streams.shift()?.end()
     let last = ''
-    const send = (observed: Observation): void => {
-      if (response.writableLength > maxUnsentBytes) {
-        response.destroy()
-        return
-      }
-      const text = write(observed)
-      if (text !== last) response.write(`data: ${text.replaceAll(/\r\n?|\n/g, '\ndata: ')}\n\n`)
-      last = text
-      response.write('event: beat\ndata:\n\n') // shows that the console still runs
+    let nextReadMs = -Infinity
+    const update = async (): Promise<void> => {
+      const startMs = systemClock.nowMs()
+      if (startMs < nextReadMs) return
+      nextReadMs = Infinity
+      const { main, refresh } = await read()
+      const endMs = systemClock.nowMs()
+      nextReadMs = refresh === 'slowly' ? endMs + Math.max(slowPauseMs, pausePerRead * (endMs - startMs)) : endMs
+      if (main.text !== last) write(`data: ${main.text.replaceAll(/\r\n?|\n/g, '\ndata: ')}`)
+      last = main.text
+      write('event: read\ndata:')
+    }
+    const write = (event: string): void => {
+      if (response.writableLength > maxUnsentBytes) response.destroy()
+      else if (!response.writableEnded) response.write(`${event}\n\n`)
+    }
+    const send = (): void => {
+      write('event: beat\ndata:') // shows that the console still runs
+      update().catch(() => response.destroy()) // the browser connects again, and shows the page's age meanwhile
     }
     const stop = this.#watch.follow(send)
     response.once('close', () => {
@@ -50,7 +68,7 @@ export class LiveStreams {
       const index = this.#streams.indexOf(response)
       if (index !== -1) this.#streams.splice(index, 1)
     })
-    send(await this.#watch.look())
+    send()
   }
 
   close(): void {

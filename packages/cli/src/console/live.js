@@ -1,12 +1,27 @@
-// Keeps the page up to date: the server sends its live part whenever that has changed.
+// Keeps the page up to date: the server sends its `main` element whenever that has changed.
 
-/** After so long without a message the page counts as old. A stream that gave way to another window is back before. */
+/** After so long without a message the console counts as lost. A stream that gave way to another window is back before. */
 const staleMs = 8_000
 
-const live = document.querySelector('[data-live]')
+/** A page that was read longer ago shows its age. */
+const oldMs = 10_000
+
+const { live } = document.body.dataset
+const main = document.querySelector('main')
 const lost = document.querySelector('#lost')
+const old = document.querySelector('#old')
 const spoken = document.querySelector('#spoken')
+let readAtMs = Date.now()
 follow()
+setInterval(showAge, 1_000)
+
+function showAge() {
+  if (old === null) return
+  const ageMs = Date.now() - readAtMs
+  old.hidden = ageMs < oldMs
+  old.firstElementChild.textContent =
+    ageMs < 120_000 ? `${Math.round(ageMs / 1_000)} s` : `${Math.round(ageMs / 60_000)} min`
+}
 
 /** Only while the page is seen: a browser has six connections for a host, and a stream keeps one. */
 function follow() {
@@ -20,18 +35,23 @@ function follow() {
     events?.close()
     clearTimeout(alarm)
     if (document.hidden) return
-    events = new EventSource(live?.dataset.live ? `live?${live.dataset.live}` : 'live')
+    showAge()
+    events = new EventSource(`live?${live ?? ''}`)
+    events.addEventListener('read', () => {
+      if (live !== undefined) readAtMs = Date.now()
+      showAge()
+    })
     events.addEventListener('beat', () => {
       resetAlarm()
       lost.hidden = true
     })
     events.onmessage = ({ data }) => {
-      if (live === null) return // a static page, which only shows whether the console still runs
-      const next = new DOMParser().parseFromString(data, 'text/html').querySelector('[data-live]')
+      if (live === undefined) return // a static page, which only shows whether the console still runs
+      const next = new DOMParser().parseFromString(data, 'text/html').querySelector('main')
       if (next.dataset.title !== undefined) document.title = `${next.dataset.title} – Verdict`
       // A screen reader reads out another fact, but not each new number in the same one.
-      if (next.dataset.key !== live.dataset.key) spoken.textContent = next.dataset.title
-      morph(live, next)
+      if (next.dataset.key !== main.dataset.key) spoken.textContent = next.dataset.title
+      morph(main, next)
     }
     resetAlarm()
   }
@@ -41,11 +61,12 @@ function follow() {
 
 /** Makes one element like another, and leaves alone what is the same: what was typed, opened or selected stays. */
 function morph(now, next) {
+  if (now.matches('.order[open]')) return // a command must not change while it is being confirmed
   for (const { name } of [...now.attributes]) if (!next.hasAttribute(name) && name !== 'open') now.removeAttribute(name)
   for (const { name, value } of next.attributes) if (now.getAttribute(name) !== value) now.setAttribute(name, value)
   const children = [...next.childNodes]
   const ids = new Set(children.map(({ id }) => id))
-  for (const old of [...now.children]) if (old.id && !ids.has(old.id)) old.remove()
+  for (const gone of [...now.children]) if (gone.id && !ids.has(gone.id)) gone.remove()
   let at = now.firstChild
   for (const child of children) {
     const same = child.id ? [...now.children].find(({ id }) => id === child.id) : at

@@ -26,7 +26,7 @@ export function writeLocks(observed: Observation): Markup {
     leaderReport(observed) === undefined || observed.locks === undefined
       ? markup`<p>The locks are unknown, because no leader has listed them.</p>`
       : [writeHeld(observed), writeTimeouts(observed)]
-  return markup`<div data-live="locks">${body}</div>`
+  return markup`${body}`
 }
 
 /** Writes a row for each holder, because a semaphore has several. Locks with the most waiters come first. */

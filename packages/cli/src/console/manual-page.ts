@@ -53,7 +53,7 @@ export async function renderMarkdown(text: string, path: string): Promise<Page> 
     token.attrSet('id', anchorOf(heading))
   }
   const body = new Markup(markdown.renderer.render(tokens, markdown.options, {}))
-  return { title: title ?? path, main: markup`<main class="manual">${body}</main>` }
+  return { title: title ?? path, refresh: 'never', main: markup`<main class="manual">${body}</main>` }
 }
 
 /** The anchor that GitHub gives to a heading. */

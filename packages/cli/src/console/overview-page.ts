@@ -17,7 +17,7 @@ import { writeServiceRow } from './services-page.ts'
  */
 export function overviewPage(name: string, observed: Observation): Page {
   const [first, ...others] = diagnose(observed)
-  const main = markup`<main data-live data-level="${first.level}" data-key="${first.key}" data-title="${first.summary}">
+  const main = markup`<main data-level="${first.level}" data-key="${first.key}" data-title="${first.summary}">
 <section aria-labelledby="first"><p class="since">${describeSince(first, observed.atMs)}</p>
 <h1 id="first">${first.summary}</h1>${writeDetails(first)}</section>
 ${others.length > 0 && markup`<section aria-labelledby="also"><h2 id="also">Other findings</h2>${others.slice(0, maxRows).map(writeCollapsed)}</section>`}

@@ -9,6 +9,7 @@ const menuItems = {
   '/calls': 'Deferred calls',
   '/schedules': 'Schedules',
   '/locks': 'Locks',
+  '/settings': 'Settings',
   '/checks': 'Health checks',
 } as const
 
@@ -17,9 +18,12 @@ export interface Page {
   /** The menu item that the page belongs to, if any. */
   readonly at?: keyof typeof menuItems
   /**
-   * A `main` element. The browser keeps the element with `data-live` up to date, and sends the value of that attribute
-   * as the query of `/live`.
+   * When the page is read again: with each observation, after a pause because it sends its own requests, or only on a
+   * reload. `never` is for a text that does not age.
+   * @default 'often'
    */
+  readonly refresh?: 'often' | 'slowly' | 'on-reload' | 'never'
+  /** A `main` element, which the browser keeps up to date. */
   readonly main: Markup
 }
 
@@ -32,15 +36,17 @@ export function writeText(text: string): readonly Markup[] {
  * The address of the page that shows a subject. Like every address in a page it is relative, so that no page contains
  * the secret path.
  */
-export function pathOf({ kind, name }: Subject): string {
-  return `${kind}?name=${encodeURIComponent(name)}`
+export function pathOf({ kind, name, only }: Subject): string {
+  return `${kind}?${new URLSearchParams({ name, ...only }).toString()}`
 }
 
 /**
  * Writes a whole page. It is complete without its script, which keeps it up to date, and writes into `spoken` what a
  * screen reader reads out.
+ * @param live the query of `/live` that reads the page again
  */
-export function writePage({ title, at, main }: Page): string {
+export function writePage({ title, at, main, refresh }: Page, live: URLSearchParams): string {
+  const isFixed = refresh === 'on-reload' || refresh === 'never'
   const links = Object.entries(menuItems).map(
     ([path, name]) => markup`<a href=".${path}"${path === at && markup` aria-current="page"`}>${name}</a>`,
   )
@@ -48,9 +54,10 @@ export function writePage({ title, at, main }: Page): string {
 <html lang="en"><head><meta charset="utf-8"><title>${title} – Verdict</title>
 <meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,"><link rel="stylesheet" href="console.css"><script type="module" src="live.js"></script></head>
-<body><header><b>Verdict</b><nav aria-label="Pages">${links}</nav>
+<body${!isFixed && markup` data-live="${live.toString()}"`}><header><b>Verdict</b><nav aria-label="Pages">${links}</nav>
 <form action="search" role="search" aria-label="All transactions"><input type="search" name="q" required aria-label="Transaction id or label" placeholder="Transaction id or label" spellcheck="false"><button>Search</button></form></header>
 <p id="lost" role="alert" hidden>The console has stopped, or the connection to it was lost. This page is out of date. Start <code>verdict console</code> again, and open its link.</p>
+${refresh !== 'never' && markup`<p id="old" hidden>This page shows the state of <span></span> ago. ${isFixed ? 'Reload it to see the current state.' : 'It is waiting for an update.'}</p>`}
 <p id="spoken" role="status" class="unseen"></p>
 ${main}</body></html>`.text
 }

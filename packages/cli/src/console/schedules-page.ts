@@ -38,5 +38,5 @@ export function writeSchedules({ instances }: Observation): Markup {
     ? 'No running service reports a schedule.'
     : 'The schedules are unknown, because no leader has listed the services.'
   const titles = ['Service', 'Operation', 'Schedule', 'Next time (UTC)', 'State', 'Recent error']
-  return markup`<div data-live="schedules">${rows.length > 0 ? writeTable(titles, rows) : markup`<p>${none}</p>`}</div>`
+  return markup`<div>${rows.length > 0 ? writeTable(titles, rows) : markup`<p>${none}</p>`}</div>`
 }

@@ -24,7 +24,7 @@ const databases = { ok: 'OK', error: 'Error', unknown: 'Unknown' } as const
 /** Services on the overview, which links to the list of all. */
 const maxInRow = 24
 
-const unknownServices = markup`<p>The state of the services is unknown, because no leader has listed them.</p>`
+export const unknownServices: Markup = markup`<p>The state of the services is unknown, because no leader has listed them.</p>`
 
 function writeHealth({ health }: ServiceStatus): Markup {
   return markup`<span class="health ${health}">${healths[health]}</span>`
@@ -86,7 +86,7 @@ export function writeServices(observed: Observation): Markup {
   const cut =
     known > listed.length &&
     markup`<p class="counts">Only ${amount(listed.length)} of ${count(known, 'service')} are listed.</p>`
-  return markup`<div data-live="services">${table}${cut}</div>`
+  return markup`${table}${cut}`
 }
 
 function describeFailures(recent: ServiceStatus['branches'] | undefined): string | undefined {
@@ -98,7 +98,7 @@ export function writeService(observed: Observation, name: string): Markup {
   const services = servicesOf(observed)
   const service = services?.find(({ participant }) => participant === name)
   const missing = services ? markup`<p>The leader has not listed a service with this name.</p>` : unknownServices
-  return markup`<div data-live="service=${encodeURIComponent(name)}">${service ? writeKnown(observed, service) : missing}</div>`
+  return markup`<div>${service ? writeKnown(observed, service) : missing}</div>`
 }
 
 function writeKnown(observed: Observation, service: ObservedService): Markup {
@@ -149,8 +149,16 @@ function writeOutbox({ participant: name, instances }: ObservedService): Markup 
     Due: isCounted ? amount(highest('due')) : 'Unknown',
     'Overdue for': highest('dueForMs') > 0 ? age(highest('dueForMs')) : undefined,
     Failed: amount(highest('failed')),
+    'Being retried': describeRetried(instances),
     Failing: failing ?? (isCounted ? 'None' : 'Unknown'),
   })}<p class="counts"><a href="${pathOf({ kind: 'calls', name })}">Show the deferred calls</a></p>`
+}
+
+/** An instance checks only a few calls, so the number is a lower bound. */
+export function describeRetried(instances: readonly RunningInstance[]): string {
+  const most = Math.max(0, ...instances.map(({ calls }) => calls?.retried ?? (calls?.failing ? 1 : 0)))
+  if (most > 0) return `${amount(most)} or more`
+  return instances.some(({ calls }) => calls?.due !== undefined) ? '0' : 'Unknown'
 }
 
 function writeErrors(instances: readonly RunningInstance[]): Markup {

@@ -7,6 +7,9 @@ import { Console, type ConsoleOptions } from './console.ts'
 import { GroupWatch } from './group-watch.ts'
 import { type RunCommand, reasonOf } from './run-command.ts'
 
+/** How long the result of a permission check is used, because NATS logs each refusal. */
+const permissionMs = 60_000
+
 /** Runs one command line in this process. */
 export type RunProgram = (args: readonly string[], context: CommandContext) => Promise<ExitCode>
 
@@ -44,13 +47,20 @@ export async function startConsole(options: StartOptions): Promise<ConnectedCons
     clock,
     requestCalls: () => requestCalls(run, group, services),
   })
+  let permission: { readonly isGranted: boolean; readonly atMs: number } | undefined
   const maySendOrders = async (): Promise<boolean> => {
-    const found = client && (await findGroup(client, group).catch(() => undefined)) // while none leads, it is not known
-    return client !== undefined && found !== undefined && (await isPermitted(client, found.group))
+    const connected = client
+    if (connected === undefined) return false
+    if (permission !== undefined && clock.nowMs() - permission.atMs < permissionMs) return permission.isGranted
+    const found = await findGroup(connected, group).catch(() => undefined)
+    if (found === undefined) return false
+    permission = { isGranted: await isPermitted(connected, found.group), atMs: clock.nowMs() }
+    return permission.isGranted
   }
   const runForPage: RunCommand = async (...args) => {
     const result = await run(...args)
-    if (['call', 'service', 'lock'].includes(args[0] ?? '') && args[1] !== 'list') watch.invalidate()
+    if (['call', 'service', 'lock'].includes(args[0] ?? '') && !['list', 'show'].includes(args[1] ?? ''))
+      watch.invalidate()
     return result
   }
   const served = await Console.start({

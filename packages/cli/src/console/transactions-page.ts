@@ -3,13 +3,15 @@ import { type ListedTransaction, otherAborts } from '@verdict/protocol/internal'
 import { explainAbort, listReported } from '../findings/abort-reasons.ts'
 import { leaderReport, type Observation } from '../findings/observation.ts'
 import { type Markup, markup } from '../markup.ts'
-import { age, amount, milliseconds, writeFacts, writeTable } from './elements.ts'
+import { age, amount, milliseconds, writeFacts, writeFilter, writeTable } from './elements.ts'
 import { type Page, pathOf, writeText } from './page.ts'
 
 /** A transaction that a coordinator in this process has decided. */
 export type DecidedTransaction = Pick<ListedTransaction, 'id' | 'outcome' | 'atMs'>
 
 const outcomes = { committed: 'Committed', aborted: 'Aborted', 'in-doubt': 'In doubt' } as const
+
+const unknownRecent = markup`<p>The recent transactions are unknown, because the leader has not sent them.</p>`
 
 /** Links an abort code to its transactions. */
 export function linkToAborts(code: string): Markup {
@@ -24,11 +26,12 @@ export function transactionsPage(
   decided: readonly DecidedTransaction[] = [],
 ): Page {
   const filter = new URLSearchParams([...query].filter(([name]) => ['service', 'outcome', 'code'].includes(name)))
+  const isKnown = observed.activity !== undefined || decided.length > 0
   const body =
     leaderReport(observed) === undefined
       ? markup`<p>Transactions cannot be listed, because the group has no leader or does not answer.</p>`
-      : [writeUnfinished(observed), writeRecent(listReported(observed, decided), filter)]
-  const main = markup`<main class="subject" data-live="transactions&amp;${filter.toString()}"><h1>Transactions</h1>${body}</main>`
+      : [writeUnfinished(observed), isKnown ? writeRecent(listReported(observed, decided), filter) : unknownRecent]
+  const main = markup`<main class="subject"><h1>Transactions</h1>${body}</main>`
   return { title: 'Transactions', at: '/transaction', main }
 }
 
@@ -52,24 +55,15 @@ function writeRecent(all: readonly ListedTransaction[], filter: URLSearchParams)
     ])
   const services = [...new Set([...all.flatMap(servicesIn), ...(service ? [service] : [])])].toSorted()
   const titles = ['Time', 'Duration', 'Caller', 'Label or route', 'Other services', 'Outcome']
-  return markup`<div class="filters">${writeFilter(filter, 'Outcome', Object.entries(outcomes))}
+  return markup`<div class="filters">${writeFilter('transaction', filter, 'Outcome', Object.entries(outcomes))}
 ${writeFilter(
+  'transaction',
   filter,
   'Service',
   services.map((name) => [name, name]),
-)}${code && writeFilter(filter, 'Code', [[code, code]])}</div>
+)}${code && writeFilter('transaction', filter, 'Code', [[code, code]])}</div>
 <div class="transactions">${rows.length > 0 ? writeTable(titles, rows) : markup`<p>No recent transaction ${all.length > 0 ? 'matches this filter' : 'has been reported'}.</p>`}</div>
 <p class="counts">Services report their latest transactions every 5 seconds. Under load this list is a sample, so use the search to find a particular one.</p>`
-}
-
-/** Writes a link for each value of one filter. The links keep the other filters. */
-function writeFilter(filter: URLSearchParams, title: string, choices: readonly (readonly [string, string])[]): Markup {
-  const name = title.toLowerCase()
-  const links = [['', 'All'] as const, ...choices].map(([value, text]) => {
-    const query = new URLSearchParams({ ...Object.fromEntries(filter), [name]: value })
-    return markup`<a href="transaction?${query.toString()}"${(filter.get(name) ?? '') === value && markup` aria-current="true"`}>${text}</a>`
-  })
-  return markup`<nav aria-label="${title}"><b>${title}</b>${links}</nav>`
 }
 
 /** The transactions that have waited for longest, of which a report has 50 of each kind. */

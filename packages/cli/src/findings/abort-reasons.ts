@@ -38,7 +38,7 @@ export function listReported(
 }
 
 /** Turns the codes of an abort into a sentence about its cause, and one about the most likely remedy. */
-export function explainAbort(transaction: ListedTransaction): Explanation {
+export function explainAbort(transaction: Omit<ListedTransaction, 'about' | 'atMs' | 'participants'>): Explanation {
   const { id, code = '', hint, participant, operation, errorName = 'an error' } = transaction
   const service = participant ?? ownerOf(id)
   // The names of reserved operations, such as `(http)`, mean nothing to a user.

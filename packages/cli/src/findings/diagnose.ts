@@ -146,11 +146,11 @@ function unreachableFinding({ why, forMs, lostNats }: Unreachable): Finding {
     ...common,
     key: 'nats',
     manual: 'docs/operate/runbooks/nats-unreachable.md',
-    summary: 'NATS is not accessible, so the state of the group is unknown.',
-    data: 'Unknown. While NATS is down, nothing is decided and nothing is lost.',
+    summary: 'No server is accessible, so the state of the group is unknown.',
+    data: 'Unknown. While the servers are down, nothing is decided and nothing is lost.',
     blocked:
-      'None, if services can still reach NATS. Otherwise their transactions are blocked, and their rows stay locked.',
-    recovery: 'Replicas, services and this page reconnect within a second once NATS accepts their connections.',
-    action: `If no NATS server is running at ${lostNats}, start it. No repair is needed afterwards. Otherwise fix the error shown above.`,
+      'If the servers are down, no transaction across services can commit, and prepared transactions keep their rows locked.',
+    recovery: 'Services and this page reconnect within a second once a server accepts their connections.',
+    action: `Start the Verdict servers at ${lostNats} with \`verdict server\`, or your own NATS if you use one. No repair is needed afterwards. If they are running, fix the error shown above.`,
   }
 }

@@ -61,6 +61,8 @@ export interface SuggestedCommand {
 export interface Subject {
   readonly kind: 'transaction' | 'store' | 'calls' | 'service'
   readonly name: string
+  /** Narrows deferred calls down to one call, or to those in one state. */
+  readonly only?: { readonly key: string } | { readonly state: 'failed' | 'waiting' }
 }
 
 /**

@@ -428,7 +428,7 @@ function failingCall({ participant, instances }: ObservedService): readonly Find
       command: {
         text: `verdict call show ${participant} ${worst.key}`,
         effect: 'Changes nothing. Shows the call and its last error.',
-        about: { kind: 'calls', name: participant },
+        about: { kind: 'calls', name: participant, only: { key: worst.key } },
       },
       manual: 'docs/operate/runbooks/call-retried.md',
     },

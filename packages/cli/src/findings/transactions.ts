@@ -376,7 +376,8 @@ export function failedCalls(observed: Observation): readonly Finding[] {
     if (failed === 0) return []
     const isOne = failed === 1
     const first = listed.find(({ state }) => state === 'failed')
-    const about = { kind: 'calls', name: participant } as const
+    const only = isOne && first ? { key: first.key } : ({ state: 'failed' } as const)
+    const about = { kind: 'calls', name: participant, only } as const
     return {
       key: `calls ${participant}`,
       services: [participant],

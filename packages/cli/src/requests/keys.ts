@@ -56,7 +56,7 @@ export async function readKeys(
 }
 
 /**
- * Lists the first `limit` keys of a kind.
+ * Lists the first `limit` keys of a kind, or those that follow `start`.
  * @throws CommandError
  */
 export async function listKeys(
@@ -64,10 +64,11 @@ export async function listKeys(
   group: GroupId,
   kind: KeyKind,
   limit: number,
+  start?: Key,
 ): Promise<readonly Key[]> {
   const keys: Key[] = []
   for (;;) {
-    const after = keys.at(-1)
+    const after = keys.at(-1) ?? start
     const request = { type: 'survey', kind, ...(after !== undefined && { after }) } as const
     const surveyed = await requestFromGroup(client, group, request, 'surveyed')
     if (surveyed === undefined) throw noReplyError(client, group, 'unavailable', 'Try again.')

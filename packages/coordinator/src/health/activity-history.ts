@@ -25,7 +25,7 @@ const periodMs = 15_000
 /** Participants, and locks, whose failures are counted. Beyond it, the one that was reported longest ago is dropped. */
 const maxSubjects = 256
 
-/** The latest labelled transactions that can be searched, in about 10 MB of memory. */
+/** The latest labelled transactions that can be searched, in about 15 MB of memory. */
 export const maxLabelled = 50_000
 
 /** The commits that the console lists. It lists as many other results, and all must fit into the leader's status. */

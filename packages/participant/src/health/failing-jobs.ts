@@ -19,6 +19,8 @@ export class FailingJobs {
   #nextHead = 0
   /** The result of the last check. */
   worst: FailingCall | undefined
+  /** How many failing jobs the last check has found. */
+  count = 0
 
   /** Remembers a job whose attempt has failed. */
   note(key: CallKey, tries: number): void {
@@ -36,6 +38,7 @@ export class FailingJobs {
     const from = this.#nextHead < heads.length ? this.#nextHead : 0
     this.#nextHead = from + maxHeads
     let worst: FailingCall | undefined
+    let count = 0
     for (const key of new Set([...this.#known.keys(), ...heads.slice(from, from + maxHeads)])) {
       const found = await store.find(key)
       // An attempt that is running has not failed yet.
@@ -45,8 +48,10 @@ export class FailingJobs {
         continue
       }
       this.note(key, tries)
+      count += 1
       if (tries > (worst?.tries ?? 0)) worst = { key, operation: found.operation, tries, code: found.code ?? 'unknown' }
     }
     this.worst = worst
+    this.count = count
   }
 }

@@ -147,7 +147,7 @@ export class InstanceReporter {
           failed: calls.failed,
           dueForMs: Math.round(calls.dueForMs),
           due: calls.due,
-          ...(failing && { failing }),
+          ...(failing && { failing, retried: this.#failingJobs.count }),
           ...(calls.held && { held: calls.held }),
         },
       }),

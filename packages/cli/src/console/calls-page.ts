@@ -1,0 +1,112 @@
+import { exitCodes } from '@verdict/admin'
+import { type CallKey, maxReportedCalls } from '@verdict/protocol'
+import { transactionOfCall } from '@verdict/protocol/internal'
+import type { CallDetails } from '../commands/call.ts'
+import { type CallList, noteTexts } from '../commands/call-list.ts'
+import { count } from '../findings/finding.ts'
+import { callsOf, type Observation } from '../findings/observation.ts'
+import { type Markup, markup } from '../markup.ts'
+import type { Offer } from './actions.ts'
+import { amount, time, writeFacts, writeFilter, writePager, writeTable } from './elements.ts'
+import { pathOf, writeText } from './page.ts'
+import { reasonOf } from './run-command.ts'
+import { describeRetried, unknownServices } from './services-page.ts'
+import type { SubjectOptions, SubjectView } from './subject.ts'
+
+const states = { waiting: 'Waiting', failed: 'Failed', discarded: 'Discarded' } as const
+
+/** Lists the services that report an outbox. */
+export function writeOutboxes(observed: Observation): Markup {
+  const { instances } = observed
+  if (instances === undefined) return unknownServices
+  const rows = callsOf(observed)
+    .toSorted((one, other) => other.failed - one.failed || one.participant.localeCompare(other.participant))
+    .map(({ participant: name, failed, unknown }) => [
+      markup`<a href="${pathOf({ kind: 'calls', name })}">${name}</a>`,
+      describeRetried(instances.filter(({ participant }) => participant === name)),
+      unknown === undefined
+        ? markup`<a href="${pathOf({ kind: 'calls', name, only: { state: 'failed' } })}">${amount(failed)}</a>`
+        : 'Unknown',
+    ])
+  return markup`${rows.length > 0 && writeTable(['Service', 'Being retried', 'Failed'], rows)}
+<p class="counts">Only running services report their deferred calls${rows.length === 0 && ', and none does now'}.</p>`
+}
+
+/** Shows the call with the `key` of the query, or else the page that its `state`, `operation` and `after` select. */
+export async function viewCalls(name: string, options: SubjectOptions): Promise<SubjectView> {
+  const key = options.query.get('key')?.trim()
+  return key ? await viewCall(name, key, options) : await viewList(name, options)
+}
+
+async function viewList(name: string, { run, group, query }: SubjectOptions): Promise<SubjectView> {
+  const given = ['state', 'operation', 'after'].flatMap((option): [string, string][] => {
+    const value = query.get(option)?.trim()
+    return value ? [[option, value]] : []
+  })
+  const list = (...args: string[]) => run('call', 'list', '--json', `--group=${group}`, ...args, '--', name)
+  let found = await list(`--limit=${maxReportedCalls}`, ...given.map(([option, value]) => `--${option}=${value}`))
+  // A custom resource may be unable to filter and page, but can still list its first calls.
+  if (found.code === exitCodes.failure && given.length === 0) found = await list()
+  const filter = new URLSearchParams([['name', name], ...given.filter(([option]) => option !== 'after')])
+  const forms = writeForms(name, filter)
+  if (found.out === '') return { body: markup`${forms}<p>${writeText(reasonOf(found))}</p>` }
+  const { waiting, failed, foreign, matching = waiting + failed, next, calls } = JSON.parse(found.out) as CallList
+  const choices = Object.entries({
+    ...states,
+    waiting: `Waiting (${amount(waiting)})`,
+    failed: `Failed (${amount(failed)})`,
+  })
+  const rows = calls.map(({ key, operation, state, tries, due, reason, notes }) => [
+    markup`<a href="${pathOf({ kind: 'calls', name, only: { key } })}">${operation}</a><small>${key}</small>`,
+    markup`${states[state]}<small>${notes.map((note) => noteTexts[note] ?? note).join(', ')}</small>`,
+    amount(tries),
+    time(due),
+    reason ?? '–',
+    linkToTransaction(key),
+  ])
+  const titles = ['Call', 'State', 'Attempts', 'Due or ended (UTC)', 'Last error', 'Transaction']
+  const body = markup`${forms}<div class="filters">${writeFilter('calls', filter, 'State', choices)}</div>
+<p class="counts">${matching === 0 ? 'No call matches.' : `Showing ${amount(calls.length)} of ${count(matching, 'call')}.`}${foreign > 0 && ` The outbox has ${count(foreign, 'call')} of other groups.`}${writePager('calls', new URLSearchParams([['name', name], ...given]), next ?? undefined)}</p>
+${rows.length > 0 && writeTable(titles, rows)}`
+  // The command ignores the filter, so it is offered only where the list has all failed calls.
+  const hasAllFailed = !filter.has('operation') && (filter.get('state') ?? 'failed') === 'failed'
+  return { body, offers: failed > 0 && hasAllFailed ? [{ name: 'try-failed' }] : [] }
+}
+
+function writeForms(name: string, filter: URLSearchParams): Markup {
+  const service = markup`<input type="hidden" name="name" value="${name}">`
+  return markup`<div class="lookups"><form class="search">${service}<input type="hidden" name="state" value="${filter.get('state') ?? ''}"><label>Operation <input name="operation" value="${filter.get('operation') ?? ''}" spellcheck="false"></label><button>Filter</button></form>
+<form class="search">${service}<label>Key of a call <input name="key" required spellcheck="false"></label><button>Look up</button></form></div>`
+}
+
+async function viewCall(name: string, typed: string, { run, group }: SubjectOptions): Promise<SubjectView> {
+  const found = await run('call', 'show', '--json', `--group=${group}`, '--', name, typed)
+  const back = markup`<p class="counts"><a href="${pathOf({ kind: 'calls', name })}">Show all calls of ${name}</a></p>`
+  if (found.out === '') return { body: markup`<p>${writeText(reasonOf(found))}</p>${back}` }
+  const call = JSON.parse(found.out) as CallDetails
+  const { key, state, tries, isBegun, undo } = call
+  const facts = writeFacts({
+    Operation: call.operation,
+    Key: markup`<code>${key}</code>`,
+    State: `${states[state]} after ${count(tries, 'attempt')}${isBegun ? ', of which the last is running or was interrupted' : ''}`,
+    [state === 'waiting' ? 'Due' : 'Ended']: `${time(call.due)} UTC`,
+    'Last error': call.reason ?? undefined,
+    'Compensates for': call.refusal ?? undefined,
+    Compensation: undo.join(', ') || 'None',
+    Transaction: linkToTransaction(key),
+  })
+  const commands = {
+    // A retry does not bring the first attempt forward.
+    waiting: tries > 0 ? ['try', 'stop'] : ['stop'],
+    failed: undo.length > 0 ? ['try', 'undo', 'discard'] : ['try', 'discard'],
+    discarded: [],
+  } satisfies Record<CallDetails['state'], readonly Offer['name'][]>
+  return { body: markup`${facts}${back}`, offers: commands[state].map((each) => ({ name: each, fields: { key } })) }
+}
+
+function linkToTransaction(key: string): Markup | string {
+  // The key of a scheduled run has its time, and an id that no transaction has.
+  if (key.includes(':')) return 'None (schedule)'
+  const id = transactionOfCall(key as CallKey)
+  return markup`<a href="${pathOf({ kind: 'transaction', name: id })}">…${id.slice(-8)}</a>`
+}

@@ -1,0 +1,118 @@
+import { once } from 'node:events'
+import { mkdtempDisposableSync } from 'node:fs'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream'
+import { lmdb } from '@verdict/lmdb'
+import { mysql } from '@verdict/mysql'
+import { defineParticipant, type Resource, refuse } from '@verdict/participant'
+import { groupName, namespace, ownerName } from '@verdict/protocol'
+import { systemClock, systemRandom } from '@verdict/runtime'
+import { startInProcess } from '@verdict/testing'
+import { expect, test } from 'vitest'
+import { mariaDbPrograms, mysqlPrograms } from '../../../infra/servers/mysql.ts'
+import { startMysqlDatabase } from '../../../infra/servers/mysql-database.ts'
+import { GroupClient } from '../../../packages/admin/src/requests/group-client.ts'
+import { startConsole } from '../../../packages/cli/src/console/start-console.ts'
+import { runProgram } from '../../../packages/cli/src/program.ts'
+import { formsOf, logIn } from '../../../packages/cli/test/console-login.ts'
+
+// The pages of deferred calls, as an operator uses them through a forwarded port.
+
+test('an operator handles the deferred calls of an LMDB service', async () => {
+  await using end = new AsyncDisposableStack()
+  const { path } = end.use(mkdtempDisposableSync(join(tmpdir(), 'verdict-console-')))
+  await handleCalls(end, lmdb({ path, durability: 'weak' }))
+})
+
+test('an operator handles the deferred calls of a MySQL service', async ({ skip }) => {
+  await using end = new AsyncDisposableStack()
+  const programs = mariaDbPrograms() ?? mysqlPrograms() ?? skip('Neither MariaDB nor MySQL is available.')
+  const { url } = end.adopt(await startMysqlDatabase(programs, 'cards'), (each) => each.stop())
+  await handleCalls(end, mysql({ uri: url, allowRepeatableRead: true }))
+})
+
+async function handleCalls<Session extends object>(
+  end: AsyncDisposableStack,
+  resource: Resource<Session>,
+): Promise<void> {
+  const ran: string[] = []
+  const operations = {
+    charge(card: string): void {
+      ran.push(card)
+      throw refuse('declined')
+    },
+    apologize: (card: string): void => void ran.push(`sorry ${card}`),
+    remind(): void {},
+  }
+  const cards = defineParticipant({ name: 'cards', resource, operations, callers: [] })
+  const { client, world } = end.use(await startInProcess({ participants: { cards } }))
+  const { receipt } = await client.transaction((tx) => {
+    for (let n = 0; n < 55; n += 1) tx.after('cards', { delayMs: 3_600_000 }).remind()
+    tx.after('cards').charge('visa')
+    tx.after('cards', { delayMs: 3_600_000, otherwise: client.call('cards').apologize('amex') }).charge('amex')
+  })
+  const [failed, delayed] = [`${receipt.id}.56`, `${receipt.id}.57`]
+  const { read, post } = await openThroughTunnel(end, new GroupClient(world, namespace(), ownerName('cli')))
+  const keysOn = async (path: string) => Array.from((await read(path)).matchAll(/key=([^"]+)"/g), ([, key]) => key)
+
+  await expect.poll(() => keysOn('calls?name=cards&state=failed')).toEqual([failed])
+  expect(await keysOn('calls?name=cards&operation=charge')).toEqual([failed, delayed])
+  const first = await read('calls?name=cards')
+  expect(first).toContain('Showing 50 of 57 calls.')
+  expect(first).toMatch(new RegExp(`<td>\\d{4}-\\d\\d-\\d\\d [\\d:]{8}</td>.*?href="transaction\\?name=${receipt.id}"`))
+  const next = /href="([^"]*)">Next page/.exec(first)?.[1]?.replaceAll('&#38;', '&') ?? ''
+  expect(new Set([...(await keysOn('calls?name=cards')), ...(await keysOn(next))]).size).toBe(57)
+
+  const ofFailed = `calls?name=cards&key=${failed}`
+  const forms = formsOf(await read(ofFailed))
+  expect(Object.keys(forms)).toEqual(['try', 'discard'])
+  expect(await post(ofFailed, forms['try'])).toContain('Done.')
+  await expect.poll(() => ran).toEqual(['visa', 'visa'])
+  await expect.poll(() => read(ofFailed)).toContain('Failed after')
+  await post(ofFailed, forms['try'])
+  const signed = { by: 'alice', because: 'checked' }
+  expect(await post(ofFailed, { ...formsOf(await read(ofFailed))['discard'], ...signed })).toContain('Discarded after')
+
+  const ofDelayed = `calls?name=cards&key=${delayed}`
+  const waiting = formsOf(await read(ofDelayed))
+  expect(Object.keys(waiting)).toEqual(['stop'])
+  const stopped = formsOf(await post(ofDelayed, { ...waiting['stop'], ...signed }))
+  expect(await post(ofDelayed, { ...stopped['undo'], ...signed })).toMatch(/Done\..*has no such call/s)
+  await expect.poll(() => ran).toEqual(['visa', 'visa', 'sorry amex'])
+}
+
+/** Starts a console, and logs in through another port and host name, as with `ssh -L`. */
+async function openThroughTunnel(end: AsyncDisposableStack, client: GroupClient) {
+  const served = end.use(
+    await startConsole({
+      group: groupName('main'),
+      address: 'memory',
+      clock: systemClock,
+      port: 0,
+      onLink: () => {},
+      runProgram: (args, context) => runProgram(args, '1.2.3', context),
+      context: { wallMs: () => Date.now(), random: systemRandom },
+    }),
+  )
+  served.connected(client)
+  const link = new URL(served.link)
+  const consolePort = Number(link.port)
+  const tunnel = createServer((near) => pipeline(near, connect(consolePort, '127.0.0.1'), near, () => {}))
+  end.defer(() => void tunnel.close())
+  await once(tunnel.listen(0, '127.0.0.1'), 'listening')
+  link.host = `localhost:${(tunnel.address() as AddressInfo).port}`
+  const { cookie, urlOf } = await logIn(link.href)
+  const request = async (path: string, init?: RequestInit): Promise<string> => {
+    const response = await fetch(urlOf(path), { ...init, headers: { cookie, origin: link.origin } })
+    expect([response.status, new URL(response.url).origin]).toEqual([200, link.origin])
+    expect(response.redirected).toBe(init !== undefined)
+    return await response.text()
+  }
+  return {
+    read: (path: string) => request(path),
+    post: (path: string, form?: Readonly<Record<string, string>>) =>
+      request(path, { method: 'POST', body: new URLSearchParams(form) }),
+  }
+}
