@@ -1,7 +1,8 @@
 import { once } from 'node:events'
 import { type IncomingMessage, request as startRequest } from 'node:http'
 import { encodePayload, type Found, participantName, type Revision, type StatusReport } from '@verdict/protocol'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { Tickets } from '../src/console/actions.ts'
 import { viewCalls } from '../src/console/calls-page.ts'
 import { Console, refusalOf, Session } from '../src/console/console.ts'
 import type { RunCommand } from '../src/console/run-command.ts'
@@ -205,7 +206,8 @@ test('no page, picture or live update contains a character that changes the dire
 })
 
 test('no page reports an empty list while the state of the group is unknown', async () => {
-  const { request } = await browse({}, true, situations['NATS away'])
+  const { atMs, replicas, unreachable } = situations['NATS away']
+  const { request } = await browse({}, true, { atMs, replicas, unreachable })
   const { text } = await request('/transaction')
   expect(text).toContain('Transactions cannot be listed')
   expect(text).not.toContain('0 in progress')
@@ -252,13 +254,21 @@ test('a form takes effect once, however often it is sent or its result is reload
   const operated = { done: 'recorded', found: recorded } as const
   const { group, request, fill } = await browse({ leader: 'n1', found: recorded, operated })
   const form = await fill()
-  const [first, second] = await Promise.all([request(page, form), request(page, form)])
-  for (const { text } of [first, second, await request(page, form), await request(first.url)])
+  const first = await request(page, form)
+  for (const { text } of [first, await request(page, form), await request(first.url)])
     expect(text).toContain('Done. The transaction no longer waits for orders.')
   expect((await request(page, { ...form, order: 'retry' })).text).toContain('The form was out of date')
   expect(group.orders).toHaveLength(1)
   await request(page, await fill())
   expect(group.orders).toHaveLength(2)
+})
+
+test('a double click runs a command once', async () => {
+  const tickets = new Tickets()
+  const form = new URLSearchParams({ order: 'try', ticket: tickets.issue() })
+  const run = vi.fn<RunCommand>(() => Promise.resolve({ code: 0, out: '', err: '' }))
+  await Promise.all([tickets.redeem(form, run), tickets.redeem(form, run)])
+  expect(run).toHaveBeenCalledOnce()
 })
 
 function withLeader(report: Partial<StatusReport>): Observation {

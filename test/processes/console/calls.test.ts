@@ -46,7 +46,7 @@ async function handleCalls<Session extends object>(
     apologize: (card: string): void => void ran.push(`sorry ${card}`),
     remind(): void {},
   }
-  const cards = defineParticipant({ name: 'cards', resource, operations, callers: [] })
+  const cards = defineParticipant({ name: 'cards', resource, operations, callers: ['test'] })
   const { client, world } = end.use(await startInProcess({ participants: { cards } }))
   const { receipt } = await client.transaction((tx) => {
     for (let n = 0; n < 55; n += 1) tx.after('cards', { delayMs: 3_600_000 }).remind()
