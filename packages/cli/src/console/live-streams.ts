@@ -37,17 +37,17 @@ export class LiveStreams {
     this.#watch = watch
   }
 
-  open(response: ServerResponse, read: () => Promise<Page>): void {
+  open(response: ServerResponse, read: (observed?: Observation) => Promise<Page>): void {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`retry: ${retryMs}\n\n`)
     this.#streams.push(response)
     if (this.#streams.length > maxStreams) this.#streams.shift()?.end()
     let last = ''
     let nextReadMs = -Infinity
-    const update = async (): Promise<void> => {
+    const update = async (observed?: Observation): Promise<void> => {
       const startMs = systemClock.nowMs()
       if (startMs < nextReadMs) return
       nextReadMs = Infinity
-      const { main, refresh } = await read()
+      const { main, refresh } = await read(observed)
       const endMs = systemClock.nowMs()
       nextReadMs = refresh === 'slowly' ? endMs + Math.max(slowPauseMs, pausePerRead * (endMs - startMs)) : endMs
       if (main.text !== last) write(`data: ${main.text.replaceAll(/\r\n?|\n/g, '\ndata: ')}`)
@@ -58,9 +58,9 @@ export class LiveStreams {
       if (response.writableLength > maxUnsentBytes) response.destroy()
       else if (!response.writableEnded) response.write(`${event}\n\n`)
     }
-    const send = (): void => {
+    const send = (observed?: Observation): void => {
       write('event: beat\ndata:') // shows that the console still runs
-      update().catch(() => response.destroy()) // the browser connects again, and shows the page's age meanwhile
+      update(observed).catch(() => response.destroy()) // the browser connects again, and shows the page's age meanwhile
     }
     const stop = this.#watch.follow(send)
     response.once('close', () => {

@@ -19,6 +19,7 @@ export async function subjectPage({ kind, name }: Subject, options: SubjectOptio
   const { body, offers = [] }: Partial<SubjectView> = name === '' ? {} : await view(name, options)
   const search =
     title.label !== undefined &&
+    (name === '' || kind === 'transaction') &&
     markup`<form class="search" role="search"><label>${title.label} <input name="name" required value="${name}" spellcheck="false"></label><button>Show</button></form>`
   const heading = name === '' ? title.page : title.of(name)
   const commands = ticket === undefined ? noCommands : offers.map((offer) => writeAction(offer, ticket))
