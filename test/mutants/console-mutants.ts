@@ -21,7 +21,7 @@ export const consoleMutants: readonly Mutant[] = [
     package: 'cli',
     code: 'use.result ??= run()',
     replacement: 'use.result = run()',
-    caughtBy: [test('cli/console', 'a form takes effect once')],
+    caughtBy: [test('cli/console', 'however often it is sent or its result is reloaded')],
   },
   {
     fault: 'a form of the console runs with a ticket that was not issued, or has been forgotten',
