@@ -44,7 +44,7 @@ test.skipIf(!canRunServers())(
         for (let n = 0; n < 55; n += 1) tx.after<typeof cards>('cards', { delayMs: 3_600_000 }).remind()
         tx.after<typeof cards>('cards').payOut()
       })
-      // The later refusals displace order 4711 from the recent transactions, and the first one becomes the code's example.
+      // Later refusals displace order 4711 from the recent transactions, and the first one is the code's example.
       for (let n = -2; n < 130; n += 1) {
         const about = `order 4711${n === -1 ? '' : n}`
         await expect(shop.transaction((tx) => tx.on<typeof cards>('cards').charge(), { about })).rejects.toThrow(

@@ -25,7 +25,7 @@ const maxUnsentBytes = 512 * 1024
 /** The shortest pause before a page that sends its own requests is read again. */
 const slowPauseMs = 3_000
 
-/** The pause is at least this many times as long as the last read, so that a large outbox is not counted all the time. */
+/** The pause is also this many times as long as the last read, so that a large outbox is not counted constantly. */
 const pausePerRead = 3
 
 /** Sends each open window its page, whenever that has changed. */

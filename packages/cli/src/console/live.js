@@ -1,6 +1,6 @@
 // Keeps the page up to date: the server sends its `main` element whenever that has changed.
 
-/** After so long without a message the console counts as lost. A stream that gave way to another window is back before. */
+/** After so long without a message the console counts as lost. A stream that gave way to another is back sooner. */
 const staleMs = 8_000
 
 /** A page that was read longer ago shows its age. */
