@@ -364,7 +364,7 @@ export function unknownCalls({ calls = [] }: Observation): readonly Finding[] {
           data: 'Safe. The calls wait in its database.',
           blocked: `The calls are delayed if ${participant} is not running.`,
           recovery: 'The console asks again every 30 s.',
-          action: `Start ${participant}. If it is running, the login of this console lacks the permissions of a client.`,
+          action: `Start ${participant}. If it is running, the login of this console lacks the permissions of an operator.`,
           manual: 'docs/operate/runbooks/call-failed.md',
         },
   )
