@@ -342,6 +342,20 @@ describe('a commit whose result was lost', () => {
     expect([env.gates.entered, losses()]).toEqual([['mail'], []])
   })
 
+  test('runs its callbacks as soon as a repeated request finds its row', async () => {
+    const env = await TestEnvironment.set()
+    const token = await env.opened('mail', { operation: 'notify' })
+    const list = loneList(env.instance(), token, 1)
+    for (const method of ['commit', 'tombstone', 'look'] as const) env.store.script(method, new Error('down'))
+    env.commitOnePhase(list, { to: env.instance() })
+    await env.advance()
+    env.store.rows.set(id, { state: 'committed', mode: 'lone', digest: digestOf(id, list), token })
+    expect(env.gates.entered).toEqual([])
+    env.commitOnePhase(list, { to: env.instance() })
+    await env.advance()
+    expect(env.gates.entered).toEqual(['mail'])
+  })
+
   test.each(['a tombstone', 'another opening'])('drops its callbacks if the journal later shows %s', async (what) => {
     const { env, row, losses } = await commitDuringOutage()
     env.store.rows.set(id, what === 'a tombstone' ? { state: 'aborted' } : { ...row, token: tokenOf(7) })

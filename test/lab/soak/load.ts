@@ -14,10 +14,15 @@ import { accounts, type Bank } from '../bench/transfer/bank.ts'
  */
 const [refusedOf, interactiveOf] = [20, 10]
 
+/** Of so many transfers one begins with a large request to a route that only reads; half of those are then declined. */
+const quotedOf = 10
+const largeBody = 'x'.repeat(200_000)
+const declined = new Error('The customer has declined.')
+
 const { NATS_URL } = process.env
 if (NATS_URL === undefined) throw new Error('NATS_URL is needed')
 
-const client = await startClient({ name: 'soak', servers: NATS_URL })
+const client = await startClient({ name: 'soak', servers: NATS_URL, calls: { 'bank-b': 'http://bank-b.test' } })
 console.log(JSON.stringify({ msg: 'serving' }))
 process.once('SIGTERM', () => {
   client.close().then(
@@ -49,7 +54,13 @@ async function transfer(): Promise<boolean> {
   const from = { account: oneOf(refusedOf) ? 0 : randomAccount(), cents: -1 }
   const to = { account: randomAccount(), cents: 1 }
   try {
-    if (oneOf(interactiveOf)) {
+    if (oneOf(quotedOf)) {
+      await client.transaction(async (tx) => {
+        await (await fetch('http://bank-b.test/quotes', { method: 'POST', body: largeBody })).text()
+        await tx.on<Bank>('bank-a').move({ ...to, cents: 0 })
+        if (oneOf(2)) throw declined
+      })
+    } else if (oneOf(interactiveOf)) {
       await client.transaction(async (tx) => {
         await tx.on<Bank>('bank-b').move(from)
         await tx.on<Bank>('bank-a').move(to)
@@ -59,7 +70,7 @@ async function transfer(): Promise<boolean> {
     }
     return true
   } catch (error) {
-    const isMeant = isTransactionAborted(error) && error.reason.code === 'unknown-account'
+    const isMeant = isTransactionAborted(error) && (error.reason.code === 'unknown-account' || error.cause === declined)
     if (!isMeant) console.error(`soak: ${error instanceof Error ? error.message : String(error)}`)
     return false
   }

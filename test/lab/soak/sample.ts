@@ -2,6 +2,8 @@
 export interface Gauge {
   readonly name: string
   readonly unit: 'bytes' | 'rows'
+  /** The most that it may show. A cache that is far too large stops growing too. */
+  readonly limit?: number
 }
 
 /** What all gauges showed at one moment, in their order. */

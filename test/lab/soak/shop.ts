@@ -1,5 +1,8 @@
+import { once } from 'node:events'
 import { mkdirSync, statSync } from 'node:fs'
+import { get } from 'node:http'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { open } from 'lmdb'
 import pg from 'pg'
 import { startPostgres } from '../../../infra/servers/postgres.ts'
@@ -44,10 +47,11 @@ export class Shop implements AsyncDisposable {
       return service
     }
     const accounts = join(folder, 'bank-b')
+    const socket = join(folder, 'bank-b.sock')
     mkdirSync(accounts)
     const banks = await Promise.all([
       start('bank-a', 'test/lab/bench/transfer/bank-service.ts', { DATABASE_URL: database.url, BANK: 'bank-a' }),
-      start('bank-b', 'test/lab/soak/lmdb-bank.ts', { DATA_FOLDER: accounts }),
+      start('bank-b', 'test/lab/soak/lmdb-bank.ts', { DATA_FOLDER: accounts, SOCKET: socket }),
     ])
     const load = await Generator.start(join(root, 'test/lab/soak/load.ts'), {
       NATS_URL: await coordinators.cluster.addressFor('soak'),
@@ -63,6 +67,7 @@ export class Shop implements AsyncDisposable {
         fileMeter(`coordinator-${name}: file of log and records`, join(store, 'data.mdb')),
       ),
       fileMeter('bank-b: file of the store', join(accounts, 'data.mdb')),
+      heapMeter(socket),
       rowMeter(accounts),
       ...tableMeters(client),
     ]
@@ -89,6 +94,17 @@ interface Meter extends Gauge {
 
 function fileMeter(name: string, path: string): Meter {
   return { name, unit: 'bytes', read: () => statSync(path).size }
+}
+
+/** Twice what a service needs with the records of 10,000 ended branches. */
+const maxHeapBytes = 128 * 1024 * 1024
+
+function heapMeter(socketPath: string): Meter {
+  const read = async (): Promise<number> => {
+    const [response] = await once(get({ socketPath, path: '/heap', agent: false }), 'response')
+    return Number(await text(response))
+  }
+  return { name: 'bank-b: heap and buffers', unit: 'bytes', limit: maxHeapBytes, read }
 }
 
 /** Rows of ended branches in bank-b's store: their keys begin with an e. */

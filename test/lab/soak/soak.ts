@@ -24,8 +24,8 @@ npm run soak -- --simulated N [--per-epoch 20000] [--svg FILE]
   --per-epoch N    how many of them come in one epoch
   --svg FILE       draws memory, files and rows over the run
 
-Ends with 1 when the last quarter never shows less than ${maxGrowthShare * 100} % more of anything than the median of the half before it, and with 2
-when too few transactions were decided to show a trend.
+Ends with 1 when the last quarter never shows less than ${maxGrowthShare * 100} % more of anything than the median of the half before it, or when
+a heap exceeds its limit. Ends with 2 when too few transactions were decided to show a trend.
 `
 const samplesPerRun = 120
 /**
@@ -112,6 +112,13 @@ function report(watched: Watched): number {
     console.log(
       `${name.padEnd(44)}${format(before, unit).padStart(16)}${format(last, unit).padStart(16)}${percent.padStart(10)}`,
     )
+  }
+  const excessive = watched.gauges.filter(({ limit = Infinity }, index) =>
+    watched.samples.some(({ values: shown }) => (shown[index] ?? 0) > limit),
+  )
+  if (excessive.length > 0) {
+    console.log(`\nThese exceed their limits: ${excessive.map(({ name }) => name).join(', ')}.`)
+    return 1
   }
   if (watched.decided < minDecided) {
     console.log(`\nToo few transactions to show a trend: expected at least ${formatCount(minDecided)}. Run for longer.`)

@@ -1,17 +1,26 @@
 import type { Payload, Token, TraceContext, TransactionId } from '@verdict/protocol'
 import { BoundedMap } from '@verdict/runtime/internal'
-import { mayBeDropped, rowOf } from '../core/branch.ts'
+import { type Branch, mayBeDropped, rowOf } from '../core/branch.ts'
 import type { Row } from '../core/row.ts'
 import type { BranchRunner } from './branch-runner.ts'
 
 /** How many branches of one instance are in each state. */
 export type BranchCounts = Readonly<Record<'waiting' | 'open' | 'prepared', number>>
 
+/**
+ * What the table knows of every branch. Of a retired one it keeps nothing else, because a runner refers to its session,
+ * its request and its callbacks, and thousands of branches are retained.
+ */
+export interface BranchRecord {
+  readonly branch: Branch
+  readonly openedAtMs: number
+}
+
 /** The branches that one instance knows: live ones, and some that have ended. */
 export class BranchTable {
   /** Branches that hold something in the resource, or will. */
   readonly #live = new Map<TransactionId, BranchRunner>()
-  readonly #retired: BoundedMap<TransactionId, BranchRunner>
+  readonly #retired: BoundedMap<TransactionId, BranchRecord>
   /** Ids whose outcome is known here. No branch with such an id may run again. */
   readonly #ended: BoundedMap<TransactionId, true>
 
@@ -41,7 +50,7 @@ export class BranchTable {
   }
 
   /** Finds a live or a retired branch. */
-  find(id: TransactionId): BranchRunner | undefined {
+  find(id: TransactionId): BranchRecord | undefined {
     return this.#live.get(id) ?? this.#retired.get(id)
   }
 
@@ -74,12 +83,15 @@ export class BranchTable {
     this.#live.set(runner.id, runner)
   }
 
-  /** Removes a branch from the live ones, and retains it unless it was released. Returns false if it was not live. */
+  /** Removes a branch from the live ones, and keeps a record unless it was released. Returns false if it was not live. */
   retire(runner: BranchRunner): boolean {
-    const { id, branch } = runner
+    const { id, branch, openedAtMs } = runner
     if (this.#live.get(id) !== runner) return false
     this.#live.delete(id)
-    if (branch.stage !== 'released') this.#retired.set(id, runner)
+    if (branch.stage === 'released') return true
+    // The copy also detaches each string from any longer one that it was cut from.
+    const kept = structuredClone({ ...branch, calls: [] })
+    this.#retired.set(kept.id, { branch: kept, openedAtMs })
     return true
   }
 
