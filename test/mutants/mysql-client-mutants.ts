@@ -110,10 +110,15 @@ export const mysqlClientMutants: readonly Mutant[] = [
     'return options',
     'that pool ignores is honoured, with a warning',
   ),
-  repeated('behind a stuck holder', ' || !hasAdvanced', '', 'only while its row gets new holders'),
+  repeated(
+    'behind a stuck holder',
+    '!hasQueueAdvanced(attempt, sender.activity) || ',
+    '',
+    'only while its row gets new holders',
+  ),
   repeated(
     'after a deadlock',
-    'errorNumber(error) !== errorNumbers.lockTimeout || ',
+    'if (errorNumber(error) !== errorNumbers.lockTimeout) throw error',
     '',
     'has rolled back the whole transaction',
   ),

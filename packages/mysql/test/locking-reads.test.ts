@@ -9,6 +9,7 @@ test.each([
   '-- report\nwith one as (select share, mode from account) select * from one',
   'select withheld, held_at into @a, @b from account',
   "set @tenant = '', time_zone = ''",
+  'select share /* in percent */, mode from account',
   'use shop',
   'show tables',
 ])('a snapshot runs %j', (text) => {
@@ -23,6 +24,7 @@ test.each([
   'select * from account /*!80000for*/ /*!80000 share */',
   'select * from account lock in share /*!99999 skipped */ # why\n mode',
   'select * from account for/**/share',
+  'select * from account for -- a */\n /*/ # */ /*!80000 */ update',
   'set @cents = (select cents from account)',
   '/*M! set @cents = */ (select cents from account)',
   '/*! do */ (select cents from account)',

@@ -12,7 +12,7 @@ import {
 const ignoredWords: ReadonlySet<string> = new Set(['show', 'explain', 'describe', 'desc'])
 
 const query = /^[\s(]*(?:select|with|table)\b/i
-const writingClause = /(?<!\bfor\s+)\b(?:update|delete)\b/i
+const writingClause = /\b(?<!\bfor\s+)(?:update|delete)\b/i
 const readsCatalogue = /\bfrom\s+`?(?:information|performance)_schema\b/i
 
 /** Describes a statement for the comparison of attempts. Filling in its values could run code of the application. */

@@ -2,15 +2,11 @@
 // refuses FOR UPDATE, but allows shared locks. These are taken by FOR SHARE, and by every read outside a SELECT: in
 // SET, DO, INSERT … SELECT into a temporary table, and the expressions of a procedure. The server cannot be asked
 // whether that has happened: `innodb_trx` is a cache, and MySQL's InnoDB status omits read-only transactions.
+import { endAfter } from '@verdict/sql'
 import type { Connection } from '../connection/connection.ts'
 
 const lineComment = String.raw`(?:--(?=\s)|#)[^\n]*\n`
 const commentEnd = String.raw`(?:[^*]|\*(?!/))*\*/`
-
-/** What may stand between two keywords. The server may run or skip a version comment. */
-const gap = String.raw`(?:\s|${lineComment}|/\*${commentEnd}|/\*M?!\d*|\*/)+`
-
-const rowLock = new RegExp(String.raw`for${gap}(?:share|update)\b|share${gap}mode\b`, 'i')
 
 const start = String.raw`^(?:[\s(]|${lineComment}|/\*(?!M?!)${commentEnd})*`
 const query = new RegExp(String.raw`${start}(?:select|with|values|table|show|explain|describe|desc)\b`, 'i')
@@ -29,11 +25,43 @@ export type LockingObjects = ReadonlyMap<string, string>
  * @param text without string literals
  */
 export function faultInRead(text: string, objects: LockingObjects): string | undefined {
-  if (rowLock.test(text))
+  if (locksRows(text))
     return 'A snapshot takes no row locks, because a locking read would show a later moment. Remove FOR UPDATE, FOR SHARE or LOCK IN SHARE MODE: the rows of a snapshot never change.'
   if (!(query.test(text) || setting.test(text)) || /;\s*[^\s;]/.test(text))
     return 'A snapshot is read-only, and runs only single queries, USE, and SET with plain values. Other statements, such as CALL, could read a later moment. Read with SELECT, and use a transaction to write.'
   return faultInNames(text, objects)
+}
+
+function locksRows(text: string): boolean {
+  return hasKeywords(text, /for\b/gi, /(?:share|update)\b/iy) || hasKeywords(text, /share\b/gi, /mode\b/iy)
+}
+
+/**
+ * Whether only whitespace and comments stand between two keywords. The server may run or skip a version comment, so
+ * both readings are followed, in one pass.
+ */
+function hasKeywords(text: string, first: RegExp, second: RegExp): boolean {
+  const reached = new Set(Array.from(text.matchAll(first), ({ 0: word, index }) => index + word.length))
+  let [lineEnd, blockEnd] = [0, 0]
+  for (let at = 0; at < text.length && reached.size > 0; at += 1) {
+    if (!reached.delete(at)) continue
+    if (lengthAt(second, text, at) > 0) return true
+    const skipped = lengthAt(/\s+|\/\*M?!\d*|\*\//y, text, at)
+    if (skipped > 0) reached.add(at + skipped)
+    if (lineEnd <= at && lengthAt(/#|--\s/y, text, at) > 0) {
+      lineEnd = endAfter(text, '\n', at)
+      reached.add(lineEnd)
+    } else if (blockEnd < at + '/**/'.length && text.startsWith('/*', at)) {
+      blockEnd = endAfter(text, '*/', at + 2)
+      reached.add(blockEnd)
+    }
+  }
+  return false
+}
+
+function lengthAt(pattern: RegExp, text: string, at: number): number {
+  pattern.lastIndex = at
+  return pattern.exec(text)?.[0].length ?? 0
 }
 
 function faultInNames(text: string, objects: LockingObjects): string | undefined {
@@ -75,7 +103,7 @@ export async function findLockingObjects(connection: Connection): Promise<Lockin
 function faultInDefinition(name: string, definition: string, objects: LockingObjects): string | undefined {
   if (definition === '')
     return `The statement may use the view or routine ${name}, whose definition the database user may not read. If it locks rows, it would show a later moment than the snapshot. Read the tables directly, or allow the user to read the definition: docs/guides/snapshots.md#snapshots-on-mysql-and-mariadb.`
-  if (rowLock.test(definition))
+  if (locksRows(definition))
     return `The statement may use the view or routine ${name}, which locks rows, and would show a later moment than the snapshot. Read the tables directly.`
   return faultInNames(definition, objects)
 }

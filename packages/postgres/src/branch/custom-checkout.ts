@@ -14,7 +14,7 @@ export const customCheckout: AsyncLocalStorage<CustomCheckout> = new AsyncLocalS
  * left open.
  */
 export function isCleanupOfCheckout(text: string): boolean {
-  return customCheckout.getStore()?.isOver === false && /^\s*rollback\s*;?\s*$/i.test(text)
+  return customCheckout.getStore()?.isOver === false && /^\s*rollback\s*(?:;\s*)?$/i.test(text)
 }
 
 /**
@@ -22,7 +22,8 @@ export function isCleanupOfCheckout(text: string): boolean {
  * level of the branch, which the caller of `connect` may be about to choose.
  */
 export function resultOfHealthCheck(text: string): QueryResult<object> | undefined {
-  const found = customCheckout.getStore()?.isOver === false && /^\s*select\s+1(?:\s+as\s+(\w+))?\s*;?\s*$/i.exec(text)
+  const found =
+    customCheckout.getStore()?.isOver === false && /^\s*select\s+1(?:\s+as\s+(\w+))?\s*(?:;\s*)?$/i.exec(text)
   if (!found) return undefined
   const name = found[1]?.toLowerCase() ?? '?column?'
   return Object.assign({ command: 'SELECT', rowCount: 1, rows: [{ [name]: 1 }] }, { fields: [{ name }] })

@@ -8,7 +8,7 @@ export type ResetCommand = 'RESET' | 'DISCARD'
 
 /** Returns the command of a statement that resets the whole session, as a pool wrapper does between two users. */
 export function resetCommand(text: string): ResetCommand | undefined {
-  return /^\s*(reset|discard)\s+all\s*;?\s*$/i.exec(text)?.[1]?.toUpperCase() as ResetCommand | undefined
+  return /^\s*(reset|discard)\s+all\s*(?:;\s*)?$/i.exec(text)?.[1]?.toUpperCase() as ResetCommand | undefined
 }
 
 /** The settings that `beginBranch` makes, and that the branch needs until its end. */

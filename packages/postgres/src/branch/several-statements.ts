@@ -1,15 +1,20 @@
 // The server gets one statement in each message, so that no COMMIT can hide behind a semicolon. Pool wrappers often set
 // up a session with one text, which is therefore split here. A mistake in splitting can only cause a syntax error.
+import { replaceTokens } from '@verdict/sql'
 import { isCleanupOfCheckout } from './custom-checkout.ts'
 import { resetCommand } from './session-reset.ts'
-import { maxSettingsLength, settingChangesIn, token } from './setting-changes.ts'
+import { dialect, maxSettingsLength, settingChangesIn } from './setting-changes.ts'
 import { onlyChangesSettings } from './statement.ts'
 
 function split(text: string): readonly string[] {
-  const ends = [...text.matchAll(token)].filter(([found]) => found === ';').map(({ index }) => index + 1)
+  const ends: number[] = []
+  replaceTokens(text, dialect, (found, index) => {
+    if (found === ';') ends.push(index + 1)
+    return ''
+  })
   return [0, ...ends]
     .map((start, at) => text.slice(start, ends[at]))
-    .filter((part) => part.replaceAll(token, (found) => (/^[-/;]/.test(found) ? '' : found)).trim() !== '')
+    .filter((part) => replaceTokens(part, dialect, (found) => (/^[-/;]/.test(found) ? '' : found)).trim() !== '')
 }
 
 /**

@@ -1,9 +1,11 @@
 import type { Step } from '@verdict/context'
+import { replaceTokens } from '@verdict/sql'
 import { cachedByText } from '../branch/cached-by-text.ts'
+import { dialect } from '../branch/setting-changes.ts'
 import { firstWord, labelOf, readsNothing, transactionCommand } from '../branch/statement.ts'
 import type { QueryResult } from '../connection/connection.ts'
 
-const ignoredParts = /'[^']*'|\/\*.*?\*\/|--[^\n]*|\bfor\s+(?:no\s+key\s+)?update\b/gis
+const lockingClause = /\bfor\s+(?:no\s+key\s+)?update\b/gi
 const writingClause = /\b(?:insert|update|delete|merge|into)\b/i
 const readsCatalogue = /\bfrom\s+"?(?:pg_|information_schema\b)/i
 
@@ -18,16 +20,21 @@ const freshTypes: ReadonlySet<number> = new Set([1114, 1184, 2950])
 /** Matches `id`, `order_id` and `orderId`. */
 const idColumn = /(?:^|_)id$|Id$/
 
+/** Removes literals, comments and FOR UPDATE. */
+function withoutIgnored(text: string): string {
+  return replaceTokens(text, dialect, (found) => (found.startsWith('"') ? found : ' ')).replaceAll(lockingClause, ' ')
+}
+
 const kindOf = cachedByText((text): Step<unknown>['kind'] => {
   const first = firstWord(text)
   if (readsNothing(text) || transactionCommand(text) !== undefined || ignoredWords.has(first)) return 'other'
-  const bare = text.replaceAll(ignoredParts, ' ')
+  const bare = withoutIgnored(text)
   if (!queryWords.has(first) || writingClause.test(bare)) return 'write'
   return /\b(?:from|table)\b/i.test(bare) && !readsCatalogue.test(bare) ? 'read' : 'other'
 })
 
 const onlyAddsRows = cachedByText(
-  (text) => firstWord(text) === 'insert' && !/\b(?:select|do\s+update)\b/i.test(text.replaceAll(ignoredParts, ' ')),
+  (text) => firstWord(text) === 'insert' && !/\b(?:select|do\s+update)\b/i.test(withoutIgnored(text)),
 )
 
 /** Describes a statement for the comparison of attempts. */

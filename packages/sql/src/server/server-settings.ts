@@ -41,6 +41,20 @@ export function durabilityDespite(
 /** The default limit on the branches of one instance. */
 export const defaultCapacity = 64
 
+/** The default size of a pool, and so the number of ordinary transactions that an instance would run. */
+const minInitialCapacity = 10
+
+/**
+ * Branches take their connections in addition to the service's pool. With a seventh each, the instances of a stalled
+ * service leave room for the pools, for the services that they call, and for other applications.
+ */
+const sharesOfServer = 7
+
+/** The `initialCapacity` of a resource. A configured capacity applies at once, because its owner has planned for it. */
+export function initialCapacityOf(maxConnections: number, configured: number | undefined): number {
+  return configured ?? Math.max(minInitialCapacity, Math.floor(maxConnections / sharesOfServer))
+}
+
 const reservedConnections = 10 // for superusers, migrations, and operators who diagnose a full server
 
 /** How many connections of a server one instance may use for branches. */
