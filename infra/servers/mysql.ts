@@ -185,6 +185,7 @@ const testSettings = [
   'innodb-file-per-table=OFF',
   'key-buffer-size=64K',
   'aria-pagecache-buffer-size=1M',
+  'max-connections=450', // lets an instance use its whole capacity at once
 ].map((setting) => `--loose-${setting}`)
 
 const letEveryHostIn = `create user root@'%';\ngrant all on *.* to root@'%' with grant option;\n`

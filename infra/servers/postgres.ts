@@ -27,7 +27,7 @@ const portAttempts = 3 // another process may take the port between our check an
 export interface PostgresOptions {
   /** Default 256. 0 is PostgreSQL's own default, with which nothing can be prepared. */
   readonly maxPreparedTransactions?: number
-  /** Default 300. */
+  /** Default 450, with which an instance uses its whole capacity at once. */
   readonly maxConnections?: number
   /** Other server settings by name, for example `{ fsync: 'off' }`. */
   readonly settings?: Readonly<Record<string, string>>
@@ -199,7 +199,7 @@ class Server implements PostgresServer {
       listen_addresses: options.openTo === undefined ? '127.0.0.1' : '*',
       unix_socket_directories: '',
       max_prepared_transactions: String(options.maxPreparedTransactions ?? 256),
-      max_connections: String(options.maxConnections ?? 300),
+      max_connections: String(options.maxConnections ?? 450),
       ...options.settings,
     }
     this.#settings = Object.entries(settings).flatMap(([name, value]) => ['-c', `${name}=${value}`])

@@ -17,6 +17,7 @@ import { guardMutants } from './guard-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
 import { lmdbKeyMutants } from './lmdb-key-mutants.ts'
 import { lmdbSnapshotMutants } from './lmdb-snapshot-mutants.ts'
+import { loadMutants } from './load-mutants.ts'
 import { lostTableMutants } from './lost-table-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { mysqlClientMutants } from './mysql-client-mutants.ts'
@@ -89,6 +90,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...ownBranchMutants,
     ...guardMutants,
     ...runtimeMutants,
+    ...loadMutants,
     ...followMutants,
     ...prismaMutants,
     ...readReplicaMutants,

@@ -50,6 +50,8 @@ test('R14: after a restart under load every instance can end its branches, which
   expect(branches.length).toBeGreaterThan(0)
   expect(refusals.length).toBeGreaterThan(0)
   for (const refusal of refusals) expect(refusal).toMatchObject({ reason: { code: 'overloaded', retryable: true } })
+  // The first two may be waiting for the others, which therefore get one branch each.
+  for (const instance of instances.slice(2)) branches.push(await opened(instance))
   for (const [n, instance] of instances.entries()) {
     const note = notes[n] ?? makeNote()
     expect(await instance.finish(note, 'committed')).toBe('done')
@@ -58,6 +60,17 @@ test('R14: after a restart under load every instance can end its branches, which
   expect(await testDb.gids()).toEqual([])
   await Promise.all(branches.map((branch) => branch.rollback()))
   await Promise.all(instances.map((instance) => instance.stop()))
+})
+
+test('the initial capacity is 10 on a small server, unless a capacity is configured', async () => {
+  for (const [options, initialCapacity] of [
+    [{}, 10],
+    [{ capacity: 20 }, 20],
+  ] as const) {
+    const { resource, facts } = await testDb.startWithFacts({ ...asShop(), ...options })
+    await resource.stop()
+    expect(facts.initialCapacity).toBe(initialCapacity)
+  }
 })
 
 test('reserved_connections lowers the limit of the server, unless the role may use them', async ({ skip }) => {
@@ -93,12 +106,14 @@ test("the limit of a role is shared like that of the server, and an instance's i
   expect(branches.length).toBeLessThanOrEqual(4)
   expect(String(refusals[0])).toContain('Raise the connection limit of the role')
   await Promise.all(branches.map((branch) => branch.rollback()))
+  const guaranteed = await opened(second)
   const canOpen = (): Promise<boolean> =>
     opened(second).then(
       (branch) => branch.rollback().then(() => true),
       () => false,
     )
   await until(canOpen, beforeDefaultIdleMs) // the first instance has given sessions back
+  await guaranteed.rollback()
   const note = await testDb.prepared(second, 'a1')
   expect(await second.finish(note, 'committed')).toBe('done')
 })

@@ -36,6 +36,18 @@ test('a branch gets a connection that another process has closed', async () => {
   await queue.stop()
 })
 
+test('a patient branch keeps waiting in a stalled queue', async () => {
+  const server = { free: 0, nowMs: 0 }
+  const queue = queueAt(server)
+  const [patient, other] = [queue.acquire(60_000, 48_000), queue.acquire(60_000)]
+  await expect(queue.acquire(0)).rejects.toBe(scarce)
+  server.nowMs = 47_000
+  await expect(other).rejects.toBe(scarce)
+  server.free = 1
+  expect(await patient).toMatchObject({ idle: true })
+  await queue.stop()
+})
+
 test.each(['stalls', 'stops'])('a branch is refused if the queue %s', async (event) => {
   const server = { free: 0, nowMs: 0 }
   const queue = queueAt(server)

@@ -1,4 +1,4 @@
-import type { OpenBranch, Resource } from '@verdict/participant'
+import type { OpenBranch, OpenOptions, Resource } from '@verdict/participant'
 import { ambientSession } from '@verdict/participant/internal'
 import { makeToken, type Reason } from '@verdict/protocol'
 import { systemClock, systemRandom } from '@verdict/runtime'
@@ -16,23 +16,28 @@ export class AmbientStore {
   /** What was written outside of any transaction, where it is committed at once. */
   readonly alone: string[] = []
   /** Steps of a branch at which a test may wait or fail. */
-  readonly on: { opening?: () => unknown; ending?: () => unknown; finishing?: () => unknown } = {}
+  readonly on: { opening?: (options: OpenOptions) => unknown; ending?: () => unknown; finishing?: () => unknown } = {}
   readonly #database = memoryDatabase()
 
-  constructor(capacity = 8) {
+  constructor(capacity = 8, initialCapacity = capacity) {
     const instance = makeToken(systemRandom.bytes(12))
     const inner = simulatedResource(this.#database, { clock: systemClock, instance, capacity })
     const open: Resource<SimulatedSession>['open'] = async (options) => {
-      await this.on.opening?.()
+      await this.on.opening?.(options)
       return this.#watched(await inner.open(options))
     }
     const finish: Resource<SimulatedSession>['finish'] = async (...call) => {
       await this.on.finishing?.()
       return await inner.finish(...call)
     }
+    const start: Resource<SimulatedSession>['start'] = async (context) => ({
+      ...(await inner.start(context)),
+      initialCapacity,
+    })
     this.resource = new Proxy(inner, {
       get: (target, name) => {
         if (name === 'isAmbient') return true
+        if (name === 'start') return start
         if (name === 'open') return open
         if (name === 'finish') return finish
         const value: unknown = Reflect.get(target, name, target)

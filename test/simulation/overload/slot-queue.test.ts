@@ -73,3 +73,25 @@ test('refusals lower an adapting limit to its minimum, and successes raise it ag
   }
   expect([after('overloaded'), after('success'), after('success'), after('success')]).toEqual([5, 10, 20, 20])
 })
+
+test('an initial limit grows by one for each success of a lane with waiters, and shrinks when half of it is unused', () => {
+  const queue = new SlotQueue({ slots: 8, spareSlots: 1, initialSlots: 2 })
+  const entries = fill(queue, 20)
+  const holders = (): Entry[] => entries.filter((one) => queue.slotOf(one) !== undefined)
+  const end = (result: 'success' | 'too-slow'): number => {
+    queue.leave(holders()[0] ?? entry(), result, 1)
+    return holders().length
+  }
+  const quiet = entry('quiet')
+  expect(queue.enter(quiet)).toBe(true)
+  queue.leave(quiet, 'success', 1)
+  expect([holders().length, end('too-slow')]).toEqual([2, 2])
+  expect(Array.from({ length: 8 }, () => end('success'))).toEqual([3, 4, 5, 6, 7, 8, 8, 8])
+  while (holders().length > 1) end('success')
+  for (let count = 0; count < 8; count += 1) {
+    queue.enter(quiet)
+    queue.leave(quiet, 'success', 1)
+  }
+  entries.push(...fill(queue, 20))
+  expect(holders()).toHaveLength(2)
+})

@@ -81,15 +81,15 @@ export class SilentParticipantLimit {
     for (const { capacity, giveUp } of [...awaited.calls]) {
       nth += 1
       const limit = Math.max(1, Math.floor(capacity * maxWaitingFraction))
-      if (nth > limit) giveUp(tooMany(participant, limit, capacity))
+      if (nth > limit) giveUp(tooMany(participant, limit))
     }
   }
 }
 
-function tooMany(participant: ParticipantName, limit: number, capacity: number): Reason {
+function tooMany(participant: ParticipantName, limit: number): Reason {
   return {
     code: reasonCodes.overloaded,
-    message: `${participant} has not answered for ${silentAfterMs} ms, and ${limit} transactions that are waiting for it already hold a branch in this service's database. That is the limit, a quarter of the capacity of ${capacity} (not configurable), so that transactions that do not need ${participant} can still run. Try again once it answers.`,
+    message: `${participant} has not answered for ${silentAfterMs} ms, and ${limit} transactions that are waiting for it already hold a branch in this service's database. That is the limit, at most a quarter of the database's capacity, so that transactions that do not need ${participant} can still run. Try again once it answers.`,
     retryable: true,
   }
 }

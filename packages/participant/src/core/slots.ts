@@ -51,6 +51,7 @@ export function extraSlots(capacity: number): number {
 export interface Room {
   readonly capacity: number
   readonly extraCapacity?: number
+  readonly initialCapacity?: number
 }
 
 /** All slots of an instance. */
@@ -75,10 +76,20 @@ export function spareSlots(room: Room): number {
  * instance keeps them free only while it sees more demand than its capacity, so the client must not hide all of that
  * demand.
  */
-export function clientLimitsOf(room: Room): { readonly slots: number; readonly spareSlots: number } {
+export function clientLimitsOf(room: Room): Readonly<Record<'slots' | 'spareSlots' | 'initialSlots', number>> {
   const reserved = rankOf(room.capacity)
   const hasRoomOnTop = rankedSlots(room) === room.capacity + reserved
-  return { slots: room.capacity + (hasRoomOnTop ? 0 : 2 * reserved), spareSlots: spareSlots(room) }
+  const slots = room.capacity + (hasRoomOnTop ? 0 : 2 * reserved)
+  const { capacity, initialCapacity = capacity } = room
+  return { slots, spareSlots: spareSlots(room), initialSlots: initialCapacity < capacity ? initialCapacity : slots }
+}
+
+/**
+ * The number of branches of which a quarter may wait for a silent participant. That quarter must leave some of the
+ * initial slots to other transactions.
+ */
+export function capacityDuringSilence({ capacity, initialCapacity = capacity }: Room): number {
+  return Math.min(capacity, 3 * initialCapacity)
 }
 
 /** The slots that an owner holds. */

@@ -8,6 +8,7 @@ const retryMs = 100 // no event reports that another process has closed a connec
 interface Waiter<Connection> {
   readonly sinceMs: number
   readonly budgetMs: number
+  readonly patienceMs: number
   readonly resolve: (connection: Connection) => void
   readonly reject: (error: unknown) => void
 }
@@ -29,9 +30,10 @@ export class ConnectionQueue<Connection extends PooledConnection> {
 
   /**
    * Leases a connection of the pool.
+   * @param patienceMs how long the branch waits even in a stalled queue
    * @throws the error of connecting. If connections are scarce, only once the budget is spent or the queue has stalled.
    */
-  async acquire(budgetMs: number): Promise<Connection> {
+  async acquire(budgetMs: number, patienceMs = 0): Promise<Connection> {
     const sinceMs = this.#nowMs()
     try {
       if (this.#waiters.size === 0) return await this.#pool.acquire()
@@ -39,7 +41,7 @@ export class ConnectionQueue<Connection extends PooledConnection> {
       if (!this.#mayWaitAfter(error)) throw error
     }
     return new Promise((resolve, reject) => {
-      this.#waiters.add({ sinceMs, budgetMs, resolve, reject })
+      this.#waiters.add({ sinceMs, budgetMs, patienceMs, resolve, reject })
       if (this.#waiters.size === 1) void this.#serve()
     })
   }
@@ -72,7 +74,11 @@ export class ConnectionQueue<Connection extends PooledConnection> {
       } catch (error) {
         if (this.#mayWaitAfter(error) && !this.#pool.isAvailable) await this.#pause()
         for (const waiter of this.#waiters) {
-          const untilMs = Math.min(waiter.sinceMs + waiter.budgetMs, Math.max(waiter.sinceMs, advancedMs) + maxStallMs)
+          const stalledMs = Math.max(waiter.sinceMs, advancedMs) + maxStallMs
+          const untilMs = Math.min(
+            waiter.sinceMs + waiter.budgetMs,
+            Math.max(stalledMs, waiter.sinceMs + waiter.patienceMs),
+          )
           if (this.#mayWaitAfter(error) && this.#nowMs() < untilMs) continue
           this.#waiters.delete(waiter)
           waiter.reject(error)
