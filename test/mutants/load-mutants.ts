@@ -50,8 +50,8 @@ export const loadMutants: readonly Mutant[] = [
   mutant(
     'mysql',
     'statements are compared after every error',
-    'if (errorNumber(error) !== errorNumbers.lockTimeout) throw error',
-    'if (!hasQueueAdvanced(attempt, undefined) && errorNumber(error) !== errorNumbers.lockTimeout) throw error',
+    'if (errorNumber(error) !== errorNumbers.lockTimeout) throw error\n        if (!hasQueueAdvanced(',
+    'if (!hasQueueAdvanced(attempt, undefined)) throw error\n        if (!hasQueueAdvanced(',
     test('mysql/lock-retries', 'are not compared with each other unless one has timed out'),
   ),
   mutant(

@@ -118,8 +118,8 @@ export const mysqlClientMutants: readonly Mutant[] = [
   ),
   repeated(
     'after a deadlock',
-    'if (errorNumber(error) !== errorNumbers.lockTimeout) throw error',
-    '',
+    'if (errorNumber(error) !== errorNumbers.lockTimeout) throw error\n        if (!hasQueueAdvanced(',
+    'if (!hasQueueAdvanced(',
     'has rolled back the whole transaction',
   ),
   repeated(
