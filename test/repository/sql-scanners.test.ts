@@ -73,7 +73,7 @@ function textOf([start, repeated, end]: Shape, length: number): string {
 }
 
 const fragments = [
-  ...' \n\r;,.()[=@#$\\\'"`*/-0aé',
+  ...' \n\r;,.()[=@#$\\\'"`*/-0aé'.split(''),
   ...String.raw`/*|*/|/*!|/**/|-- |\'|''|e'|$$|$a§$|$1|::|a(|0x|'a'|"a"| a |set_config(|from|for|share|set`.split('|'),
   ...`select|select 1|select a from t|insert into|update|with|begin|rollback|reset all|reset|set|set local|set session|set transaction|set constraints|read only|deferrable|isolation|table|on commit drop|copy|do|for|lock in share|last_insert_id|replace`
     .split('|')

@@ -6,7 +6,7 @@ export interface Dialect {
   /** Matches the opening of a token, or a whole token that needs no closing. It has the flag `g`. */
   readonly opening: RegExp
   /** Returns the position after the token, or infinity if it is not closed. `from` is the end of its opening. */
-  endOf(text: string, opening: string, from: number): number
+  readonly endOf: (text: string, opening: string, from: number) => number
 }
 
 /** Replaces each token. After one that is not closed, the rest of the text stays as it is. */
