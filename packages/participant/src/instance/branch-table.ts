@@ -83,7 +83,7 @@ export class BranchTable {
     this.#live.set(runner.id, runner)
   }
 
-  /** Removes a branch from the live ones, and keeps a record unless it was released. Returns false if it was not live. */
+  /** Replaces a live branch by its record, or removes it if it was released. Returns false if it was not live. */
   retire(runner: BranchRunner): boolean {
     const { id, branch, openedAtMs } = runner
     if (this.#live.get(id) !== runner) return false
