@@ -181,14 +181,14 @@ export const chainMutants: readonly Mutant[] = [
     code: 'if (request.withdraw === undefined)\n',
     replacement:
       "if (request.withdraw === undefined) return (await import('./operator.ts')).answerCallsRequest(context, groupOf(id), request)\nif (false)\n",
-    caughtBy: [test('cli/call-filters', 'a client that is no operator cannot request')],
+    caughtBy: [test('cli/call-filters', 'a client that is no operator cannot request {}')],
   },
   {
     fault: 'the request to retry deferred calls is repeated',
     package: 'cli',
     code: '(request.retry ?? request.search?.retry) !== undefined',
     replacement: 'false',
-    caughtBy: [test('cli/call-filters', 'a slow retry is sent only once')],
+    caughtBy: [test('cli/call-filters', 'could run a call again that has failed meanwhile')],
   },
   {
     fault: 'callers refuses the withdrawal of a deferred call',
