@@ -13,6 +13,7 @@ import { escapeMutants } from './escape-mutants.ts'
 import { followMutants } from './follow-mutants.ts'
 import { formatMutants } from './format-mutants.ts'
 import { formingMutants } from './forming-mutants.ts'
+import { frameworkMutants } from './framework-mutants.ts'
 import { guardMutants } from './guard-mutants.ts'
 import { httpMutants } from './http-mutants.ts'
 import { lmdbKeyMutants } from './lmdb-key-mutants.ts'
@@ -83,6 +84,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...clientKeyMutants,
     ...postgresTlsMutants,
     ...outageMutants,
+    ...frameworkMutants,
     ...dumpMutants,
   ],
   sessions: [...sessionMutants, ...mysqlClientMutants, ...postgresSessionMutants, ...postgresServerMutants],

@@ -17,8 +17,8 @@ export function checkFilterKeys(): void {
     if (!reflector.get(key, sample)) reportChange('NestJS', key, "exception filters may miss Verdict's errors")
 }
 
-/** Returns the classes that the exception filters of a handler name in `@Catch`. */
-export function caughtClasses(context: ExecutionContext, config: ApplicationConfig): readonly Type[] {
+/** Returns the classes that the exception filters of a handler name in `@Catch`, except for the filter `own`. */
+export function caughtClasses(context: ExecutionContext, config: ApplicationConfig, own: Type): readonly Type[] {
   const bound = [context.getHandler(), context.getClass()].flatMap(
     (target) => reflector.get<readonly object[] | undefined>(filtersKey, target) ?? [],
   )
@@ -27,6 +27,6 @@ export function caughtClasses(context: ExecutionContext, config: ApplicationConf
   const global = context.getType() === 'ws' ? [] : [...config.getGlobalFilters(), ...scoped]
   return [...bound, ...global].flatMap((filter) => {
     const type = typeof filter === 'function' ? filter : filter.constructor
-    return reflector.get<readonly Type[] | undefined>(classesKey, type) ?? []
+    return type === own ? [] : (reflector.get<readonly Type[] | undefined>(classesKey, type) ?? [])
   })
 }

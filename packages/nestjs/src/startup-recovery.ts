@@ -18,6 +18,9 @@ const checkIntervalMs = 1_000
 /** How long the application may take to reach its participant before a warning explains what it may be waiting for. */
 const slowStartMs = 5_000
 
+/** That time is counted in steps, so that an event loop that is blocked, as by compiling, adds at most one step. */
+const stepMs = 100
+
 const remedy =
   'Run the migration in the option migrate of VerdictModule instead: docs/guides/nestjs.md#migrations. Do not roll prepared transactions back by hand, because their transactions may be committed.'
 
@@ -43,6 +46,8 @@ export class StartupRecovery {
   readonly #stopped = Promise.withResolvers<void>()
   readonly #warning = new AbortController()
   readonly #watching: Promise<void>
+  /** Whether TypeORM is changing the schema of a database in which the latest check has found no prepared branch. */
+  #isUnblocked = false
 
   constructor(modules: ModulesContainer, createParticipant: EarlyParticipant) {
     this.#modules = modules
@@ -70,6 +75,7 @@ export class StartupRecovery {
   }
 
   #endWatching(): void {
+    this.#isUnblocked = false
     this.#stopping.abort()
     this.#stopped.resolve()
   }
@@ -92,7 +98,9 @@ export class StartupRecovery {
       while (!this.#stopping.signal.aborted) {
         // TypeOrmModule reports a database that is down, and retries.
         copy ??= await starting.openCopy()?.catch(() => undefined)
-        const names = copy === undefined ? [] : await preparedBranches(copy).catch(() => [])
+        const listed = copy && (await preparedBranches(copy).catch(() => undefined))
+        this.#isUnblocked = listed?.length === 0 && !this.#stopping.signal.aborted
+        const names = listed ?? []
         const lasting = names.filter((name) => earlier.includes(name))
         if (copy !== undefined && lasting.length > 0) return await this.#recover(starting, copy, lasting)
         earlier = names
@@ -138,7 +146,8 @@ export class StartupRecovery {
   }
 
   async #warnOfSlowStart(): Promise<void> {
-    if (!(await wait(slowStartMs, this.#warning.signal))) return
+    for (let waitedMs = 0; waitedMs < slowStartMs; waitedMs += this.#isUnblocked ? 0 : stepMs)
+      if (!(await wait(stepMs, this.#warning.signal))) return
     this.#logger.warn(
       `The application has been starting for more than ${slowStartMs / 1000} s, and Verdict has not started its participant yet. If a migration is running, it may be waiting for the locks of prepared branches that a crashed process left, and only the participant can release those. ${remedy}`,
     )

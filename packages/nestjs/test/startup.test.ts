@@ -2,7 +2,7 @@ import 'reflect-metadata'
 import { scheduler } from 'node:timers/promises'
 import { type DynamicModule, Logger, Module, type Provider } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
-import type { Verdict } from '@verdict/client'
+import { type Contract, connect, type Verdict } from '@verdict/client'
 import { defineParticipant } from '@verdict/participant'
 import { ambientSession } from '@verdict/participant/internal'
 import { memoryResource, startInProcess } from '@verdict/testing'
@@ -197,4 +197,66 @@ test('a start that does not reach the participant within seconds logs what it ma
   const slowProvider = () => vi.waitUntil(() => warn.mock.calls.length)
   await start(slowProvider, () => database.join())
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/prepared branches.*option migrate/))
+})
+
+test('time in which the event loop was blocked does not make a start slow', async () => {
+  const warn = vi.spyOn(Logger.prototype, 'warn')
+  // The first timer fires only after the block, however long that was. The others have yet to pass.
+  const wait = scheduler.wait.bind(scheduler)
+  const fired = new Set<unknown>()
+  vi.spyOn(scheduler, 'wait').mockImplementation(async (ms, options) => {
+    if (fired.has(options?.signal)) return await wait(ms, options)
+    fired.add(options?.signal)
+  })
+  await start(
+    () => scheduler.yield(),
+    () => database.join(),
+  )
+  expect(warn).not.toHaveBeenCalled()
+})
+
+describe('the option migrate', () => {
+  const steps: string[] = []
+  const migrate = (): void => void steps.push('migrate')
+  beforeEach(() => {
+    steps.length = 0
+  })
+
+  /** Starts an application in which a nested module has this hook. */
+  function startWith(onModuleInit: (verdict: Verdict) => unknown, operations = {}) {
+    const useFactory = (verdict: Verdict) => ({ onModuleInit: () => onModuleInit(verdict) })
+    class Feature {}
+    Module({ providers: [{ provide: 'feature', inject: [getVerdictToken()], useFactory }] })(Feature)
+    class Features {}
+    Module({ imports: [Feature] })(Features)
+    const participant = { useFactory: () => database.join(operations) }
+    const verdict = VerdictModule.forRootAsync({ useFactory: () => ({ name: 'orders', migrate }), participant })
+    return startApplication({ imports: [Features, verdict] })
+  }
+
+  test('runs once before onModuleInit, and calls wait until the providers are initialized', async () => {
+    await using other = await connect<{ orders: Contract<{ count(): number }> }>({ owner: 'other' })
+    const call = () => other.transaction((tx) => tx.on('orders').count(), { budgetMs: 200 })
+    const onModuleInit = async (): Promise<void> => {
+      await expect(call()).rejects.toMatchObject({ retryable: true })
+      steps.push('init')
+    }
+    await using _ = await startWith(onModuleInit, { count: () => steps.push('call') })
+    await other.transaction((tx) => tx.on('orders').count())
+    expect(steps).toEqual(['migrate', 'init', 'call'])
+  })
+
+  test('lets a transaction in onModuleInit use the database', async () => {
+    await using _ = await startWith((verdict) => verdict.transaction(() => database.insert('seed')))
+    expect([steps, database.alone, database.store.value('seed')]).toEqual([['migrate'], [], 1])
+  })
+
+  test('waits for the hooks of the providers of a participant factory', async () => {
+    const participant = { inject: ['config'], useFactory: () => database.join() }
+    await using _ = await startApplication({
+      imports: [VerdictModule.forRootAsync({ useFactory: () => ({ name: 'orders', migrate }), participant })],
+      providers: [{ provide: 'config', useValue: { onModuleInit: () => void steps.push('init') } }],
+    })
+    expect(steps).toEqual(['init', 'migrate'])
+  })
 })

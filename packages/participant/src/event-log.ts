@@ -30,7 +30,6 @@ export interface MessageLogger {
 const messageFirst = ['table', 'transports', 'isInfoEnabled', 'methodFactory', 'wrapConsole'] as const
 
 function takesMessageFirst(log: EventLogger | MessageLogger): log is MessageLogger {
-  // NestJS loggers have `log` instead.
   return log.info === undefined || messageFirst.some((name) => name in log)
 }
 
@@ -46,10 +45,33 @@ function fieldsFirst(log: EventLogger | MessageLogger): EventLogger {
       error: (fields, message) => log.error(legible(fields, message), message),
     }
   }
+  if (log.info === undefined) return withFieldsInText(log as unknown as NestLogger)
   return {
-    info: (fields, message) => void (log.info === undefined ? log.log?.(message, fields) : log.info(message, fields)),
+    info: (fields, message) => void log.info?.(message, fields),
     warn: (fields, message) => void log.warn(message, fields),
     error: (fields, message) => void log.error(message, fields),
+  }
+}
+
+/** A logger of NestJS has `log` instead of `info`, and takes no fields. */
+interface NestLogger {
+  log?(message: string): unknown
+  warn(message: string): unknown
+  error(message: string, stack?: string): unknown
+}
+
+function withFieldsInText(log: NestLogger): EventLogger {
+  const textOf = ({ err, ...fields }: { readonly err?: Error }, message: string): string =>
+    `${message}${err ? `: ${describeError(err)}` : ''} ${inspect(fields, { breakLength: Infinity, depth: 4 })}`
+  return {
+    info: (fields, message) => void log.log?.(textOf(fields, message)),
+    warn: (fields, message) => void log.warn(textOf(fields, message)),
+    error(fields: { readonly err?: Error }, message) {
+      const stack = fields.err?.stack
+      // Nest takes a text without frames for the name of the context.
+      if (stack?.includes('\n    at ')) log.error(textOf(fields, message), stack)
+      else log.error(textOf(fields, message))
+    },
   }
 }
 

@@ -112,7 +112,6 @@ test('a stuck branch is logged as an error', () => {
 
 test.each([
   ['winston', { transports: [] }],
-  ['NestJS, which has no `info`', { info: undefined }],
   ['console', { table: () => undefined }],
 ])('a logger that takes the message first gets it first: %s', (_, marks) => {
   const lines: unknown[][] = []
@@ -125,6 +124,22 @@ test.each([
     expect.stringMatching(/^rolled back /),
   ])
   expect(lines[0]?.[1]).toMatchObject({ transaction: idOf(1) })
+})
+
+test('a logger of NestJS gets the cause and the fields in the message, and only a stack beside it', () => {
+  const lines: unknown[][] = []
+  const take = (...line: unknown[]): void => void lines.push(line)
+  const write = logEvents({ log: take, warn: take, error: take })
+  write({ kind: 'failed', what: 'confirm', id: idOf(1), error: new Error('No mail.', { cause: new Error('Full.') }) })
+  write({ kind: 'retrying', id: idOf(2), attempt: 1, error: new Error('Down.') } as never)
+  write({ kind: 'hazard', id: idOf(3), hazard: 'effects-lost' })
+  write({ kind: 'discarded', id: idOf(4) })
+  expect(lines).toEqual([
+    [expect.stringMatching(`^failed: confirm.*No mail.*Full.*${idOf(1)}`), expect.stringContaining('\n    at ')],
+    [expect.stringMatching(`Down.*${idOf(2)}`)],
+    [expect.stringMatching(`^hazard: .*${idOf(3)}.*effects-lost`)],
+    [expect.stringMatching(`^rolled back .*${idOf(4)}`)],
+  ])
 })
 
 test('a logger function that writes its first argument as text writes the message', () => {

@@ -9,6 +9,26 @@ export const processClock: Pick<Clock, 'after'> = {
   },
 }
 
+const stepMs = 50
+
+/**
+ * Like `processClock`, but a blocked event loop adds at most one short step. Use it only to decide that a start is
+ * worth a message, and never for a limit that other processes rely on.
+ */
+export const responsiveClock: Pick<Clock, 'after'> = {
+  after(delayMs, run) {
+    let leftMs = delayMs
+    const wait = (): ReturnType<typeof setTimeout> => setTimeout(step, Math.min(leftMs, stepMs))
+    let timer = wait()
+    function step(): void {
+      leftMs -= stepMs
+      if (leftMs > 0) timer = wait()
+      else run()
+    }
+    return { cancel: () => clearTimeout(timer) }
+  },
+}
+
 /** Resolves after this time. */
 export function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
   return new Promise((resolve) => clock.after(ms, resolve))

@@ -76,6 +76,17 @@ describe.each(versions)('NestJS $nest', ({ nest, type, graphQl, others }) => {
     expect(await servers.orders()).toEqual([{ sku: 'mug' }])
   })
 
+  test('the interceptor runs mutations in a transaction, and hides why the commit has failed', async () => {
+    const output = await outputOf('interceptor.js', { DATABASE_URL: servers.environment('orders', 0).DATABASE_URL })
+    expect(output).toMatchObject({
+      steps: ['migrate', 'init'],
+      query: { data: { isInTransaction: false } },
+      mutations: [{ data: { redeem: true } }, { errors: [{ message: 'The request could not be carried out.' }] }],
+      routes: [false, [true]],
+    })
+    expect(JSON.stringify(output)).not.toMatch(/secret_rule|coupons/)
+  })
+
   test('each call has its own request-scoped providers', async () => {
     expect(await outputOf('tenants.js')).toEqual(['ann', 'bob', 400])
   })

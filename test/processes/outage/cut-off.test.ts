@@ -1,10 +1,18 @@
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import axios from 'axios'
+import got from 'got'
+import nodeFetch from 'node-fetch'
+import * as undici from 'undici'
 import { type Lease, startService, type Transaction } from 'verdict'
+import { joinHttp } from 'verdict/http'
 import { memoryResource } from 'verdict/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { canRunServers } from '../../../infra/servers/cluster.ts'
 import { freePort } from '../../../infra/servers/port.ts'
 import { until } from '../../../infra/servers/until.ts'
 import { verdict as command } from '../../../infra/servers/verdict.ts'
+import { listen } from '../../../packages/http/test/network.ts'
 import { type Services, Shop } from './shop.ts'
 import { type Orders, startCutOff } from './start-cut-off.ts'
 
@@ -68,6 +76,32 @@ describe.skipIf(!canRunServers())('R42: an instance that is cut off', () => {
     })
     expect(work).toHaveBeenCalledOnce()
     expect(await shop.ids('orders', 'entry')).not.toContain(id)
+  })
+
+  describe('in join', () => {
+    const method = 'POST'
+    let url: string
+    beforeAll(async () => {
+      url = await listen(end, createServer())
+      joinHttp({ stock: url })
+    })
+
+    test.each<[string, () => Promise<unknown>]>([
+      ['fetch', () => fetch(url, { method })],
+      ['undici', () => undici.request(url, { method })],
+      ['node:http', () => once(request(url, { method }).end(), 'response')],
+      ['axios', () => axios.post(url, {}, { proxy: false })],
+      ['axios on fetch', () => axios.post(url, {}, { adapter: 'fetch' })],
+      ['got', () => got.post(url)],
+      ['node-fetch', () => nodeFetch(url, { method })],
+    ])('responds with 503 after a request of %s', async (_, send) => {
+      await expect(verdict.join(send)).rejects.toMatchObject({ status: 503, answer: { code: 'unavailable' } })
+    })
+
+    test("rethrows the application's own error after such a request", async () => {
+      const fail = (cause: unknown) => Promise.reject(new RangeError('No payment.', { cause }))
+      await expect(verdict.join(() => fetch(url, { method }).catch(fail))).rejects.toBeInstanceOf(RangeError)
+    })
   })
 
   test.each<[string, (work: () => void) => Promise<unknown>]>([

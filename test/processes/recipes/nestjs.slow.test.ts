@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } 
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { beforeAll, describe, expect } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { root } from '../readme/program.ts'
 import { block, file } from './harness/manual.ts'
 import { type Recipe, testRecipes } from './harness/recipes.ts'
@@ -31,7 +31,42 @@ function rootModule(imports: string, path: string, method: string, entities = ''
     export class AppModule {}`
 }
 
+/** Its routes know nothing of Verdict. The limit on orders holds only if a conflict is found and retried. */
+const intercepted = `import { Body, ConflictException, Controller, Module, Param, Post, Res } from '@nestjs/common'
+  import { APP_INTERCEPTOR } from '@nestjs/core'
+  import { TypeOrmModule } from '@nestjs/typeorm'
+  import { DataSource } from 'typeorm'
+  import { inTransaction } from 'verdict'
+  import { TransactionInterceptor } from './interceptor.js'
+  import { verdictModule } from './verdict.js'
+  @Controller()
+  class Routes {
+    constructor(private readonly source: DataSource) {}
+    @Post('orders/:sku') async place(@Param('sku') sku: string) {
+      await this.source.transaction((manager) => manager.query('insert into orders (sku) values ($1)', [sku]))
+      await fetch(process.env.STOCK_URL + '/items/' + sku, { method: 'POST' })
+    }
+    @Post('limited') async limited(@Body() { sku }) {
+      const earlier = await this.source.query('select from orders where sku = $1', [sku])
+      if (earlier.length > 0) throw new ConflictException('Only one for each customer.')
+      await this.source.query('select pg_sleep(0.1)')
+      await this.source.query('insert into orders (sku) values ($1)', [sku])
+    }
+    @Post('res') res(@Body() _, @Res() response) { response.json(inTransaction()) }
+    @Post('passthrough') passthrough(@Res({ passthrough: true }) _) { return [inTransaction()] }
+  }
+  @Module({
+    imports: [TypeOrmModule.forRoot({ type: 'postgres', url: process.env.DATABASE_URL }), verdictModule],
+    controllers: [Routes],
+    providers: [{ provide: APP_INTERCEPTOR, useClass: TransactionInterceptor }],
+  })
+  export class AppModule {}`
+
 const sources = {
+  'interceptor/orders/main.ts': main,
+  'interceptor/orders/interceptor.ts': block('docs/guides/nestjs.md', '// orders/transaction.interceptor.ts'),
+  'interceptor/orders/verdict.ts': block('docs/guides/nestjs.md', '// orders/with-calls.ts'),
+  'interceptor/orders/app.module.ts': intercepted,
   'operations/stock/main.ts': main,
   'operations/stock/items.service.ts': items,
   'operations/stock/app.module.ts': block('docs/guides/nestjs.md', '// stock/app.module.ts'),
@@ -111,6 +146,31 @@ describe.each(['routes', 'operations'])('the guide to %s', (folder) => {
     },
     [selling],
   )
+})
+
+describe('the interceptor', () => {
+  const services = { ...servicesIn('interceptor', /^Listening/), stock: servicesIn('routes', /^Listening/)['stock'] }
+  const running = testRecipes(
+    {
+      databases: { orders: { schema }, stock: { schema } },
+      services: services as SystemOptions['services'],
+      setUp: async () => ({ BUILT: built }),
+    },
+    [selling],
+  )
+
+  test('retries the request that has lost a conflict', async () => {
+    const replies = await Promise.all([1, 2].map(() => running().post('orders', '/limited', { sku: 'limited' })))
+    expect(replies.toSorted((a, b) => a.status - b.status)).toMatchObject([
+      { status: 201 },
+      { status: 409, body: { message: 'Only one for each customer.' } },
+    ])
+  })
+
+  test('leaves out a route that responds by itself', async () => {
+    expect(await running().post('orders', '/res')).toEqual({ status: 201, body: false })
+    expect(await running().post('orders', '/passthrough')).toEqual({ status: 201, body: [true] })
+  })
 })
 
 describe('the example', () => {
