@@ -132,7 +132,7 @@ const selling: Recipe = {
       { free: 1 - length },
     ])
     if (fault === 'in doubt') return expect(replies).toMatchObject([{ status: 500, body: { code: 'in-doubt' } }])
-    expect(length).toBe(fault === 'abort' ? 0 : 1)
+    expect(length, JSON.stringify(replies)).toBe(fault === 'abort' ? 0 : 1)
     expect(replies.filter(({ status }) => status !== 409)).toMatchObject([{ status: fault === 'abort' ? 503 : 201 }])
   },
 }
@@ -156,8 +156,23 @@ describe('the interceptor', () => {
       services: services as SystemOptions['services'],
       setUp: async () => ({ BUILT: built }),
     },
-    [selling],
+    [{ ...selling, without: { abort: 'The first PREPARE is that of an anchor, which is repeated. See the next test.' } }],
   )
+
+  test('responds with a neutral error if a vote fails after the handler has returned', async () => {
+    const system = running()
+    await system.database('stock').query("insert into items values ('twice', 2)")
+    await system
+      .database('orders')
+      .query("alter table orders add exclude (sku with =) where (sku = 'twice') deferrable initially deferred")
+    expect(await system.post('orders', '/orders/twice')).toMatchObject({ status: 201 })
+    expect(await system.post('orders', '/orders/twice')).toEqual({
+      status: 500,
+      body: { statusCode: 500, code: 'internal', message: 'The request could not be carried out.' },
+    })
+    await system.settle()
+    expect(await system.database('stock').query("select free from items where sku = 'twice'")).toEqual([{ free: 1 }])
+  })
 
   test('retries the request that has lost a conflict', async () => {
     const replies = await Promise.all([1, 2].map(() => running().post('orders', '/limited', { sku: 'limited' })))
