@@ -92,7 +92,9 @@ async function post(): Promise<unknown[]> {
 function resolveMutation(): Promise<unknown> {
   const controller = app.get(OrdersController)
   const unused = [undefined, undefined, undefined, undefined, undefined] as const
-  return app.get(ExternalContextCreator).create(controller as never, () => controller.place(), 'place', ...unused, 'graphql')()
+  return app
+    .get(ExternalContextCreator)
+    .create(controller as never, () => controller.place(), 'place', ...unused, 'graphql')()
 }
 
 describe.each(['interceptor', 'guard', 'middleware'] as const)('a transaction that begins in a %s', (here) => {

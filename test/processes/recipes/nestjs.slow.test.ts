@@ -156,7 +156,12 @@ describe('the interceptor', () => {
       services: services as SystemOptions['services'],
       setUp: async () => ({ BUILT: built }),
     },
-    [{ ...selling, without: { abort: 'The first PREPARE is that of an anchor, which is repeated. See the next test.' } }],
+    [
+      {
+        ...selling,
+        without: { abort: 'The first PREPARE is that of an anchor, which is repeated. See the next test.' },
+      },
+    ],
   )
 
   test('responds with a neutral error if a vote fails after the handler has returned', async () => {
