@@ -167,8 +167,8 @@ export const databaseRefusalMutants: readonly Mutant[] = [
   {
     fault: "database: MikroORM's commit hook runs before the outcome",
     package: 'postgres',
-    code: 'isAwaited && isInBranch ?',
-    replacement: 'false ?',
+    code: 'event !== commitEvent ||',
+    replacement: 'true ||',
     caughtBy: [
       inFile(
         'test/processes/libraries/commit-callbacks',
