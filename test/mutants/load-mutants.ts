@@ -76,7 +76,7 @@ export const loadMutants: readonly Mutant[] = [
     'a transaction that has another branch waits long for a connection',
     'this.otherBranches === 0 && ',
     '',
-    initial('only the first branch of a transaction is patient'),
+    initial('is patient, and only in its own service'),
   ),
   mutant(
     'sql',

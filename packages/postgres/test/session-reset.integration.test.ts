@@ -230,8 +230,10 @@ test('a setting costs no round trip in its branch or the next one', async () => 
 test('a session that the server ends right after its start gets no branch', async () => {
   await using wire = await Wire.to(testDb.server.port)
   const resource = await testDb.start({ connectionString: wire.url })
+  const first = await opened(resource) // only further sessions check the server's limits
   wire.endWithAnswerTo('max_connections')
   await expect(opened(resource)).rejects.toThrow('ended')
+  await first.rollback()
   const branch = await opened(resource)
   expect(await debit(branch, 'a90')).toBe(1)
   await branch.rollback()
