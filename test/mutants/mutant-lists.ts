@@ -36,6 +36,7 @@ import { postgresSessionMutants } from './postgres-session-mutants.ts'
 import { postgresSnapshotMutants } from './postgres-snapshot-mutants.ts'
 import { postgresTlsMutants } from './postgres-tls-mutants.ts'
 import { postgresVisibilityMutants } from './postgres-visibility-mutants.ts'
+import { primaryMutants } from './primary-mutants.ts'
 import { prismaMutants } from './prisma-mutants.ts'
 import { chainHistoryMutants } from './protocol/chain-history-mutants.ts'
 import { deadlockMutants } from './protocol/deadlock-mutants.ts'
@@ -109,6 +110,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
   tables: [
     ...lostTableMutants,
     ...changedStoreMutants,
+    ...primaryMutants,
     ...restoreGuardMutants,
     ...outboxTableMutants,
     ...mysqlOutboxMutants,

@@ -18,7 +18,7 @@ export const mysqlGroupMutants: readonly Mutant[] = [
   ),
   mutant(
     'hides the error of XA END',
-    '[idle, prepared, kept].find(',
+    '[lateWaitPoint, idle, prepared, kept].find(',
     '[prepared, kept].find(',
     noVote('xa end', 'takes effect, but reports an error'),
   ),

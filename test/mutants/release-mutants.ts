@@ -118,8 +118,8 @@ export const releaseMutants: readonly Mutant[] = [
   {
     fault: 'a service starts with an unfit database while NATS is down',
     package: 'service',
-    code: 'await checkResource(resource, participantName(name))',
-    replacement: '[]',
+    code: 'checkResource(resource, participantName(name), migrate && wait)',
+    replacement: 'Promise.resolve()',
     caughtBy: [processes('starting', 'an unfit database or a failing migration fails the start during an outage')],
   },
 ]

@@ -190,9 +190,8 @@ export const serviceMutants: readonly Mutant[] = [
     fault:
       'MariaDB gets its session back, and resets it, while a prepared branch is tied to it: the branch can never be committed',
     package: 'mysql',
-    code: `this.#isTied = isMariaDb
-      if (!isMariaDb) connection.reset()`,
-    replacement: 'if (!this.#isTied) connection.reset()',
+    code: 'this.#isTied = isMariaDb',
+    replacement: 'if (isMariaDb) connection.reset()',
     caughtBy: [conformance('mariadb', 'session state does not outlive its branch, however that ends')],
   },
   {

@@ -145,6 +145,11 @@ const cases: Readonly<Record<string, readonly [ReportedServices, ServiceStatus['
     'unhealthy',
     'act paused payments address-moved',
   ],
+  'an instance on a copy of the database': [
+    service([instance(), instance({ pause: { code: 'two-primaries', message: 'It uses db7.' } })]),
+    'unhealthy',
+    'act paused payments two-primaries',
+  ],
   'a preview release beside a working instance': [
     service([instance(), instance({ pause: { code: 'paused', message: 'It was paused.' } })]),
     'healthy',

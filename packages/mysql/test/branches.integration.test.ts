@@ -462,10 +462,7 @@ describe.each([
     try {
       await expect
         .poll(async () => (await own.resource.examine?.())?.findings, { interval: 500 })
-        .toMatchObject([
-          { severity: 'error', what: expect.stringContaining('synchronous standby') },
-          { severity: 'warning', what: expect.stringContaining('expected AFTER_SYNC') },
-        ])
+        .toMatchObject([{ severity: 'error', what: expect.stringContaining('synchronous standby') }])
     } finally {
       await own.pool.query('set global rpl_semi_sync_master_enabled = OFF')
       await waiting

@@ -22,7 +22,7 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
     ['set autocommit = 0', 'xa start'],
     ['update cell'],
     ['set innodb_lock_wait_timeout', 'insert into `grouped`.verdict_branch', 'select (select id from'],
-    ['xa end', 'xa prepare', ...(kind === 'MariaDB' ? ['set statement'] : [])],
+    kind === 'MariaDB' ? ['select 1 from dual', 'xa end', 'xa prepare', 'set statement'] : ['xa end', 'xa prepare'],
   ]
   const ofReset = ['reset', 'set character_set_client', 'set role', 'use `grouped`', readCommitted]
   const inEachWay = (statements: readonly string[]) =>

@@ -45,9 +45,7 @@ test.for([
 
     const [alone, branch, note] = [await claim(store, 1), await claim(store, 2), noteOf(2)]
     expect(await withoutReplica(() => alone.commit(noteOf(1)))).toEqual(['waits', { kind: 'committed' }])
-    // This is why the manual asks for AFTER_SYNC.
-    const vote = kind === 'MariaDB' && point === 'AFTER_COMMIT' ? 'returns' : 'waits'
-    expect(await withoutReplica(() => branch.prepare(note))).toEqual([vote, { kind: 'prepared' }])
+    expect(await withoutReplica(() => branch.prepare(note))).toEqual(['waits', { kind: 'prepared' }])
     expect(await withoutReplica(() => store.finish(note, 'committed'))).toEqual(['waits', 'done'])
     expect(await withoutReplica(() => store.look(note.id))).toMatchObject(['waits', { state: 'committed' }])
     expect(await withoutReplica(() => stateOf(store, 1))).toEqual(['waits', 'stored'])
@@ -57,3 +55,29 @@ test.for([
     expect(await withoutReplica(sweep)).toMatchObject(['waits', { logged: [{ id: note.id }] }])
   },
 )
+
+test('MariaDB commits after a vote only if the vote has not waited, and only on the same server', async ({ skip }) => {
+  await using server = await startMysql(mariaDbPrograms() ?? skip())
+  await using stack = new AsyncDisposableStack()
+  const pool = stack.adopt(createPool(server.url), (opened) => opened.end())
+  await pool.query('create database shop')
+  const store = stack.adopt(mysql({ uri: `${server.url}/shop`, allowRepeatableRead: true }), (one) => one.stop())
+  await store.start({ participant: participantName('payments') })
+  const flushes = async (): Promise<number> =>
+    (await pool.query<RowDataPacket[]>('select flushes from shop.verdict_store'))[0][0]?.['flushes']
+  async function commitsOfVote(number: number, settings: string): Promise<number> {
+    await pool.query(`set global rpl_semi_sync_master_timeout = 1, global ${settings}`)
+    const [branch, before] = [await claim(store, number), await flushes()]
+    expect(await branch.prepare(noteOf(number))).toEqual({ kind: 'prepared' })
+    return (await flushes()) - before
+  }
+  expect(await commitsOfVote(1, 'rpl_semi_sync_master_enabled = OFF')).toBe(0)
+  expect(await commitsOfVote(2, 'rpl_semi_sync_master_enabled = ON')).toBe(1)
+  expect(await commitsOfVote(3, 'rpl_semi_sync_master_wait_point = AFTER_SYNC')).toBe(0)
+
+  const [branch, note] = [await claim(store, 4), noteOf(4)]
+  await pool.query('set global rpl_semi_sync_master_wait_point = AFTER_COMMIT, global server_id = 2') // as a replica has
+  await store.identify?.()
+  expect(await branch.prepare(note)).toEqual({ kind: 'busy' })
+  await expect.poll(() => store.finish(note, 'aborted')).toBe('done')
+})

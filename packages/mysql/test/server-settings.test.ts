@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { faultInVersion } from '../src/server/server-kind.ts'
 import { obstacleIn, weaknessesIn } from '../src/server/server-settings.ts'
-import { findingsOfWaitPoint } from '../src/server/wait-point.ts'
 
 const sound = {
   binlog_format: 'ROW',
@@ -65,14 +64,3 @@ test.each(['8.0.30', '8.4.2', '9.6.0', '10.11.18-MariaDB-log', '11.8.9-MariaDB']
     expect(faultInVersion(version)).toBeUndefined()
   },
 )
-
-test.each([
-  ['MariaDB', 'ON', 'AFTER_COMMIT', 1],
-  ['MariaDB', 'ON', 'AFTER_SYNC', 0],
-  ['MariaDB', 'OFF', 'AFTER_COMMIT', 0],
-  ['MySQL', 'ON', 'AFTER_COMMIT', 0],
-] as const)('%s with semi-synchronous replication %s and %s has %i findings', (kind, enabled, point, count) => {
-  const settings = variables({ rpl_semi_sync_master_enabled: enabled, rpl_semi_sync_master_wait_point: point })
-  const finding = { isUrgent: true, cure: expect.stringContaining('= AFTER_SYNC') }
-  expect(findingsOfWaitPoint(kind, settings)).toMatchObject(Array(count).fill(finding))
-})

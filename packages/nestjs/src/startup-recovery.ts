@@ -2,6 +2,7 @@ import { scheduler } from 'node:timers/promises'
 import { Logger } from '@nestjs/common'
 import type { ModulesContainer } from '@nestjs/core'
 import type { ServeOptions } from '@verdict/participant'
+import { withServiceControl } from '@verdict/participant/internal'
 import type { Dependency } from './options.ts'
 import type { Servable } from './startup.ts'
 import {
@@ -129,7 +130,8 @@ export class StartupRecovery {
     )
     const stopReason = new Error('The recovery at startup has finished.')
     const migrate = (): Promise<never> => this.#stopped.promise.then(() => Promise.reject(stopReason))
-    await participant.serve({ ...serveOptions, migrate }).catch((error: unknown) => {
+    const options = withServiceControl({ ...serveOptions, migrate }, { migratesAtOnce: true })
+    await participant.serve(options).catch((error: unknown) => {
       if (error !== stopReason) throw error
     })
   }

@@ -9,13 +9,18 @@ export interface ServiceControl {
   readonly isShuttingDown: () => boolean
   /** Carries the messages to the client of the same service. */
   readonly link: LocalLink | undefined
+  /** Set if `migrate` only waits for a migration that runs elsewhere, so that the instance calls it at once. */
+  readonly migratesAtOnce: boolean
 }
 
 const key = sharedSymbol('service control')
 
 /** Adds the control to the options of `serve`. */
-export function withServiceControl<Options extends object>(options: Options, control: ServiceControl): Options {
-  return { ...options, [key]: control }
+export function withServiceControl<Options extends object>(
+  options: Options,
+  control: Partial<ServiceControl>,
+): Options {
+  return { ...options, [key]: { ...serviceControlOf(options), ...control } }
 }
 
 export function serviceControlOf(options: object): Partial<ServiceControl> {

@@ -16,6 +16,9 @@ const sound: ServerSettings = {
   mayWrite: true,
   database: 'orders',
   place: '1/1',
+  startedAt: '2026-03-01T08:00:00.000000Z',
+  isStandby: false,
+  isReadOnlyByDefault: false,
 }
 
 test.each<[Partial<ServerSettings>, string]>([

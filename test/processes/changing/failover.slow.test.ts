@@ -43,13 +43,14 @@ table('a failover', failover, [
     stopsWith: /prints f/,
   },
   {
-    title: 'to an asynchronous standby loses what the standby lacks, which Verdict cannot detect',
+    title: 'to an asynchronous standby loses what the standby lacks, and status names the hazards',
     instead: {
       makeSynchronous: forgotten,
       check: leaveStandbyBehind,
       fence: (system, fence) => system.whileSettled(fence),
     },
     splits: true,
+    status: /payments service has lost its part/,
   },
   {
     title: 'without fencing loses nothing if replication is synchronous',
@@ -57,8 +58,7 @@ table('a failover', failover, [
     finally: expectOldPrimaryLeft,
   },
   {
-    title:
-      'without fencing loses commits if replication is asynchronous, and status names only those that were under way',
+    title: 'without fencing loses commits if replication is asynchronous, and status names the hazards',
     instead: {
       makeSynchronous: forgotten,
       check: forgotten,
@@ -66,7 +66,7 @@ table('a failover', failover, [
       promote: (system, promote) => promote().then(() => system.load.seeSeveral('committed')),
     },
     splits: true,
-    status: /All is well|payments service has lost its part/,
+    status: /payments service has lost its part/,
     finally: expectOldPrimaryLeft,
   },
 ])

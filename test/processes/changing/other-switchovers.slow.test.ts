@@ -23,7 +23,7 @@ table('a switchover', switchover, [
     stopsWith: /prints f/,
   },
   {
-    title: 'without the check loses what the standby lacks, which Verdict cannot detect',
+    title: 'without the check loses what the standby lacks, and status names the hazards',
     instead: {
       async stop(system, stop) {
         await leaveStandbyBehind(system)
@@ -32,6 +32,7 @@ table('a switchover', switchover, [
       check: forgotten,
     },
     splits: true,
+    status: /payments service has lost its part/,
   },
   {
     title: 'without the promotion refuses transfers, and status names the standby',

@@ -42,13 +42,13 @@ test.each(['an asynchronous', 'a synchronous'])('%s migration gets a table that 
   const group = await startMemoryReplica(world)
   resources.defer(() => group.stop())
 
-  const migrating = Promise.withResolvers<void>()
+  const refusing = Promise.withResolvers<void>()
   const stuck = defineParticipant({
     name: 'stuck',
     resource: memoryResource(),
     operations: {
       async wait(): Promise<void> {
-        await migrating.promise
+        await refusing.promise
         throw refuse('too-late')
       },
     },
@@ -66,37 +66,35 @@ test.each(['an asynchronous', 'a synchronous'])('%s migration gets a table that 
   await before.stop()
   expect(await prepared()).toBe(1)
 
-  if (kind === 'a synchronous') {
-    migrating.resolve()
-    await sale
-  }
   using warned = collectWarnings()
-  const migrate = () => {
-    migrating.resolve()
-    // On a slow machine the warning comes before the outcome.
-    const isLate = warned.messages.join().includes('its migration may be waiting')
-    return kind === 'a synchronous' && !isLate ? migrateSync(database.url) : query(database, alterTable)
-  }
-  resources.use(await payments.serve({ settings: { ...settings, sweepMs: 60_000 }, migrate }))
+  const migrate = () => (kind === 'a synchronous' ? migrateSync(database.url) : query(database, alterTable))
+  const starting = payments.serve({ settings: { ...settings, sweepMs: 60_000 }, migrate })
+  await expect.poll(() => warned.messages.join()).toContain('its migration waits for')
+  refusing.resolve()
+  resources.use(await starting)
   expect(await sale).toBe('TransactionAborted')
   expect(await query(database, 'select * from account')).toEqual([{ id: 'anna', cents: 100, name: null }])
 })
 
-test.each(['running', 'down'])('a blocked migration names the prepared branch while NATS is %s', async (state) => {
+test.each(['running', 'down'])('a migration gets the rows of a prepared branch while NATS is %s', async (state) => {
   await using nats = await startNats()
   await using testDb = await TestDatabase.make()
   const earlier = await testDb.start()
   const note = await testDb.prepared(earlier, 'a1')
   if (state === 'down') await nats.stop()
   using warned = collectWarnings()
+  let rows: unknown
   const starting = startService({
     name: 'payments',
     servers: nats.url,
     signals: [],
     database: postgres({ connectionString: testDb.server.url }),
-    migrate: () => testDb.sql('alter table account add column name text'),
+    migrate: async () => {
+      rows = await testDb.sql('select id from verdict.branch')
+    },
   })
   await expect.poll(() => warned.messages.join()).toContain(`the prepared transaction ${note.id}`)
-  await earlier.finish(note, 'aborted')
+  await earlier.finish(note, 'committed')
   await (await starting).stop()
+  expect(rows).toEqual([{ id: note.id }])
 })

@@ -71,6 +71,12 @@ const explanations: Readonly<Partial<Record<string, (participant: string) => Exp
     command: movedCommand(participant),
     ...runbook,
   }),
+  'two-primaries': (participant) => ({
+    cause: 'its database and that of a running instance are separate copies',
+    data: 'Safe, if the running instances use the right database.',
+    action: `Stop the instance or the database server that ${participant} should not use. An instance on a copy takes over if the others are gone for a minute.`,
+    ...runbook,
+  }),
   'store-left': (participant) => ({
     cause: 'it runs on a database that was declared as left',
     data: compareData,

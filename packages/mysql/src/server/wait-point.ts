@@ -1,15 +1,24 @@
-import type { StoreFinding } from '@verdict/protocol'
-import { changing } from './flush-settings.ts'
-import type { ServerKind } from './server-kind.ts'
+// With its default wait point, MariaDB confirms XA PREPARE before a semi-synchronous replica has the branch, so a
+// failover could lose a vote. An ordinary commit does wait, and the replica gets the binary log in order (rule R13).
 
-const variable = 'rpl_semi_sync_master_wait_point'
+/** SQL for MariaDB: returns a row if only commits wait for the replica. The settings may change at any time. */
+export const selectLateWaitPoint = `select 1 from dual
+  where @@rpl_semi_sync_master_enabled and @@rpl_semi_sync_master_wait_point <> 'AFTER_SYNC' limit 1`
 
-export const waitPointVariables: readonly string[] = ['rpl_semi_sync_master_enabled', variable]
-
-/** With its default wait point, MariaDB confirms XA PREPARE before a semi-synchronous replica has it (rule R13). */
-export function findingsOfWaitPoint(kind: ServerKind, variables: ReadonlyMap<string, string>): readonly StoreFinding[] {
-  const isSemiSynchronous = kind === 'MariaDB' && variables.get('rpl_semi_sync_master_enabled') === 'ON'
-  if (!isSemiSynchronous || variables.get(variable) === 'AFTER_SYNC') return []
-  const what = `${variable} is ${variables.get(variable)}, expected AFTER_SYNC: a failover to the replica can lose this service's part of a committed transaction.`
-  return [{ severity: 'warning', isUrgent: true, what, cure: changing(kind, variable, 'AFTER_SYNC') }]
+/**
+ * Lets concurrent votes share one commit, so that they occupy only one session. Each call gets the result of a commit
+ * that has begun after the call.
+ */
+export function sharedCommit<T>(commit: () => Promise<T>): () => Promise<T> {
+  let running: Promise<unknown> = Promise.resolve()
+  let next: Promise<T> | undefined
+  return () => {
+    next ??= running.then(() => {
+      next = undefined
+      const result = commit()
+      running = result.catch(() => undefined) // the callers get the error
+      return result
+    })
+    return next
+  }
 }

@@ -18,11 +18,14 @@ export class AddressCheck {
   other: 'another-store' | 'no-tables' | undefined
   /** Whether the last check could not reach the address. */
   hasFailed = false
+  /** The last server on which the instance's store has accepted writes. */
+  primary: string | undefined
 
   constructor(resource: Pick<Resource<object>, 'identify'>, store: StoreIdentity, clock: World['clock']) {
     this.#resource = resource
     this.#store = store
     this.#clock = clock
+    this.primary = store.server
   }
 
   /** Runs one check. If the address is unreachable, `other` keeps its previous value. Never rejects. */
@@ -37,6 +40,7 @@ export class AddressCheck {
       const reached = await this.#resource.identify()
       if (this.#running !== check) return
       this.hasFailed = false
+      if (reached?.lineage === lineage && !reached.isReadOnly) this.primary = reached.server ?? this.primary
       if (reached === undefined) this.other = 'no-tables'
       else this.other = reached.lineage === lineage ? undefined : 'another-store'
     } catch {

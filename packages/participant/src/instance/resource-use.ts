@@ -1,7 +1,6 @@
 import type { ParticipantName } from '@verdict/protocol'
-import type { HeldRow, Resource, ResourceContext, ResourceFacts } from '../contract/resource.ts'
+import type { Resource, ResourceContext, ResourceFacts } from '../contract/resource.ts'
 import { ParticipantError } from '../core/errors.ts'
-import { maxNamedBranches } from './blocked-migration.ts'
 
 /** A resource that instances of this process use. */
 interface Use {
@@ -49,23 +48,26 @@ export async function startResource(resource: Resource<object>, context: Resourc
 /**
  * Starts a resource and stops it again, to find mistakes in its configuration while NATS is unreachable. If the
  * resource must ask a group before creating its journal, the journal is not created yet.
- * @returns the oldest prepared branch, if there is one
- * @throws any error of the resource's `start`
+ * @param meanwhile runs while the resource is started, unless its journal is postponed
+ * @throws any error of the resource's `start`, or of `meanwhile`
  */
 export async function checkResource(
   resource: Resource<object>,
   participant: ParticipantName,
-): Promise<readonly HeldRow[]> {
+  meanwhile?: () => Promise<void>,
+): Promise<void> {
   const postponed = new Error('The journal is created once NATS is reachable.')
   try {
     await startResource(resource, { participant, isStoreRemembered: () => Promise.reject(postponed) })
   } catch (error) {
-    if (error === postponed) return []
+    if (error === postponed) return
     throw error
   }
-  const prepared = await resource.inDoubt(0, maxNamedBranches).catch(() => [])
-  await stopResource(resource)
-  return prepared
+  try {
+    await meanwhile?.()
+  } finally {
+    await stopResource(resource)
+  }
 }
 
 /** Stops a resource when the last instance stops using it. */

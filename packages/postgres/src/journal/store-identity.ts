@@ -17,14 +17,19 @@ export function lineageOf(place: string, replacement: string | null): string {
 /** The identity of a store. A physical standby has the identity of its primary, and a logical copy has its own. */
 export function identityOf(
   connection: Connection,
-  { place, database, isSuperuser, role }: ServerSettings,
+  { place, database, isSuperuser, role, startedAt, isStandby, isReadOnlyByDefault }: ServerSettings,
   { replacement }: JournalIdentity,
 ): StoreIdentity {
+  // Branches override a read-only default that only the service's pool or role has.
+  const isReadOnly = isStandby || (isReadOnlyByDefault && !connection.hasOwnReadOnlyDefault)
   return {
     place,
     lineage: lineageOf(place, replacement),
     text: textOf(database, connection),
     owner: isSuperuser ? 'a superuser' : `the role ${role}`,
+    // A copy of the files has the same identifier and timeline, so only the time of the start tells the servers apart.
+    server: `the server that started at ${startedAt}`,
+    ...(isReadOnly && { isReadOnly }),
   }
 }
 

@@ -26,7 +26,9 @@ const selectSettings = `
     has_table_privilege(to_regclass('verdict.branch'), 'insert') and has_table_privilege(to_regclass('verdict.branch'), 'select')
       and has_table_privilege(to_regclass('verdict.branch'), 'delete') and has_table_privilege(to_regclass('verdict.floor'), 'insert')
       and has_table_privilege(to_regclass('verdict.floor'), 'select') and has_table_privilege(to_regclass('verdict.floor'), 'update') as "mayWrite",
-    current_database() as database,
+    current_database() as database, pg_is_in_recovery() as "isStandby",
+    current_setting('default_transaction_read_only')::boolean as "isReadOnlyByDefault",
+    to_char(pg_postmaster_start_time() at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"') as "startedAt",
     (select system_identifier from pg_control_system()) || '/' ||
       (select oid from pg_database where datname = current_database()) as place`
 

@@ -53,7 +53,8 @@ export const changedStoreRules: readonly Rule[] = [
       const reader = await fixture.open(resource, true)
       assert.equal(await store.read(reader.session, 'a'), 'before')
       assert.deepEqual(await reader.prepare(fixture.note()), { kind: 'read-only' })
-      if (resource.identify) assert.deepEqual(await resource.identify(), fixture.facts.store)
+      const marked = fixture.facts.store?.server !== undefined && { isReadOnly: true }
+      if (resource.identify) assert.deepEqual(await resource.identify(), { ...fixture.facts.store, ...marked })
       const condition = await resource.examine?.()
       assert.ok(condition?.findings.some(({ severity }) => severity === 'error') ?? true, 'examine reports no error')
       await fixture.assertCommitted('late', undefined)

@@ -1,0 +1,248 @@
+// Restarts, failovers and physical copies, which all have the same store on another running server.
+import type { StoreIdentity } from '@verdict/participant'
+import { expect, test } from 'vitest'
+import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
+import type { Retention } from './group.ts'
+import { Stage } from './stage.ts'
+
+const on = (server: string): StoreIdentity => ({
+  place: 'shop',
+  lineage: 'shop',
+  text: `the shop at ${server}`,
+  server,
+})
+const [blue, green] = [on('blue'), on('green')]
+const previousRelease: StoreIdentity = { place: 'shop', lineage: 'shop', text: 'the shop' }
+
+/** The longest time until an instance has repeated its checks, and begun a search. */
+const checkedMs = 6_500
+
+type Reached = StoreIdentity | 'refuses' | 'hangs'
+
+/** Starts one instance of beta on each store. A script changes what their addresses reach. */
+async function setUp(stores: readonly StoreIdentity[], retention?: Retention) {
+  const reached: Reached[] = [...stores]
+  const state = { next: [...stores.keys()], looks: 0, failingLooks: 0 }
+  const stage = await Stage.set({
+    retention,
+    services: {
+      alpha: {},
+      beta: {
+        instances: stores.length,
+        adapt(resource) {
+          const [start, look] = [resource.start.bind(resource), resource.look.bind(resource)]
+          const index = state.next.shift() ?? 0
+          const identify = async (): Promise<StoreIdentity> => {
+            const found = reached[index]
+            if (found === 'hangs') await new Promise(() => undefined)
+            if (typeof found !== 'object') throw new Error('connection refused')
+            return found
+          }
+          resource.start = async (context) => ({ ...(await start(context)), store: await identify() })
+          resource.identify = identify
+          resource.look = (id) => {
+            state.looks += 1
+            return state.failingLooks-- > 0 ? Promise.reject(new Error('connection lost')) : look(id)
+          }
+        },
+      },
+    },
+  })
+  await stage.pass(1_000)
+  /** Restarts an instance on a store, and returns how long its start took. */
+  async function restart(number: number, store: StoreIdentity): Promise<number> {
+    const sinceMs = stage.simulation.nowMs
+    reached[number - 1] = store
+    state.next.push(number - 1)
+    stage.beta.restart(number)
+    await stage.until(() => stage.beta.serving.has(`beta-${number}`))
+    return stage.simulation.nowMs - sinceMs
+  }
+  const isReady = (number: number): boolean | undefined => stage.beta.serving.get(`beta-${number}`)?.isReady
+  return { stage, reached, state, restart, isReady }
+}
+
+/** Commits transfers, and returns the instances of beta that have run them. */
+async function workers(stage: Stage): Promise<string[]> {
+  const before = stage.beta.executed.length
+  for (let round = 0; round < 12; round += 1) {
+    const run = stage.client[round % 2 === 0 ? 'transfer' : 'submit']('alpha', 'beta', { amount: 1 })
+    await stage.until(() => run.done)
+    expect(run.result).toBe('committed')
+  }
+  return [...new Set(stage.beta.executed.slice(before).map((line) => line.split(' ')[0] ?? ''))].toSorted()
+}
+
+test('R9: an instance that starts on a copy takes no calls, names both servers, and the running one stays', async () => {
+  const { stage, restart, isReady } = await setUp([blue, blue])
+  expect(await restart(2, green)).toBeLessThan(500)
+  expect(await workers(stage)).toEqual(['beta-1'])
+  await stage.pass(120_000)
+  expect([await workers(stage), isReady(1), isReady(2)]).toEqual([['beta-1'], true, false])
+  expect(stage.beta.failures.map(({ error }) => String(error))).toEqual([
+    expect.stringMatching(/uses the shop at green \(green\).*uses the shop at blue \(blue\)/),
+  ])
+})
+
+test.each<[string, StoreIdentity, Reached]>([
+  ['has restarted or failed over', blue, green],
+  ['is down', blue, 'refuses'],
+  ['does not answer', blue, 'hangs'],
+  ['has become read-only', blue, { ...blue, isReadOnly: true }],
+  ['is unknown, as in the previous release', previousRelease, previousRelease],
+])('an instance takes calls at once if the server of a running one %s', async (_, first, now) => {
+  const { stage, reached, restart, isReady } = await setUp([first, first])
+  reached[0] = now
+  expect(await restart(2, green)).toBeLessThan(now === 'hangs' ? 4_500 : 500)
+  expect([isReady(2), stage.beta.failures]).toEqual([true, []])
+})
+
+test('an instance joins at once if its own server restarts while it starts', async () => {
+  const { stage, reached, restart, isReady } = await setUp([blue, blue])
+  stage.wire.rewrite('standing from beta', (message) => {
+    if (message.type === 'standing' && message.serverCheck === 'requested') reached.fill(green)
+    return message
+  })
+  await restart(2, on('stopping'))
+  expect([isReady(2), stage.beta.failures]).toEqual([true, []])
+})
+
+test('R9: of two instances that start at the same time on two primaries, exactly one works', async () => {
+  const { stage, state } = await setUp([blue, green])
+  // Each has heard of the other before either decides.
+  const recalled = stage.wire.hold('recalled')
+  const requests = stage.wire.hold('standing', ({ message }) => 'serverCheck' in message)
+  state.next.push(0, 1)
+  for (const number of [1, 2]) stage.beta.restart(number)
+  await stage.pass(500)
+  recalled.release()
+  await stage.until(() => requests.messages.length === 2)
+  requests.release()
+  await stage.until(() => stage.beta.serving.size === 2)
+  expect(await workers(stage)).toHaveLength(1)
+})
+
+test('a refused instance joins as soon as the running one has followed the failover', async () => {
+  const { stage, reached, restart, isReady } = await setUp([blue, blue])
+  await restart(2, green)
+  reached[0] = green
+  await stage.until(() => isReady(2) === true, 11_000)
+  expect(await workers(stage)).toEqual(['beta-1', 'beta-2'])
+})
+
+test('R9: a refused instance outwaits restarts of the original, and joins once that is gone', async () => {
+  const { stage, reached, restart, isReady } = await setUp([blue, blue])
+  await restart(2, green)
+  reached[0] = 'refuses'
+  await stage.pass(45_000)
+  reached[0] = on('blue again')
+  await stage.pass(11_000)
+  stage.beta.crash(1)
+  await stage.pass(45_000)
+  await restart(1, on('blue again'))
+  expect([isReady(1), isReady(2)]).toEqual([true, false])
+  await stage.pass(11_000)
+  stage.beta.crash(1)
+  await stage.until(() => isReady(2) === true, 70_000)
+  expect(await workers(stage)).toEqual(['beta-2'])
+})
+
+test('R9: a refused instance does not join because it has lost NATS', async () => {
+  const { stage, restart, isReady } = await setUp([blue, blue])
+  await restart(2, green)
+  const { bus } = stage.beta.instance(2).world
+  bus.trouble = () => 'The connection is lost.'
+  stage.simulation.network.disconnect('beta-2')
+  await stage.pass(120_000)
+  bus.trouble = () => undefined
+  stage.simulation.network.reconnect('beta-2')
+  await stage.pass(1_000)
+  expect(isReady(2)).toBe(false)
+})
+
+test('R9: a refused instance neither acknowledges nor votes, and ends its prepared branches once it joins', async () => {
+  const { stage, restart } = await setUp([blue, blue])
+  stage.beta.crash(2)
+  const stopLosing = stage.wire.lose('outcome to beta')
+  const transfer = stage.client.transfer('alpha', 'beta')
+  await stage.until(() => stage.wire.has('outcome to beta'))
+  await restart(2, green)
+  stage.beta.crash(1)
+  stopLosing()
+  await stage.pass(5_000)
+  const late = stage.client.submit('alpha', 'beta', { amount: 1, budgetMs: 1_000 })
+  await stage.pass(30_000)
+  expect([stage.beta.database.prepared().length, stage.wire.has('ack from beta')]).toEqual([1, false])
+  expect(stage.wire.all('vote from beta').filter(({ from }) => from === 'beta-2')).toEqual([])
+  expect(late.result).not.toBe('committed')
+  stage.wire.lose('outcome to beta')
+  await stage.until(() => stage.group.record(transfer.id)?.settled === true)
+})
+
+/** Runs four transfers until they are settled, and returns their ids. */
+async function settle(stage: Stage) {
+  const runs = []
+  for (let round = 0; round < 4; round += 1) {
+    const run = stage.client.transfer('alpha', 'beta')
+    runs.push(run)
+    await stage.until(() => run.done)
+    await stage.rest()
+  }
+  return runs.map(({ id }) => id)
+}
+
+test('R16: after a failover, exactly the settled commits that the new primary lacks are hazards', async () => {
+  const { stage, reached, state } = await setUp([blue])
+  const ids = await settle(stage)
+  stage.beta.database.failover({ kind: 'from-last', record: 'prepare', older: 1 })
+  reached[0] = { ...green, isReadOnly: true } // a standby may still catch up
+  await stage.pass(checkedMs)
+  expect(stage.group.status().hazardous).toBe(0)
+  reached[0] = green
+  state.failingLooks = 2
+  await stage.pass(checkedMs + 2_000)
+  const lost = [{ participant: 'beta', kind: 'effects-lost' }]
+  expect(ids.map((id) => stage.group.record(id)?.hazards)).toMatchObject([[], [], lost, lost])
+})
+
+test('a restart that loses nothing costs one read for each commit, and reports no hazard', async () => {
+  const { stage, reached, state } = await setUp([blue])
+  await settle(stage)
+  state.looks = 0
+  await stage.pass(checkedMs)
+  reached[0] = green
+  await stage.pass(3 * checkedMs)
+  expect([state.looks, stage.wire.has('hazard from beta')]).toEqual([4, false])
+})
+
+test('a commit whose row was cleaned up is not reported as lost', async () => {
+  const { stage, reached } = await setUp([blue], { keptEpochs: 3, epochMs: 2_000 })
+  await settle(stage)
+  await stage.until(() => stage.beta.database.rows().length === 0)
+  reached[0] = green
+  await stage.pass(checkedMs)
+  expect(stage.wire.has('hazard from beta')).toBe(false)
+})
+
+test.each(['transfer', 'submit'] as const)(
+  'two services whose migrations wait for the same undecided %s both start after a loss of the leader',
+  async (how) => {
+    using _ = collectWarnings()
+    const prepared: number[] = []
+    let stage: Stage | undefined
+    const migrating = (name: string) => ({
+      migrate: () => stage && prepared.push(stage.service(name).database.prepared().length),
+    })
+    stage = await Stage.set({ services: { alpha: migrating('alpha'), beta: migrating('beta') } })
+    const { alpha, beta } = stage
+    const stopLosing = stage.wire.lose('vote from beta')
+    stage.client[how]('alpha', 'beta')
+    await stage.until(() => [alpha, beta].every(({ database }) => database.prepared().length === 1))
+    stage.client.process.crash()
+    stage.group.crashLeader()
+    for (const service of [alpha, beta]) service.restart()
+    stopLosing()
+    await stage.until(() => prepared.length === 2, 30_000)
+    expect([prepared, alpha.balance() + beta.balance()]).toEqual([[0, 0], 200])
+  },
+)
