@@ -1,6 +1,6 @@
 // A redirect in reply to a write usually means that the route has not run, as when a service enforces HTTPS (rule H2).
 // Only 303 reports a result.
-import { type RequestHead, serviceAt } from '@verdict/context'
+import { type Allowance, type RequestHead, serviceAt } from '@verdict/context'
 import type { ParticipantName } from '@verdict/protocol'
 import type { OutgoingCalls } from '@verdict/protocol/internal'
 
@@ -10,6 +10,7 @@ export interface SentRequest {
   readonly participant: ParticipantName
   readonly url: URL
   readonly head: RequestHead
+  readonly allowance: Allowance | undefined
 }
 
 /** A redirect by 307 or 308 that the client has yet to follow. */
@@ -17,6 +18,8 @@ interface PendingRedirect {
   readonly request: string
   readonly end: () => void
 }
+
+const readingMethods = ['GET', 'HEAD', 'OPTIONS']
 
 const pending = new WeakMap<OutgoingCalls, PendingRedirect[]>()
 
@@ -31,7 +34,7 @@ export function noteRequest({ calls, url, head }: SentRequest): void {
 
 /** Forbids the commit after a redirect of a write, unless the client sends the same write to a declared service. */
 export function checkRedirect({ calls, participant, url, head }: SentRequest, response: Buffer): void {
-  if (['GET', 'HEAD', 'OPTIONS'].includes(head.method)) return
+  if (readingMethods.includes(head.method)) return
   const text = finalHeadOf(response)
   const [, status] = /^HTTP\/1\.1 (30[1278])/.exec(text) ?? []
   if (status === undefined) return
@@ -49,6 +52,23 @@ export function checkRedirect({ calls, participant, url, head }: SentRequest, re
     const redirect = { request: describe(head.method, target), end: calls.track(what, failure) }
     pending.set(calls, [...(pending.get(calls) ?? []), redirect])
   }
+}
+
+/** The callbacks of `allowRefusal` in which a write was redirected. */
+const redirected = new WeakSet<Allowance>()
+
+/**
+ * Forbids the commit if an allowed refusal follows a redirect of a write. A client that follows redirects shows only
+ * the refusal, but the request before it was accepted, and is not undone (rule C8).
+ */
+export function checkRefusal({ calls, participant, head, allowance }: SentRequest, response: Buffer): void {
+  if (allowance === undefined) return
+  const [, status = ''] = /^HTTP\/1\.1 (\d{3})/.exec(finalHeadOf(response)) ?? []
+  if (/^30[12378]/.test(status) && !readingMethods.includes(head.method)) redirected.add(allowance)
+  else if (redirected.has(allowance) && allowance.codes.includes(`http-${status}`))
+    calls.forbidCommit(
+      `${participant} responded with ${status} after a redirect, and allowRefusal cannot undo the redirected request. Send the request to the final URL, or pass redirect: 'manual'.`,
+    )
 }
 
 /** Returns the status line and the headers, after any interim responses. */

@@ -83,6 +83,7 @@ export class AmbientStore {
       prepare: (note) => end(() => branch.prepare(note)),
       commit: (note) => end(() => branch.commit(note)),
       rollback: () => branch.rollback(),
+      ...(branch.savepoint && { savepoint: branch.savepoint.bind(branch) }),
     }
   }
 }

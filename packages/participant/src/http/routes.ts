@@ -128,7 +128,8 @@ export function findRoute(participant: string, routes: Routes | undefined, run: 
     throw refuse(
       `${participant} does not allow ${method} ${path} in a transaction. Add the route to the option routes of ${participant}. Its routes are: ${describeEntries(routes.allowed, path)}.`,
     )
-  const request = { bytes, head, participant, route: `${method} ${path}` }
+  const isUndoneAfter = (code: string): boolean => run.undoable?.allows(code) === true
+  const request = { bytes, head, participant, route: `${method} ${path}`, isUndoneAfter }
   const serve = (hasConflict: () => boolean): Promise<Uint8Array> => {
     // The `around` hook has run by now, and may have waited for the application.
     if (!isStarting(routes.server)) return serveRequest(routes.server, { ...request, hasConflict }, signal)

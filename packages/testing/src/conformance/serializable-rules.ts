@@ -3,10 +3,10 @@ import { type Resource, ResourceRefusal } from '@verdict/participant'
 import type { Rule } from './rule.ts'
 import type { StoreFixture } from './store-fixture.ts'
 
-const serializable = { lockTimeoutMs: 300, serializable: 'shared' } as const
+export const serializable = { lockTimeoutMs: 300, serializable: 'shared' } as const
 
 /** Whether a serializable branch can prepare a change of the key. The branch leaves nothing behind. */
-async function mayChange<Session extends object>(
+export async function mayChange<Session extends object>(
   fixture: StoreFixture<Session>,
   resource: Resource<Session>,
   key: string,

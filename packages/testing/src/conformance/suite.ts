@@ -15,6 +15,7 @@ import { passedCallRules } from './passed-call-rules.ts'
 import { prepareRules } from './prepare-rules.ts'
 import { queueRules } from './queue-rules.ts'
 import type { Rule } from './rule.ts'
+import { savepointRules } from './savepoint-rules.ts'
 import { scheduleRules } from './schedule-rules.ts'
 import { serializableRules } from './serializable-rules.ts'
 import { snapshotRules } from './snapshot-rules.ts'
@@ -42,6 +43,7 @@ export const resourceRules: readonly Rule[] = [
   ...changedStoreRules,
   ...statementHookRules,
   ...serializableRules,
+  ...savepointRules,
 ]
 
 /** The two functions that the conformance suite needs from a test runner, such as vitest or node:test. */

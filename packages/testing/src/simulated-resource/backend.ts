@@ -126,6 +126,19 @@ export class Backend {
     return this.#statement(async ({ notices }) => void notices.push(text))
   }
 
+  /** Sets a savepoint, and returns the statement that rolls back to it. Locks stay, as in MySQL. */
+  savepoint(): Promise<() => void> {
+    return this.#statement(async (transaction) => {
+      const [writes, notices] = [[...transaction.writes], transaction.notices.length]
+      return () => {
+        transaction.writes.clear()
+        for (const [key, value] of writes) transaction.writes.set(key, value)
+        transaction.notices.length = notices
+        transaction.failed = false
+      }
+    })
+  }
+
   /** Whether the local transaction has any effect that its commit makes final. */
   hasEffects(): boolean {
     if (this.#transaction === undefined) return false

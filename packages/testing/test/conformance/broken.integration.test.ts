@@ -410,6 +410,26 @@ const defects: readonly {
     }),
   },
   {
+    defect: 'reports a rollback to a savepoint that it has not made',
+    caughtBy: /^savepoint: rollBack undoes/,
+    change: (correct) => ({
+      open: async (options) =>
+        Object.assign(await correct.open(options), {
+          savepoint: () => ({ async release() {}, rollBack: async () => true }),
+        }),
+    }),
+  },
+  {
+    defect: 'confirms that a branch with a notification is unchanged',
+    caughtBy: /^confirmUnchanged: is false after an effect/,
+    change: (correct) => ({
+      async open(options) {
+        const branch = await correct.open(options)
+        return Object.assign(branch, { confirmUnchanged: async () => !branch.hasWritten })
+      },
+    }),
+  },
+  {
     defect: 'lets a read-only branch write',
     caughtBy: /^a read-only branch reads, refuses to write/,
     change: (correct) => ({ open: ({ lockTimeoutMs }) => correct.open({ lockTimeoutMs }) }),
