@@ -1,0 +1,3 @@
+import { describeRefusals } from './suite.ts'
+
+describeRefusals('postgres', ['pg'], 20)
