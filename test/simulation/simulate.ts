@@ -6,8 +6,9 @@ import { parseArgs } from 'node:util'
 import { runBurstHistory } from './bursts/burst-history.ts'
 import { styles } from './bursts/burst-plan.ts'
 import { chainStates } from './chains/chain-coverage.ts'
-import { runChainHistory, runHttpHistory } from './chains/chain-history.ts'
+import { runChainHistory, runHttpHistory, runRefusalHistory } from './chains/chain-history.ts'
 import { httpStates } from './chains/http-coverage.ts'
+import { refusalStates } from './chains/refusal-coverage.ts'
 import { addReached, coverageReport, unknown } from './coverage-report.ts'
 import { deadlockStates } from './deadlocks/deadlock-checker.ts'
 import { runDeadlockHistory } from './deadlocks/deadlock-history.ts'
@@ -37,6 +38,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
   --with hooks=1  give the resources statement hooks as in production, so that branches wait for earlier commits
   --with chains=1  run histories of call chains instead; further --with set the rates of their faults
   --with http=1  run histories of HTTP requests instead; further --with set the rates of their faults
+  --with refusals=1  run histories of allowRefusal instead; further --with set the rates of their faults
   --with deadlocks=1  run histories of deadlocks instead; further --with set the rates of their faults
   --with bursts=1  run histories of bursts instead, which have no faults and print no trace
   --with snapshots=1  run histories of snapshots instead; further --with set the rates of their faults
@@ -48,6 +50,7 @@ const usage = `npm run simulate -- [--seeds N] [--from S | --seed S] [--within S
 const kinds = [
   { name: 'chains', run: runChainHistory, states: chainStates },
   { name: 'http', run: runHttpHistory, states: httpStates },
+  { name: 'refusals', run: runRefusalHistory, states: refusalStates },
   { name: 'deadlocks', run: runDeadlockHistory, states: deadlockStates },
   { name: 'bursts', run: runBurstHistory, states: [...styles, ...waitStates] },
   { name: 'snapshots', run: runSnapshotHistory, states: snapshotStates },

@@ -23,6 +23,8 @@ export interface PlannedCall extends Caller {
   readonly usesSharedRow: boolean
   readonly pauseMs: number
   readonly refuses: boolean
+  /** Whether its caller makes it in `allowRefusal`, and continues if it is refused. */
+  readonly isAllowed: boolean
   /** Whether its caller awaits it. */
   readonly isAwaited: boolean
   /** The service to which it defers a call. */
@@ -60,6 +62,7 @@ export interface TreeMix {
   readonly refusing: number
   readonly unawaited: number
   readonly http: number
+  readonly allowing: number
 }
 
 /** How many delegations an instance sends at once (`delegationWindow`). */
@@ -80,6 +83,7 @@ const plainCall = {
   usesSharedRow: false,
   pauseMs: 0,
   refuses: false,
+  isAllowed: false,
   isAwaited: true,
   defersTo: undefined,
   isLocal: false,
@@ -101,6 +105,7 @@ export function drawTreeMix(random: SeededRandom): TreeMix {
     refusing: random.pick([0, 0, 0, 0, 0.15]),
     unawaited: random.pick([0, 0, 0, 0, 0.2]),
     http: 0,
+    allowing: 0,
   }
 }
 
@@ -155,6 +160,7 @@ export function drawTree(
     isAwaited: !random.chance(mix.unawaited),
     defersTo: random.chance(mix.deferring) ? random.pick(services) : undefined,
     isHttp: mix.http > 0 && random.chance(mix.http),
+    isAllowed: mix.allowing > 0 && random.chance(mix.allowing),
   })
   const drawOwn = (): PlannedCall => {
     const call = { ...drawPlainCall(owner, owner, `${key}.own`), isLocal: random.chance(0.5) }

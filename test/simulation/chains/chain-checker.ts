@@ -28,6 +28,8 @@ export interface Run {
   readonly world: SimulatedWorld
   /** The runs whose values it has received, by the keys of its calls. */
   readonly received: Map<string, Run>
+  /** The keys of its calls whose refusal it has allowed, and after which it has continued. */
+  readonly refused: Set<string>
   /** The value of the tally row after its write. */
   tally?: number
   hasEnded: boolean
@@ -272,6 +274,7 @@ export class ChainChecker {
       madeBy,
       world,
       received: new Map(),
+      refused: new Set(),
       hasEnded: false,
     }
     this.#runs.push(run)
@@ -296,10 +299,11 @@ export class ChainChecker {
 
 /**
  * The runs that make up a committed tree. Every call of it must have returned a value, even if its caller ignores
- * errors (rules C4, C6).
+ * errors (rules C4, C6). The exception is an allowed refusal, after which nothing of that call may stay (rule C8).
  */
 function acceptedRuns(caller: Run): Run[] {
   return caller.calls.flatMap((call) => {
+    if (caller.refused.has(call.key)) return []
     const run = caller.received.get(call.key)
     if (run === undefined)
       throw new InvariantError(`${caller.tree.key} is committed, but its call ${call.key} has returned no value`)
@@ -318,10 +322,13 @@ function plannedEffects({ writes, to, defersTo }: PlannedCall): string[] {
 function possibleReasons(tree: CallTree): string[] {
   const calls = callsOf(tree)
   const leavesCallOpen = calls.some((call) => call.calls.some(({ isAwaited }) => !isAwaited))
+  const isSurvived = (call: PlannedCall): boolean =>
+    call.isAllowed && call.calls.length === 0 && call.to !== tree.own?.to
+  const aborting = calls.filter((call) => call.refuses && !isSurvived(call))
   return [
     ...(hasCycle(tree) || mayCross(tree) ? [reasonCodes.nestedCall] : []),
-    ...(calls.some(({ refuses }) => refuses) ? [refusalCode] : []),
-    ...(calls.some(({ refuses, isHttp }) => refuses && isHttp) ? [reasonCodes.operationFailed] : []),
+    ...(aborting.length > 0 ? [refusalCode] : []),
+    ...(aborting.some(({ isHttp }) => isHttp) ? [reasonCodes.operationFailed, 'http-402'] : []),
     ...(tree.calls.some(({ isAwaited, isHttp }) => !isAwaited && isHttp) ? [reasonCodes.clientAborted] : []),
     ...(leavesCallOpen ? [reasonCodes.operationFailed] : []),
     ...(calls.some(({ usesSharedRow }) => usesSharedRow) ? [reasonCodes.lockTimeout, reasonCodes.deadlock] : []),
@@ -333,6 +340,6 @@ function describeTree(tree: CallTree): string {
   const describeCalls = ({ calls, isParallel }: PlannedCall | CallTree): string =>
     calls.length === 0 ? '' : `(${calls.map(describeCall).join(isParallel ? ' | ' : ', ')})`
   const describeCall = (call: PlannedCall): string =>
-    `${call.isLocal ? 'local ' : ''}${call.isHttp ? 'http ' : ''}${call.isAwaited ? '' : 'unawaited '}${call.refuses ? 'refusing ' : ''}${call.to}${describeCalls(call)}`
+    `${call.isLocal ? 'local ' : ''}${call.isHttp ? 'http ' : ''}${call.isAwaited ? '' : 'unawaited '}${call.isAllowed ? 'allowed ' : ''}${call.refuses ? 'refusing ' : ''}${call.to}${describeCalls(call)}`
   return `${tree.key}: ${tree.own === undefined ? '' : `own ${describeCall(tree.own)}, then `}${describeCalls(tree)}`
 }

@@ -70,6 +70,15 @@ export function drawHttpConfig(random: SeededRandom, given: Overrides = []): Cha
   }
 }
 
+/** Draws a history in which many calls refuse, and most are made in `allowRefusal` (rule C8). */
+export function drawRefusalConfig(random: SeededRandom, given: Overrides = []): ChainConfig {
+  const config = drawChainConfig(random, given)
+  const own = random.fork('refusals')
+  const refusals = { refusing: own.pick([0.2, 0.4]), allowing: own.pick([0.9, 1]), writing: own.pick([0.3, 0.8]) }
+  const mix = { ...config.workload.mix, ...refusals, http: own.pick([0, 0.5]), unawaited: 0, wide: 0 }
+  return { ...config, workload: { ...config.workload, mix, treesPerOwner: own.integer(2, 4) } }
+}
+
 /**
  * A history with given rates is never mild.
  * @throws Error when a given value is not the rate of a fault

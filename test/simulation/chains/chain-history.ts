@@ -7,19 +7,31 @@ import { clearLeftovers } from '../leftovers.ts'
 import { Nemesis } from '../nemesis.ts'
 import { System } from '../system.ts'
 import { ChainChecker, releasedWithinMs } from './chain-checker.ts'
-import { drawChainConfig, drawHttpConfig } from './chain-config.ts'
+import { drawChainConfig, drawHttpConfig, drawRefusalConfig } from './chain-config.ts'
 import { ChainCoverage } from './chain-coverage.ts'
 import { ChainWorkload } from './chain-workload.ts'
 import { injectDelegationFaults, lateMs } from './delegation-faults.ts'
 import { HttpCoverage } from './http-coverage.ts'
 import { injectHttpFaults } from './http-faults.ts'
+import { RefusalCoverage } from './refusal-coverage.ts'
 
 /** How long an idle system runs on, so that late messages arrive and the checks that follow an abort run. */
 const afterglowMs = Math.max(lateMs[1], releasedWithinMs)
 
 /** Runs a history of call trees in which most calls are HTTP requests. */
 export function runHttpHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
-  return runChainHistory(seed, { ...options, hasHttp: true })
+  return runChainHistory(seed, { ...options, kind: 'http' })
+}
+
+/** Runs a history of call trees whose callers survive refusals. */
+export function runRefusalHistory(seed: number, options: HistoryOptions = {}): Promise<History> {
+  return runChainHistory(seed, { ...options, kind: 'refusals' })
+}
+
+const kinds = {
+  chains: { drawConfig: drawChainConfig, Coverage: ChainCoverage },
+  http: { drawConfig: drawHttpConfig, Coverage: HttpCoverage },
+  refusals: { drawConfig: drawRefusalConfig, Coverage: RefusalCoverage },
 }
 
 /**
@@ -29,12 +41,13 @@ export function runHttpHistory(seed: number, options: HistoryOptions = {}): Prom
  */
 export async function runChainHistory(
   seed: number,
-  options: HistoryOptions & { readonly hasHttp?: boolean } = {},
+  options: HistoryOptions & { readonly kind?: keyof typeof kinds } = {},
 ): Promise<History> {
   clearLeftovers()
   const trace = { describe: describePayload, ...(options.print && { print: options.print }) }
   const simulation = new Simulation({ seed, trace })
-  const config = (options.hasHttp ? drawHttpConfig : drawChainConfig)(simulation.random.fork('chains'), options.given)
+  const { drawConfig, Coverage } = kinds[options.kind ?? 'chains']
+  const config = drawConfig(simulation.random.fork('chains'), options.given)
   const { size, workload, roles, rates, isMild } = config
   const checker = new ChainChecker(simulation, isMild ? workload.budgetMs / 2 : undefined, rates.delegationLost > 0)
   const system = new System(
@@ -48,7 +61,7 @@ export async function runChainHistory(
     bank.onEvent((_, event) => {
       if (event.kind === 'failed' && event.what.includes('afterCommit')) checker.gaveUp(bank, event.id)
     })
-  const coverage = options.hasHttp ? new HttpCoverage(system) : new ChainCoverage(system)
+  const coverage = new Coverage(system)
   const invariants = new Invariants(system)
   simulation.afterEachStep(() => {
     checker.step()
@@ -61,7 +74,7 @@ export async function runChainHistory(
   await simulation.runUntil(() => checker.trees.size > 0, { withinMs: restWithinMs })
   nemesis.start()
   injectDelegationFaults(system, nemesis, rates, config.maxLosses)
-  if (options.hasHttp) injectHttpFaults(system, nemesis, rates)
+  if (options.kind === 'http') injectHttpFaults(system, nemesis, rates)
   const isDone = (): boolean => system.clients.every((client) => client.isDone)
   let isOver = false
   simulation.plan(config.faultPeriodMs, () => {

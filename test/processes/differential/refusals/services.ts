@@ -69,7 +69,7 @@ export async function startServices(
 ): Promise<RefusalServices> {
   const isPostgres = server.name === 'postgres'
   const openDatabase = async (openLibrary: OpenLibrary) => {
-    const database = running.adopt(await server.createDatabase(), (one) => one.close())
+    const database = running.adopt(await server.createDatabase('read committed'), (one) => one.close())
     const library = await openLibrary({ url: database.url, isPostgres, hooks: new TenantHooks(isPostgres) })
     return { database, library: running.adopt(library, async (one) => void (await one.end())) }
   }
