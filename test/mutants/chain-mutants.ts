@@ -101,8 +101,8 @@ export const chainMutants: readonly Mutant[] = [
   {
     fault: 'an operation commits a call whose savepoint was rolled back',
     package: 'participant',
-    code: 'branch.callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))',
-    replacement: '',
+    code: '(undoable ?? branch).callbacks.noteCall(() => this.forbidCommit(calledInSavepoint(what)))',
+    replacement: '() => undefined',
     caughtBy: caught('nested-calls', 'if an operation has made a call in it'),
   },
   {

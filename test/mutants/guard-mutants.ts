@@ -41,7 +41,7 @@ export const guardMutants: readonly Mutant[] = [
   {
     fault: 'guard: a late write of a branch that has only read is dropped beside the commit',
     package: 'participant',
-    code: 'this.wantsOutcome ||= this.#mayRefuseLateQueries(operation.name)',
+    code: 'this.wantsOutcome ||= result.refusal === undefined && this.#mayRefuseLateQueries(operation.name)',
     replacement: '',
     caughtBy: leftRunning('the timer of an operation that has only read can write after a commit in one phase'),
   },

@@ -381,7 +381,7 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H8: a bound client uses the surrounding context',
     package: 'context',
-    code: 'enter: captureContext()',
+    code: 'enter: (work) => keepAllowance(enter, work)',
     replacement: 'enter: (work) => work()',
     caughtBy: requests('joins its own transaction from any context: httpAgent'),
   },

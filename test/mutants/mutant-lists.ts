@@ -1,6 +1,7 @@
 import { raftMutants } from '../../packages/raft/test/mutants/raft-mutants.ts'
 import { modelMutants } from '../protocol/model-mutants.ts'
 import { admissionMutants } from './admission-mutants.ts'
+import { allowedRefusalMutants } from './allowed-refusal-mutants.ts'
 import { callerWaitMutants } from './caller-wait-mutants.ts'
 import { chainMutants } from './chain-mutants.ts'
 import { chainToolMutants } from './chain-tool-mutants.ts'
@@ -99,7 +100,7 @@ export const lists: Readonly<Record<string, readonly Mutant[]>> = {
     ...readReplicaMutants,
     ...databaseRefusalMutants,
   ],
-  chains: chainMutants,
+  chains: [...chainMutants, ...allowedRefusalMutants],
   http: httpMutants,
   snapshots: snapshotMutants,
   visibility: visibilityMutants,

@@ -3,7 +3,8 @@ import { AsyncResource } from 'node:async_hooks'
 import http, { type IncomingMessage, type ServerResponse } from 'node:http'
 import { setImmediate } from 'node:timers/promises'
 import { allowRefusal, connect } from '@verdict/client'
-import { currentSession, defineParticipant } from '@verdict/participant'
+import { currentContext } from '@verdict/context'
+import { currentSession, defineParticipant, ResourceRefusal } from '@verdict/participant'
 import { memoryResource, rehearse, startInProcess } from '@verdict/testing'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
@@ -100,7 +101,9 @@ describe('a transaction survives an allowed status (C8)', () => {
 
   test('of a route whose verdict.join has thrown', async () => {
     await serve((_, response) =>
-      verdict.join(() => write().then(() => Promise.reject(new Error('no')))).catch(() => response.writeHead(402).end()),
+      verdict
+        .join(() => write().then(() => Promise.reject(new Error('no'))))
+        .catch(() => response.writeHead(402).end()),
     )
     expect([await abortOf(() => post('/other')), await written()]).toEqual([undefined, 1])
   })
@@ -132,6 +135,22 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
     const withoutContext = AsyncResource.bind((work: () => unknown) => work())
     await serve((_, response) => withoutContext(() => response.writeHead(402).end()))
     expect([(await abortOf(() => post('/other')))?.code, await written()]).toEqual(['http-402', 0])
+  })
+
+  test('if the refused route has got a response that hides a lock conflict', async () => {
+    const bankUrl = await listen(cleanup, http.createServer())
+    const bank = memoryResource({})
+    const server: http.RequestListener = (_, response) => {
+      const reason = { code: 'lock-timeout', message: 'Timed out.', retryable: true }
+      currentContext().operation?.noteError?.(new ResourceRefusal(reason))
+      response.end()
+    }
+    const definition = { name: 'bank', resource: bank, operations: {}, http: { server, routes: ['* /*'] } }
+    await serve((_, response) => fetch(bankUrl).then(() => response.writeHead(402).end()))
+    await using _ = await defineParticipant({ ...definition, callers: ['shop', `wallet-${services}`] }).serve()
+    joinHttp({ bank: bankUrl })
+    onTestFinished(() => void joinHttp({ bank: [] }))
+    expect((await abortOf(() => post('/other')))?.code).toBe('http-402')
   })
 
   test.each([303, 307])('if the refusal follows a redirect of a write with %i', async (status) => {

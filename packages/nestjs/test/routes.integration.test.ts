@@ -29,7 +29,7 @@ import {
 import { BaseExceptionFilter, HttpAdapterHost, NestFactory, REQUEST } from '@nestjs/core'
 import { ExpressAdapter } from '@nestjs/platform-express'
 import { FastifyAdapter } from '@nestjs/platform-fastify'
-import { connect, outside, type Verdict } from '@verdict/client'
+import { allowRefusal, connect, outside, type Verdict } from '@verdict/client'
 import { joinHttp } from '@verdict/http'
 import { currentSession, defineParticipant } from '@verdict/participant'
 import { ambientSession } from '@verdict/participant/internal'
@@ -182,6 +182,22 @@ describe.each(['Express', 'Fastify'] as const)('on %s', (platform) => {
       expect(seen).toMatchObject([status, { message }])
     }
     expect(store.value('reserved')).toBeUndefined()
+  })
+
+  test('a caller survives the error responses that it names, also with HttpService', async () => {
+    const url = await declared(await createStock(platform))
+    const http = new HttpService()
+    const { value } = await client.transaction(() =>
+      allowRefusal([403, 409], async () => [
+        await send(`${url}/items/1`, {}),
+        await firstValueFrom(http.post(`${url}/items/6`, {}, { headers: ann, proxy: false })).catch(
+          (error) => error.status,
+        ),
+        await send(`${url}/items/2`),
+      ]),
+    )
+    expect(value).toMatchObject([[403, {}], 409, [201, { data: { reserved: 2 } }]])
+    expect(store.value('reserved')).toBe(2)
   })
 
   test('a request that arrives before app.listen waits for it', async () => {

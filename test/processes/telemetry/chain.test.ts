@@ -1,6 +1,6 @@
 import { context, ROOT_CONTEXT, trace } from '@opentelemetry/api'
-import { connect } from '@verdict/client'
-import { type CallContext, defineParticipant } from '@verdict/participant'
+import { allowRefusal, connect } from '@verdict/client'
+import { type CallContext, defineParticipant, refuse } from '@verdict/participant'
 import { decodePacket } from '@verdict/protocol'
 import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import { expect, test } from 'vitest'
@@ -109,4 +109,19 @@ test('a repeated delegation adds no span to the delegated call, and leaves none 
     recorded.filter((span) => span.name === name).map(({ events }) => [...new Set(events.map((event) => event.name))])
   expect(eventsOf('ledger/book')).toHaveLength(2)
   expect(eventsOf('stock/sell').slice(0, 2)).toEqual([['resent'], ['repeated']])
+})
+
+test('a refusal that the caller survives shows at both services', async () => {
+  await using verdict = await startInProcess()
+  using recorded = new Recorded()
+  const operations = { debit: () => Promise.reject(refuse('declined')) }
+  const wallet = defineParticipant({ name: 'wallet', resource: memoryResource(), operations })
+  await using _ = await wallet.serve({ world: verdict.world })
+  await using client = await connect({ owner: 'orders', world: verdict.world })
+  await client.transaction((tx) =>
+    allowRefusal('declined', () => tx.on<typeof wallet>('wallet').debit()).catch(() => 0),
+  )
+  await until(() => recorded.open === 0, 25_000)
+  const calls = recorded.spans.filter(({ name }) => name === 'wallet/debit')
+  expect(calls.map(({ attributes }) => attributes['verdict.reason.code'])).toEqual(['declined', 'declined'])
 })

@@ -39,7 +39,12 @@ function copyPayloadIfSmall(message: Message): Message | undefined {
     const args = copyIfSmall(message.args)
     return args && { ...message, args }
   }
-  if (message.type === 'result' && message.result.kind === 'value' && !message.result.conflict) {
+  if (
+    message.type === 'result' &&
+    message.result.kind === 'value' &&
+    !message.result.conflict &&
+    !message.result.refusal
+  ) {
     const value = copyIfSmall(message.result.value)
     return value && { ...message, result: { ...message.result, value } }
   }

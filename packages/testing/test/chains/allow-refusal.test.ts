@@ -80,6 +80,19 @@ describe('a transaction survives an allowed refusal (C8)', () => {
     expect(await rows()).toEqual({ shop: 10, stock: 1 })
   })
 
+  test('and keeps guarding the reads of that call if it is serializable', async () => {
+    const store = new AmbientStore()
+    const { start: startResource } = store.resource
+    store.resource.start = async (context) => ({ ...(await startResource(context)), canSerialize: true })
+    let votes = 0
+    store.on.ending = () => (votes += 1)
+    const { client } = await start({ stock: { ...open, store } })
+    await client.transaction((tx) => attempt(tx, 'stock', declined))
+    expect(votes).toBe(0)
+    await client.transaction((tx) => attempt(tx, 'stock', declined), { isolationLevel: 'serializable' })
+    expect(votes).toBe(1)
+  })
+
   test('in a called service', async () => {
     const { client, rows } = await start(three)
     const fallBack: Step = async (orders) =>
@@ -178,6 +191,12 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
     expect(reason).toMatchObject({ code: 'declined', status: 402, participant: 'stock' })
   })
 
+  test('with the usual error, if verdict.join has begun it', async () => {
+    const { client } = await start(three)
+    const joining = client.join((tx) => allowRefusal('declined', () => call(tx, 'stock', declined)))
+    await expect(joining).rejects.toMatchObject({ name: 'TransactionAborted', status: 402 })
+  })
+
   test('after a refusal of a call that begins when the callback of allowRefusal has ended', async () => {
     const reason = await abortOf(async (tx) => {
       const later = await allowRefusal('declined', () => AsyncResource.bind(() => call(tx, 'stock', declined)))
@@ -213,6 +232,16 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
   ])('if the refused call has called a service that has %s', async (_, work) => {
     const refusing = declineAfter((stock) => call(stock, 'ledger', work))
     expect(await abortOf((tx) => attempt(tx, 'stock', refusing))).toMatchObject({ code: 'declined' })
+  })
+
+  test('if the refused call leaves its own call running', async () => {
+    const { client, rows } = await start(three)
+    const undone = Promise.withResolvers<void>()
+    const slow = declineAfter(
+      (stock) => void call(stock, 'ledger', (ledger) => undone.promise.then(() => write(ledger))),
+    )
+    const reason = await reasonOf(client.transaction((tx) => attempt(tx, 'stock', slow).finally(undone.resolve)))
+    expect([reason.code, await rows()]).toEqual(['declined', none])
   })
 
   test('if the refusal hides a lock conflict', async () => {

@@ -47,7 +47,15 @@ export function generate(seed: string): Program {
   const call = (to: Service): Call => {
     const refuses = below(2) === 0
     const steps = [...some(3, () => step(to)), ...failure(refuses)]
-    return { kind: 'call', id: ++ids, to, steps, isHttp: below(2) === 0, isAllowed: below(refuses ? 20 : 2) > 0, refuses }
+    return {
+      kind: 'call',
+      id: ++ids,
+      to,
+      steps,
+      isHttp: below(2) === 0,
+      isAllowed: below(refuses ? 20 : 2) > 0,
+      refuses,
+    }
   }
   return { calls: some(4, () => call(below(3) === 0 ? 'bank' : 'wallet')), isSerializable: below(4) === 0 }
 }
@@ -62,7 +70,9 @@ export function mayAbort({ calls, isSerializable }: Program, isPostgres: boolean
   const all = allSteps(calls).filter((step) => step.kind === 'call')
   const has = (call: Call, kinds: readonly Step['kind'][]): boolean =>
     allSteps(call.steps).some(({ kind }) => kinds.includes(kind))
-  const bankWrites = all.some((call) => call.to === 'bank' && has(call, ['note', 'add', 'book', 'duplicate', 'afterCommit']))
+  const bankWrites = all.some(
+    (call) => call.to === 'bank' && has(call, ['note', 'add', 'book', 'duplicate', 'afterCommit']),
+  )
   return all.some(
     (call) =>
       call.refuses &&

@@ -84,7 +84,10 @@ export async function startServices(
     const request = async (): Promise<boolean> => {
       if (isHttp) return (await fetch(`${urls[to]}/${id}`, { method: 'POST' })).ok
       const { run } = from.on<ParticipantContract>(to)
-      return await Promise.resolve(run?.(id)).then(Boolean, (error) => error.code !== 'declined' && Promise.reject(error))
+      return await Promise.resolve(run?.(id)).then(
+        Boolean,
+        (error) => error.code !== 'declined' && Promise.reject(error),
+      )
     }
     return isAllowed ? allowRefusal([402, 'declined'], request) : request()
   }
@@ -127,16 +130,25 @@ export async function startServices(
     async acrossServices({ calls, isSerializable }) {
       state = { steps: allSteps(calls), results: [], callbacks: [] }
       const { results, callbacks } = state
-      const options = { budgetMs: 30_000, wait: 'applied', ...(isSerializable && { isolationLevel: 'serializable' as const }) } as const
+      const options = {
+        budgetMs: 30_000,
+        wait: 'applied',
+        ...(isSerializable && { isolationLevel: 'serializable' as const }),
+      } as const
       const error = await verdict
         .transaction(async (tx) => {
           for (const call of calls) results.push(`${call.id}: ${await send(tx, call)}`)
         }, options)
-        .then(() => undefined, (thrown: unknown) => (isTransactionAborted(thrown) ? thrown : Promise.reject(thrown)))
+        .then(
+          () => undefined,
+          (thrown: unknown) => (isTransactionAborted(thrown) ? thrown : Promise.reject(thrown)),
+        )
       await inProcess.idle()
       const changes = await Promise.all(Object.values(stores).map(({ database }) => database.takeChanges()))
       const effects = [...changes.flat(), ...callbacks].sort()
-      return error ? { outcome: 'aborted', results: [], effects, cause: error.message } : { outcome: 'committed', results, effects }
+      return error
+        ? { outcome: 'aborted', results: [], effects, cause: error.message }
+        : { outcome: 'committed', results, effects }
     },
 
     async onOneDatabase({ calls }) {

@@ -83,7 +83,13 @@ function defineFixedTests(services: () => RefusalServices, isPostgres: boolean):
     const setting = sql("set app.step = '7'")
     const copy = accepted('wallet', sql("insert into note select 7 where current_setting('app.step', true) = '7'"))
     const level: Step = { kind: 'commit', id: ++ids, steps: [sql('set transaction isolation level repeatable read')] }
-    for (const [first, outcome] of [[refused(setting), 'committed'], [refused(setting, level), 'aborted']] as const)
-      expect(await services().acrossServices({ calls: [first, copy], isSerializable: false })).toMatchObject({ outcome, effects: [] })
+    for (const [first, outcome] of [
+      [refused(setting), 'committed'],
+      [refused(setting, level), 'aborted'],
+    ] as const)
+      expect(await services().acrossServices({ calls: [first, copy], isSerializable: false })).toMatchObject({
+        outcome,
+        effects: [],
+      })
   })
 }
