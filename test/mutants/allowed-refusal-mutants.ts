@@ -171,8 +171,8 @@ export const allowedRefusalMutants: readonly Mutant[] = [
   {
     fault: 'C8: the write of a refused GET stays',
     package: 'participant',
-    code: ' && !isUndoneAfter(`http-${status}`)',
-    replacement: '',
+    code: ' && !isUndoneAfter(',
+    replacement: ' && Boolean(',
     caughtBy: [ofRoutes('whose write is undone too')],
   },
   {
@@ -251,5 +251,12 @@ export const allowedRefusalMutants: readonly Mutant[] = [
     code: ' && !this.#inner.hasMovedSettings',
     replacement: '',
     caughtBy: [ofDatabases('does not get the setting of a refused one')],
+  },
+  {
+    fault: 'C8: the next call gets the library object of a refused one',
+    package: 'postgres',
+    code: 'created?.undoneCalls !== sql.undoneCalls',
+    replacement: 'created === undefined',
+    caughtBy: [test('postgres/branch-pool', 'gets a new db after a call was undone (C8)')],
   },
 ]

@@ -354,3 +354,11 @@ test('a cursor is refused, and so is what reads from it', async () => {
 test('a value that makes no db is refused before serving begins', () => {
   expect(() => postgres({ db: {} as never })).toThrow(/db is an object: expected a function/)
 })
+
+test('a branch gets a new db after a call was undone (C8)', async () => {
+  const { db } = branch.session
+  await branch.savepoint?.().release()
+  expect(branch.session.db).toBe(db)
+  await branch.savepoint?.().rollBack()
+  expect(branch.session.db).not.toBe(db)
+})

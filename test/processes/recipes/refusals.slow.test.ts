@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { block } from './harness/manual.ts'
 import { expectRowsAsReported, type Round, testRecipes } from './harness/recipes.ts'
+import { System } from './harness/system.ts'
 import { program } from './mug-shop.ts'
 
 // The wallet writes before it checks anything.
@@ -27,14 +28,16 @@ const shop = program(`
 
 const pay = ({ system, round }: Round) => system.post('shop', '/payments', { sku: `${round}` })
 
-const running = testRecipes(
-  {
+const options = {
     databases: {
       shop: { schema: 'create table payments (sku text, state text)' },
       wallet: { schema: 'create table accounts (sku text primary key, cents int); create table debits (sku text)' },
     },
     services: { wallet: { code: wallet }, shop: { code: shop } },
-  },
+  }
+
+const running = testRecipes(
+  options,
   [
     {
       promise: 'after an expired token, each payment is recorded, and only a paid one is debited',
@@ -64,4 +67,25 @@ test('a declined payment is recorded, and a second 401 aborts', async () => {
   const named = "where sku in ('empty', 'forbidden')"
   expect(await system.database('shop').query(`select state from payments ${named}`)).toEqual([{ state: 'declined' }])
   expect(await system.database('wallet').query(`select sku from debits ${named}`)).toEqual([])
+})
+
+test('payments and debits agree on three servers whose leader is killed', async () => {
+  await using end = new AsyncDisposableStack()
+  const system = await System.start({ ...options, servers: ['a', 'b', 'c'] }, end)
+  await system.database('wallet').query("insert into accounts select n::text, 1 from generate_series(1, 30) as n")
+  const payTwice = async (round: number) => await Promise.all([pay({ system, round }), pay({ system, round })])
+  const replies = []
+  for (let round = 1; round <= 30; round += 1) {
+    const leader = round === 10 ? await system.cluster.leader() : undefined
+    const paying = payTwice(round)
+    await leader?.member.kill()
+    replies.push(...(await paying))
+  }
+  expect(replies.filter(({ status }) => status === 201).length).toBeGreaterThan(40)
+  const skusOf = (database: string, rows: string) => system.database(database).query(`select sku from ${rows} order by sku`)
+  await vi.waitFor(async () => {
+    const paid = await skusOf('shop', "payments where state = 'paid'")
+    expect(await skusOf('wallet', 'debits')).toEqual(paid)
+    expect(await skusOf('wallet', 'accounts where cents <> 1')).toEqual(paid)
+  })
 })

@@ -55,7 +55,7 @@ export const savepointRules: readonly Rule[] = [
     needs: 'spoil',
     async check(fixture, resource) {
       const branch = await fixture.written(resource, 'a', 'new')
-      await fixture.store.spoil?.(branch.session)
+      await fixture.store.spoil?.(branch.session).catch(() => undefined)
       if (await branch.savepoint?.().rollBack()) assert.equal((await branch.prepare(fixture.note())).kind, 'refused')
       await branch.rollback()
       await fixture.assertNoEffect(resource, 'a')

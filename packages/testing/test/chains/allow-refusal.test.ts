@@ -81,15 +81,18 @@ describe('a transaction survives an allowed refusal (C8)', () => {
   })
 
   test('and keeps guarding the reads of that call if it is serializable', async () => {
-    const store = new AmbientStore()
-    const { start: startResource } = store.resource
-    store.resource.start = async (context) => ({ ...(await startResource(context)), canSerialize: true })
+    const [store, other] = [new AmbientStore(), new AmbientStore()]
+    for (const { resource } of [store, other]) {
+      const startResource = resource.start.bind(resource)
+      resource.start = async (context) => ({ ...(await startResource(context)), canSerialize: true })
+    }
     let votes = 0
     store.on.ending = () => (votes += 1)
-    const { client } = await start({ stock: { ...open, store } })
-    await client.transaction((tx) => attempt(tx, 'stock', declined))
+    const { client } = await start({ stock: { ...open, store }, orders: { ...open, store: other } })
+    const work = (tx: Pick<CallContext, 'on'>) => attempt(tx, 'stock', declined).then(() => call(tx, 'orders', write))
+    await client.transaction(work)
     expect(votes).toBe(0)
-    await client.transaction((tx) => attempt(tx, 'stock', declined), { isolationLevel: 'serializable' })
+    await client.transaction(work, { isolationLevel: 'serializable' })
     expect(votes).toBe(1)
   })
 

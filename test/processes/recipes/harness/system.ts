@@ -21,6 +21,8 @@ export interface ServiceOptions {
 }
 
 export interface SystemOptions {
+  /** The names of the Verdict servers. The faults need the default, which is the single server `a`. */
+  readonly servers?: readonly string[]
   readonly databases: Readonly<Record<string, DatabaseOptions>>
   /**
    * They start in this order, with the variables `PORT`, `NAME_URL` for each service, `NAME_DATABASE_URL` for each
@@ -51,7 +53,7 @@ export class System {
 
   /** Starts all processes, which run until `end` is disposed. */
   static async start(options: SystemOptions, end: AsyncDisposableStack): Promise<System> {
-    const system = new System(end.use(await Cluster.create(['a'])))
+    const system = new System(end.use(await Cluster.create(options.servers ?? ['a'])))
     await system.cluster.start()
     const variables = { NODE_ENV: 'production', ...(await options.setUp?.(end)) }
     for (const [name, database] of Object.entries(options.databases)) {
