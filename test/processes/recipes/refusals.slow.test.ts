@@ -29,35 +29,32 @@ const shop = program(`
 const pay = ({ system, round }: Round) => system.post('shop', '/payments', { sku: `${round}` })
 
 const options = {
-    databases: {
-      shop: { schema: 'create table payments (sku text, state text)' },
-      wallet: { schema: 'create table accounts (sku text primary key, cents int); create table debits (sku text)' },
-    },
-    services: { wallet: { code: wallet }, shop: { code: shop } },
-  }
+  databases: {
+    shop: { schema: 'create table payments (sku text, state text)' },
+    wallet: { schema: 'create table accounts (sku text primary key, cents int); create table debits (sku text)' },
+  },
+  services: { wallet: { code: wallet }, shop: { code: shop } },
+}
 
-const running = testRecipes(
-  options,
-  [
-    {
-      promise: 'after an expired token, each payment is recorded, and only a paid one is debited',
-      writes: ['shop', 'wallet'],
-      prepare: ({ system, round }) => system.database('wallet').query(`insert into accounts values ('${round}', 1)`),
-      request: pay,
-      async check(result) {
-        const { system, round } = result
-        const rowsOf = (database: string, table: string) =>
-          system.database(database).query(`select * from ${table} where sku = '${round}'`)
-        const payments = await rowsOf('shop', 'payments')
-        expectRowsAsReported(result, payments.length)
-        const paid = Math.min(1, payments.length)
-        expect(payments.filter(({ state }) => state === 'paid')).toHaveLength(paid)
-        expect(await rowsOf('wallet', 'debits')).toHaveLength(paid)
-        expect(await rowsOf('wallet', 'accounts')).toMatchObject([{ cents: 1 - paid }])
-      },
+const running = testRecipes(options, [
+  {
+    promise: 'after an expired token, each payment is recorded, and only a paid one is debited',
+    writes: ['shop', 'wallet'],
+    prepare: ({ system, round }) => system.database('wallet').query(`insert into accounts values ('${round}', 1)`),
+    request: pay,
+    async check(result) {
+      const { system, round } = result
+      const rowsOf = (database: string, table: string) =>
+        system.database(database).query(`select * from ${table} where sku = '${round}'`)
+      const payments = await rowsOf('shop', 'payments')
+      expectRowsAsReported(result, payments.length)
+      const paid = Math.min(1, payments.length)
+      expect(payments.filter(({ state }) => state === 'paid')).toHaveLength(paid)
+      expect(await rowsOf('wallet', 'debits')).toHaveLength(paid)
+      expect(await rowsOf('wallet', 'accounts')).toMatchObject([{ cents: 1 - paid }])
     },
-  ],
-)
+  },
+])
 
 test('a declined payment is recorded, and a second 401 aborts', async () => {
   const system = running()
@@ -72,7 +69,7 @@ test('a declined payment is recorded, and a second 401 aborts', async () => {
 test('payments and debits agree on three servers whose leader is killed', async () => {
   await using end = new AsyncDisposableStack()
   const system = await System.start({ ...options, servers: ['a', 'b', 'c'] }, end)
-  await system.database('wallet').query("insert into accounts select n::text, 1 from generate_series(1, 30) as n")
+  await system.database('wallet').query('insert into accounts select n::text, 1 from generate_series(1, 30) as n')
   const payTwice = async (round: number) => await Promise.all([pay({ system, round }), pay({ system, round })])
   const replies = []
   for (let round = 1; round <= 30; round += 1) {
@@ -82,7 +79,8 @@ test('payments and debits agree on three servers whose leader is killed', async 
     replies.push(...(await paying))
   }
   expect(replies.filter(({ status }) => status === 201).length).toBeGreaterThan(40)
-  const skusOf = (database: string, rows: string) => system.database(database).query(`select sku from ${rows} order by sku`)
+  const skusOf = (database: string, rows: string) =>
+    system.database(database).query(`select sku from ${rows} order by sku`)
   await vi.waitFor(async () => {
     const paid = await skusOf('shop', "payments where state = 'paid'")
     expect(await skusOf('wallet', 'debits')).toEqual(paid)
