@@ -18,7 +18,7 @@ export class UnguardedReads {
   #isSuspected = false
 
   noteStatement(text: string): void {
-    this.#isSuspected ||= /\bon\s+conflict\b/i.test(text) || ['do', 'call'].includes(firstWord(text))
+    this.#isSuspected ||= /\bon\s+conflict\b/i.test(text) || ['do', 'call'].includes(firstWord(text) ?? '')
     for (const name of functionsIn(text)) this.#functions.add(name)
   }
 

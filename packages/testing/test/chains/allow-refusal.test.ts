@@ -215,7 +215,7 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
 
   test.each<[string, (tx: Caller) => unknown]>([
     ['ends after the callback', (tx) => void call(tx, 'stock', declined)],
-    ['ends before the callback', (tx) => void call(tx, 'stock', declined) ?? call(tx, 'stock', write)],
+    ['ends before the callback', (tx) => [call(tx, 'stock', declined), call(tx, 'stock', write)].at(-1)],
   ])('if a refused call is not awaited, and %s', async (_, work) => {
     const reason = await abortOf((tx) => allowRefusal('declined', () => work(tx)))
     expect(reason.message).toMatch('did not await every call')
@@ -223,7 +223,7 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
 
   test('if an operation does not await a refused call', async () => {
     const work: Step = (stock) =>
-      allowRefusal('declined', () => void call(stock, 'ledger', declined) ?? call(stock, 'ledger', write))
+      allowRefusal('declined', () => [call(stock, 'ledger', declined), call(stock, 'ledger', write)].at(-1))
     expect((await abortOf((tx) => call(tx, 'stock', work))).message).toMatch('did not await every call')
   })
 
