@@ -149,7 +149,7 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
     await serve((_, response) => fetch(bankUrl).then(() => response.writeHead(402).end()))
     await using _ = await defineParticipant({ ...definition, callers: ['shop', `wallet-${services}`] }).serve()
     joinHttp({ bank: bankUrl })
-    onTestFinished(() => void joinHttp({ bank: [] }))
+    onTestFinished(() => joinHttp({ bank: [] }))
     expect((await abortOf(() => post('/other')))?.code).toBe('http-402')
   })
 
@@ -174,9 +174,13 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
       return ended.promise.then(() => response.writeHead(402).end())
     })
     const transaction = verdict.transaction(async () => {
-      const [response] = await allowRefusal(402, () => Promise.all([[post('/other')], arrived.promise]))
+      let response: Promise<Response> | undefined
+      await allowRefusal(402, () => {
+        response = post('/other')
+        return arrived.promise
+      })
       ended.resolve()
-      await Promise.all(response)
+      await response
     })
     expect((await reasonOf(transaction))?.message).toMatch('did not await every call')
   })

@@ -57,7 +57,7 @@ async function runSteps(service: Service, steps: readonly Step[], runner: Runner
       await session.transaction(work).catch((error: unknown) => error === rolledBack || Promise.reject(error))
     } else {
       const [row] = library.rowsOf(await session.query(`select v from cell where id = ${cellOf(service)}`))
-      results.push(`${id}: ${row?.['v']}`)
+      results.push(`${id}: ${String(row?.['v'])}`)
     }
   }
 }
@@ -123,7 +123,7 @@ export async function startServices(
     running.use(await participant.serve({ onEvent() {} }))
   }
   joinHttp(urls)
-  running.defer(() => void joinHttp({ wallet: [], bank: [] }))
+  running.defer(() => joinHttp({ wallet: [], bank: [] }))
   const verdict = running.use(await connect({ owner: 'shop' }))
 
   return {
