@@ -129,7 +129,8 @@ export class Backend {
   /** Sets a savepoint, and returns the statement that rolls back to it. Locks stay, as in MySQL. */
   savepoint(): Promise<() => void> {
     return this.#statement(async (transaction) => {
-      const [writes, notices] = [[...transaction.writes], transaction.notices.length]
+      const writes = [...transaction.writes]
+      const notices = transaction.notices.length
       return () => {
         transaction.writes.clear()
         for (const [key, value] of writes) transaction.writes.set(key, value)

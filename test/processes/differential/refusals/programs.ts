@@ -1,4 +1,4 @@
-// Programs with calls in `allowRefusal` (rule C8). The shop calls the wallet and the bank, and the wallet calls the bank.
+// Programs with calls in `allowRefusal` (rule C8). The shop calls both services, and the wallet calls the bank.
 import { randomNumbers } from '../generator.ts'
 
 export type Service = 'wallet' | 'bank'

@@ -17,7 +17,7 @@ function accepted(to: Call['to'], ...steps: readonly Step[]): Call {
 
 const refused = (...steps: readonly Step[]): Call => ({ ...accepted('wallet', ...steps), refuses: true })
 
-/** Defines the tests of `allowRefusal` on a server. The first of its libraries, the driver, also runs fixed programs. */
+/** Defines the tests of `allowRefusal` on a server. Its driver also runs fixed programs. */
 export function describeRefusals(name: ServerName, libraries: readonly string[], seeds: number): void {
   describe.skipIf(!isAvailable(name))(`allowRefusal on ${name}`, () => {
     let server: Server
