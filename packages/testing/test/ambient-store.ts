@@ -17,6 +17,8 @@ export class AmbientStore {
   readonly alone: string[] = []
   /** Steps of a branch at which a test may wait or fail. */
   readonly on: { opening?: (options: OpenOptions) => unknown; ending?: () => unknown; finishing?: () => unknown } = {}
+  /** Whether the store claims to support `isolationLevel`. Set it before the start. */
+  canSerialize = false
   readonly #database = memoryDatabase()
 
   constructor(capacity = 8, initialCapacity = capacity) {
@@ -33,6 +35,7 @@ export class AmbientStore {
     const start: Resource<SimulatedSession>['start'] = async (context) => ({
       ...(await inner.start(context)),
       initialCapacity,
+      ...(this.canSerialize && { canSerialize: true }),
     })
     this.resource = new Proxy(inner, {
       get: (target, name) => {

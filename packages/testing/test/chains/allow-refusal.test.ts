@@ -82,10 +82,7 @@ describe('a transaction survives an allowed refusal (C8)', () => {
 
   test('and keeps guarding the reads of that call if it is serializable', async () => {
     const [store, other] = [new AmbientStore(), new AmbientStore()]
-    for (const { resource } of [store, other]) {
-      const startResource = resource.start.bind(resource)
-      resource.start = async (context) => ({ ...(await startResource(context)), canSerialize: true })
-    }
+    for (const one of [store, other]) one.canSerialize = true
     let votes = 0
     store.on.ending = () => (votes += 1)
     const { client } = await start({ stock: { ...open, store }, orders: { ...open, store: other } })
