@@ -124,9 +124,16 @@ export const refusalMutants: readonly Mutant[] = [
   {
     fault: 'a failed GraphQL mutation commits',
     package: 'http',
-    code: 'ofResolvers.length > 0 && isMutation(query, operationName)',
+    code: 'hasFailed && isMutation(query, operationName)',
     replacement: 'false',
     caughtBy: [inFile('packages/http/test/routes', 'aborts for a mutation')],
+  },
+  {
+    fault: 'a failed GraphQL mutation commits if the server removes the path',
+    package: 'http',
+    code: '(data !== null && errors.length > 0)',
+    replacement: 'false',
+    caughtBy: [inFile('packages/http/test/routes', 'aborts for an error without its path')],
   },
   {
     fault: 'a failed stored mutation commits',

@@ -1,5 +1,5 @@
-// GraphQL reports a resolver that has thrown with the status 200, and an error that has a path (rule H2). An error
-// without a path means that nothing has run.
+// GraphQL reports a resolver that has thrown with the status 200, and an error that has a path (rule H2). A server
+// may remove the path, so an error beside results counts too. Without either, nothing has run.
 import { jsonTextOf } from '@verdict/context'
 
 /** Whether the response to a POST request reports that a resolver of a GraphQL mutation has failed. */
@@ -11,7 +11,8 @@ export function hasFailedMutation(request: Buffer, response: Buffer): boolean {
     const { query, operationName } = Object(operations[index])
     if (data === undefined || !Array.isArray(errors)) return false
     const ofResolvers = errors.filter((error) => Array.isArray(error?.path))
-    if (typeof query === 'string') return ofResolvers.length > 0 && isMutation(query, operationName)
+    const hasFailed = ofResolvers.length > 0 || (data !== null && errors.length > 0)
+    if (typeof query === 'string') return hasFailed && isMutation(query, operationName)
     // A stored query or an upload may be a mutation. The errors of validation libraries have a path too.
     return ofResolvers.some((error) => 'locations' in error || 'extensions' in error)
   })
@@ -29,8 +30,11 @@ function batchOf(message: Buffer, field: string): readonly unknown[] {
 
 const stringsAndComments = /"""[\s\S]*?"""|"(?:[^"\\]|\\.)*"|#.*/g
 
+/** The bracket tells it from the text of a search. */
+const mutation = /(?:^|\})[\s,]*mutation\b\s*(\w*)[\s,]*[({@]/g
+
 /** Whether the operation that runs is a mutation. A document may have several, and fragments. */
 function isMutation(document: string, operationName: unknown): boolean {
-  const definitions = document.replaceAll(stringsAndComments, ' ').matchAll(/(?:^|\})[\s,]*mutation\b\s*(\w*)/g)
+  const definitions = document.replaceAll(stringsAndComments, ' ').matchAll(mutation)
   return [...definitions].some(([, name]) => !operationName || name === operationName)
 }

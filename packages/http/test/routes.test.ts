@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import { PassThrough, Readable, Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { setImmediate } from 'node:timers/promises'
-import { createGzip, gzipSync } from 'node:zlib'
+import zlib, { createGzip } from 'node:zlib'
 import { connect } from '@verdict/client'
 import { currentCalls } from '@verdict/context'
 import {
@@ -282,30 +282,38 @@ describe('a redirect (H2)', () => {
 
 describe('an error in a response of GraphQL (H2)', () => {
   const thrown = { data: { pay: null }, errors: [{ message: 'Sold out.', path: ['pay'], locations: [] }] }
+  const large = { ...thrown, data: { pay: null, statement: 'A line. '.repeat(600_000) } }
+  const encoders = { gzip: 'gzipSync', br: 'brotliCompressSync', zstd: 'zstdCompressSync' } as const
+  type Way = keyof typeof encoders | 'hints'
 
   /** Sends a request whose route writes and replies with this body, and returns why the transaction aborts. */
-  async function exchange(body: unknown, reply: unknown, isCompressed = false) {
+  async function exchange(body: unknown, reply: unknown, way?: Way) {
     await serve(async (_, response) => {
       await write()
-      response.writeHead(200, {
-        'content-type': 'application/json',
-        ...(isCompressed && { 'content-encoding': 'gzip' }),
-      })
-      response.end(isCompressed ? gzipSync(JSON.stringify(reply)) : JSON.stringify(reply))
+      const text = JSON.stringify(reply)
+      response.setHeader('content-type', 'application/json')
+      if (way === 'hints') response.writeEarlyHints({ link: '</shop.css>; rel=preload' })
+      if (way === undefined || way === 'hints') response.end(text)
+      else response.setHeader('content-encoding', way).end(zlib[encoders[way]](text))
     })
     const headers = { 'content-type': 'application/json' }
     return await reasonOf(verdict.transaction(() => send(url, { headers }, JSON.stringify(body))))
   }
 
-  test.each<[string, unknown, unknown, boolean?]>([
+  test.each<[string, unknown, unknown, Way?]>([
     ['a mutation', { query: 'mutation { pay }' }, thrown],
-    ['a compressed response', { query: 'mutation { pay }' }, thrown, true],
+    ['a named mutation with variables', { query: 'mutation Pay ($cents: Int) { pay(cents: $cents) }' }, thrown],
+    ['a large compressed response', { query: 'mutation { pay statement }' }, large, 'gzip'],
+    ['a response in Brotli', { query: 'mutation { pay }' }, thrown, 'br'],
+    ['a response in zstd', { query: 'mutation { pay }' }, thrown, 'zstd'],
+    ['a response after early hints', { query: 'mutation { pay }' }, thrown, 'hints'],
+    ['an error without its path', { query: 'mutation { pay }' }, { ...thrown, errors: [{ message: 'Sold out.' }] }],
     ['a mutation after a comment', { query: '# query\nmutation { pay }' }, thrown],
     ['a mutation after a fragment', { query: 'fragment F on Mutation { pay } mutation { ...F }' }, thrown],
     ['a stored query', { id: 'one' }, thrown],
     ['a batch', [{ query: '{ price }' }, { query: 'mutation { pay }' }], [{ data: {} }, thrown]],
-  ])('aborts for %s', async (_, body, reply, isCompressed) => {
-    expect((await exchange(body, reply, isCompressed))?.message).toMatch('return it as data')
+  ])('aborts for %s', async (_, body, reply, way) => {
+    expect((await exchange(body, reply, way))?.message).toMatch('return it as data')
     expect(await written()).toBe(0)
   })
 
@@ -314,6 +322,8 @@ describe('an error in a response of GraphQL (H2)', () => {
     ['a query beside a mutation', { query: 'mutation A { pay } query B { pay }', operationName: 'B' }, thrown],
     ['a mutation that has not run', { query: 'mutation { pya }' }, { data: null, errors: [{ message: 'No field.' }] }],
     ['a search', { query: 'mutation testing' }, { hits: [], errors: ['One shard is slow.'] }],
+    ['a search with data', { query: 'mutation testing' }, { data: [], errors: ['One shard is slow.'] }],
+    ['an empty list of errors', { query: 'mutation { pay }' }, { data: { pay: true }, errors: [] }],
     ['an import that lists invalid rows', { rows: [] }, { data: [], errors: [{ message: 'Required', path: [0] }] }],
   ])('does not abort for %s', async (_, body, reply) => {
     expect([await exchange(body, reply), await written()]).toEqual([undefined, 1])
@@ -460,7 +470,7 @@ describe('the asynchronous context', () => {
     const zipped = { 'content-type': 'application/json', 'content-encoding': 'gzip' }
     const post = async (path: string, init = {}) => (await fetch(url + path, { method: 'POST', ...init })).text()
     const { value } = await verdict.transaction(async () => [
-      await post('/body', { body: gzipSync(json), headers: zipped }),
+      await post('/body', { body: zlib.gzipSync(json), headers: zipped }),
       await post('/body', { body: new URLSearchParams({ a: '1' }) }),
       await post('/file'),
       await post('/stream'),
