@@ -91,6 +91,13 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     caughtBy: [inFile('test/processes/serializable/anomalies', 'is refused if two pools use serializable')],
   },
   {
+    fault: 'database: SERIALIZABLE pools of PostgreSQL and MySQL commit without the option',
+    package: 'client',
+    code: 'one.isolatedByPool || one.lockedByPool',
+    replacement: 'one.isolatedByPool',
+    caughtBy: [inFile('test/processes/serializable/unprotected', 'a SERIALIZABLE MySQL pool is refused')],
+  },
+  {
     fault: 'database: a serializable service calls another one in a transaction without the option',
     package: 'participant',
     code: 'if (branch.isSerializableAlone)',
