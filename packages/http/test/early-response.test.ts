@@ -1,10 +1,13 @@
 /** A callback that answers its own request before the commit. */
 import { createServer, type ServerResponse } from 'node:http'
+import { connect } from 'node:http2'
 import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { finished, pipeline } from 'node:stream/promises'
 import { afterCommit, outside, type Transaction } from '@verdict/client'
 import { memoryResource, type SimulatedSession, startInProcess } from '@verdict/testing'
 import express, { type Response } from 'express'
+import Fastify from 'fastify'
 import { afterAll, describe, expect, test } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import { startService } from '../../service/src/index.ts'
@@ -77,6 +80,20 @@ describe('a success after a write aborts the transaction, and the client gets 50
       response.json('placed')
     }
     expect(await order(work)).toMatchObject(refused)
+  })
+
+  test('with Fastify on HTTP/2', async () => {
+    row += 1
+    const server = Fastify({ http2: true, forceCloseConnections: true })
+    server.post('/', (_, reply) => {
+      orders.transaction(() => write().then(() => void reply.code(201).send('placed'))).catch(() => undefined)
+    })
+    cleanup.defer(() => server.close())
+    const session = connect(await server.listen({ host: '127.0.0.1', port: 0 }))
+    cleanup.defer(() => session.destroy())
+    expect(await text(session.request({ ':method': 'POST' }).end())).toMatch('Respond after')
+    await inProcess.idle()
+    expect(store.value(`${row}`)).toBeUndefined()
   })
 
   test('with the headers from before the transaction', async () => {

@@ -39,6 +39,8 @@ class ResponseGuard {
   /** The headers before each attempt. The error must not have those of the success, such as a cookie. */
   readonly #headers = new WeakMap<TransactionScope, OutgoingHttpHeaders>()
   #isRefused = false
+  /** On HTTP/2, `end` passes its body to `write`. */
+  #isEndingError = false
 
   constructor(response: ServerResponse) {
     this.#response = response
@@ -59,8 +61,9 @@ class ResponseGuard {
       if (name === 'writeHead') this.#check(Number(args[0]), args.at(-1))
       else this.#check(response.statusCode)
       // Node sends the head of the error through `writeHead` too.
-      if (!this.#isRefused || (name === 'writeHead' && Number(args[0]) === 500 && !response.headersSent))
-        return Reflect.apply(method, response, args)
+      const isOfError =
+        this.#isEndingError || (name === 'writeHead' && Number(args[0]) === 500 && !response.headersSent)
+      if (!this.#isRefused || isOfError) return Reflect.apply(method, response, args)
       const callback = args.at(-1)
       if (typeof callback === 'function') process.nextTick(callback)
       return name === 'write' ? true : response
@@ -88,6 +91,8 @@ class ResponseGuard {
     response.statusCode = 500
     response.setHeader('content-type', 'application/json')
     response.setHeader('content-length', errorBody.length)
+    this.#isEndingError = true
     this.#end(errorBody)
+    this.#isEndingError = false
   }
 }
