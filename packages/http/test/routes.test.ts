@@ -288,14 +288,14 @@ describe('an error in a response of GraphQL (H2)', () => {
 
   /** Sends a request whose route writes and replies with this body, and returns why the transaction aborts. */
   async function exchange(body: unknown, reply: unknown, way?: Way) {
-    await serve(async (_, response) => {
-      await write()
+    const answer = (response: http.ServerResponse): void => {
       const text = JSON.stringify(reply)
       response.setHeader('content-type', 'application/json')
       if (way === 'hints') response.writeEarlyHints({ link: '</shop.css>; rel=preload' })
       if (way === undefined || way === 'hints') response.end(text)
       else response.setHeader('content-encoding', way).end(zlib[encoders[way]](text))
-    })
+    }
+    await serve((_, response) => void write().then(() => answer(response)))
     const headers = { 'content-type': 'application/json' }
     return await reasonOf(verdict.transaction(() => send(url, { headers }, JSON.stringify(body))))
   }
