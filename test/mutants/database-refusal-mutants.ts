@@ -95,7 +95,12 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     package: 'client',
     code: 'one.isolatedByPool || one.lockedByPool',
     replacement: 'one.isolatedByPool',
-    caughtBy: [inFile('test/processes/serializable/unprotected', 'a SERIALIZABLE MySQL pool is refused')],
+    caughtBy: [
+      inFile(
+        'test/processes/serializable/unprotected',
+        'a SERIALIZABLE MySQL pool is refused beside a PostgreSQL one, but not beside its own kind',
+      ),
+    ],
   },
   {
     fault: 'database: a serializable service calls another one in a transaction without the option',

@@ -93,7 +93,7 @@ describe('a success after a write aborts the transaction, and the client gets 50
     cleanup.defer(() => session.destroy())
     expect(await text(session.request({ ':method': 'POST' }).end())).toMatch('Respond after')
     await inProcess.idle()
-    expect(store.value(`${row}`)).toBeUndefined()
+    expect(store.value(`${row}`)).toBe(0)
   })
 
   test('with the headers from before the transaction', async () => {
