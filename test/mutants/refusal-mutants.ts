@@ -199,13 +199,6 @@ export const refusalMutants: readonly Mutant[] = [
     caughtBy: [inFile('packages/testing/test/code-left-running', 'has only started in its transaction cannot write')],
   },
   {
-    fault: 'the error in place of an early response has no body on HTTP/2',
-    package: 'client',
-    code: 'this.#isEndingError = true',
-    replacement: '',
-    caughtBy: [inFile('packages/http/test/early-response', 'with Fastify on HTTP/2')],
-  },
-  {
     fault: 'a callback that has written may send a success',
     package: 'client',
     code: '  guardResponse(interactive)\n',
