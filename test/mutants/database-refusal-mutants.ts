@@ -49,6 +49,13 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     ],
   },
   {
+    fault: 'database: a deferred call cannot write to a second database',
+    package: 'sql',
+    code: '  if (isDeferredCall(work)) return undefined\n',
+    replacement: '',
+    caughtBy: [inFile('test/processes/libraries/second-database', 'a deferred call may write')],
+  },
+  {
     fault: 'database: a job of graphile-worker in a second database outlives an abort',
     package: 'sql',
     code: ' || writingFunction.test(bare)',

@@ -79,6 +79,22 @@ describe('a write that need not be atomic commits', () => {
   })
 })
 
+test('a deferred call may write to a second database, but not to its own through another connection', async () => {
+  const [second, sql] = [closed(new pg.Pool({ connectionString: ownUrl })), closed(createSql(toolsUrl))]
+  const refusal = Promise.withResolvers<unknown>()
+  const operations = {
+    report: async () => void (await Promise.all([tools.query(log), sql.unsafe(log), pool.query(debit)])),
+    bypass: () => second.query(debit).then(refusal.resolve, refusal.resolve),
+  }
+  const outbox = { bypass: { attempts: 1 } }
+  await using service = await startService({ name: 'reports', database: pool, callers: [], operations, outbox })
+  await service.transaction((tx) => tx.after<typeof service>('reports').report())
+  await inProcess.idle()
+  expect([await testDb.cents('a1'), (await tools.query('table log')).rowCount]).toEqual([99, 2])
+  await service.transaction((tx) => tx.after<typeof service>('reports').bypass())
+  expect(String(await refusal.promise)).toContain('to its own database')
+})
+
 test("allow covers neither another database of the server nor the service's own", async () => {
   const second = closed(new pg.Pool({ connectionString: ownUrl }))
   expect(await order(() => tools.query(log), [ownUrl])).toEqual([expect.stringContaining('another database'), 100, 0])
