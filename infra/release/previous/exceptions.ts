@@ -43,6 +43,12 @@ export const exceptions: readonly Exception[] = [
     titles: ['the bank is overdrawn only without isolationLevel'],
     step: 'the retry that `isolationLevel` implied',
   },
+  {
+    subject: 'examples',
+    file: 'test/processes/install/test-runners.slow.test.ts',
+    titles: ['the suite passes under node:test'],
+    step: 'Run `node --test` with `NODE_ENV=test`',
+  },
 ]
 
 /**
@@ -56,6 +62,7 @@ export const missingCallers: Readonly<Record<string, readonly string[]>> = {
   'examples/express-and-nestjs/shop/{email.patch,orders/app.module.ts}': [],
   'examples/express-and-nestjs/swapped/stock/stock.module.ts': ['orders'],
   'examples/locks/inventory.ts': ['jobs', 'nightly', 'restock', 'routing', 'worker'],
+  'infra/demo/first-transaction.ts': ['teller'],
   'test/processes/install/test-runners.slow.test.ts': ['orders'],
   'test/processes/readme/card-service.ts': ['cards', 'checkout', 'shop'],
   'test/processes/readme/existing-service.slow.test.ts': [],

@@ -85,7 +85,7 @@ test.each(Object.entries(mocks))('the suite passes under node:test with %s', asy
     'const require = createRequire(import.meta.url)',
     `suite({ test, beforeAll: before, beforeEach, afterAll: after }, ${mock})`,
   )
-  expect(await user.run('node', '--test', file)).toContain('fail 0')
+  expect(await user.run('env', 'NODE_ENV=test', 'node', '--test', file)).toContain('fail 0')
 })
 
 function runVitest(file: string): Promise<string> {
