@@ -10,6 +10,13 @@ export const refusalMutants: readonly Mutant[] = [
     caughtBy: [inFile('packages/testing/test/refusals', 'join refuses an unknown option inside a transaction too')],
   },
   {
+    fault: 'a misnamed idempotency key is ignored beside an object',
+    package: 'protocol',
+    code: ' && !unknown.some(([name]) => /key|token/i.test(name))',
+    replacement: '',
+    caughtBy: [inFile('packages/testing/test/refusals', 'dedupeKey')],
+  },
+  {
     fault: 'MariaDB prepares after a shared lock',
     package: 'mysql',
     code: 'if (this.#sql.sharesLocks &&',

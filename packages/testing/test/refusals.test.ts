@@ -38,6 +38,7 @@ describe('options', () => {
     [{ idempotency_key: 'one' }, 'Did you mean idempotencyKey?'],
     [{ isolation: 'serializable' }, 'Did you mean isolationLevel?'],
     [{ timeout: 5_000 }, 'The valid options are'],
+    [{ dedupeKey: 'one', logger: {} }, 'has no option dedupeKey'],
     [{ isolationLevel: 'REPEATABLE READ' }, "expected 'serializable'"],
     [{ queue: 'orders' }, 'queue takes its options in an object'],
   ])('a transaction is refused with %j', async (options, remedy) => {
@@ -54,6 +55,7 @@ describe('options', () => {
 
   test.each<object>([
     { timeout: undefined },
+    { signal: undefined, path: '/orders', headers: {} },
     { isolationLevel: null },
     { isolationLevel: '' },
     { isolationLevel: 'READ COMMITTED' },
