@@ -53,7 +53,12 @@ export const databaseRefusalMutants: readonly Mutant[] = [
     package: 'sql',
     code: '  if (isDeferredCall(work)) return undefined\n',
     replacement: '',
-    caughtBy: [inFile('test/processes/libraries/second-database', 'a deferred call may write')],
+    caughtBy: [
+      inFile(
+        'test/processes/libraries/second-database',
+        'a deferred call may write to a second database, but not to its own through another connection',
+      ),
+    ],
   },
   {
     fault: 'database: a job of graphile-worker in a second database outlives an abort',

@@ -30,12 +30,15 @@ afterEach(() => void vi.unstubAllEnvs())
 const debit = "update account set cents = cents - 1 where id = 'a1'"
 const log = "insert into log values ('order')"
 
+/** In production, only the stack has the details. */
+const stackOf = ({ stack }: Error): unknown => stack
+
 /** Runs a debit and `work`, whose error is ignored. Returns the outcome, the balance and the number of log lines. */
 async function order(work: () => PromiseLike<unknown>, allow: readonly string[] = []): Promise<unknown[]> {
   await using service = await startService({ name: 'orders', database: pool, allow, signals: [] })
   const outcome = await service
     .transaction(() => pool.query(debit).then(() => work().then(undefined, () => undefined)))
-    .then(() => 'committed', String)
+    .then(() => 'committed', stackOf)
   await inProcess.idle()
   return [outcome, await testDb.cents('a1'), (await tools.query('table log')).rowCount]
 }
@@ -126,7 +129,7 @@ test('a service that was given an address refuses a write through a pool, and al
   })
   const send = (text: string) => service.transaction((tx) => tx.on<typeof service>('stock').send(text))
   await send('table account')
-  await expect(send(debit)).rejects.toThrow('to its own database through another connection')
+  expect(await send(debit).catch(stackOf)).toContain('to its own database through another connection')
   expect(await testDb.cents('a1')).toBe(100)
 })
 
@@ -142,7 +145,7 @@ test.runIf(programs)('on MariaDB, a write to a second database is refused unless
   await database.query('create table log (line text)')
   const send = async (text: string, allow: readonly string[] = []) => {
     await using service = await startService({ name: 'shop', database, allow, signals: [] })
-    return await service.transaction(() => other.query(text)).then(() => 'committed', String)
+    return await service.transaction(() => other.query(text)).then(() => 'committed', stackOf)
   }
   const write = "# audit\ninsert into shop.log values ('order')"
   expect(await send(write)).toContain('to another database')
