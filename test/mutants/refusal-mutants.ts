@@ -131,15 +131,15 @@ export const refusalMutants: readonly Mutant[] = [
   {
     fault: 'a failed GraphQL mutation commits',
     package: 'http',
-    code: 'hasFailed && isMutation(query, operationName)',
+    code: 'errors.length > 0 && isMutation(query, operationName)',
     replacement: 'false',
     caughtBy: [inFile('packages/http/test/routes', 'aborts for a mutation')],
   },
   {
     fault: 'a failed GraphQL mutation commits if the server removes the path',
     package: 'http',
-    code: '(data !== null && errors.length > 0)',
-    replacement: 'false',
+    code: 'return errors.length > 0 &&',
+    replacement: 'return errors.some((error) => error.path) &&',
     caughtBy: [inFile('packages/http/test/routes', 'aborts for an error without its path')],
   },
   {

@@ -24,7 +24,7 @@ describe('a commit', () => {
     const peers = newPeers()
     peers.participant('payments')
     peers.onCommit = () => ({ kind: 'aborted', reason: { ...insufficient, participant: 'payments' } })
-    const error = await peers.runToError(pay)
+    const error = await peers.runToError((verdict) => pay(verdict))
     expect(error).toBeInstanceOf(TransactionAborted)
     expect(error).toMatchObject({ reason: { ...insufficient, participant: 'payments' }, recorded: true })
   })
@@ -191,7 +191,7 @@ describe('a commit', () => {
     const peers = newPeers()
     peers.participant('payments')
     peers.onCommit = () => answer
-    expect(await peers.runToError(pay)).toMatchObject(expected)
+    expect(await peers.runToError((verdict) => pay(verdict))).toMatchObject(expected)
   })
 
   test('with hazards is never reported as success', async () => {
@@ -201,7 +201,7 @@ describe('a commit', () => {
       { participant: 'payments' as never, kind: 'effects-lost' as const, note: 'restored from a backup' },
     ]
     peers.onCommit = () => ({ kind: 'committed', applied: true, hazards })
-    const error = await peers.runToError(pay)
+    const error = await peers.runToError((verdict) => pay(verdict))
     expect(error).toMatchObject({ code: 'committed-with-hazards', hazards, retryable: false })
   })
 

@@ -62,7 +62,7 @@ describe('a run with a kept id', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onLook = () => recorded('aborted', { reason })
-    const error = await peers.runToError(payWithKey)
+    const error = await peers.runToError((verdict) => payWithKey(verdict))
     expect(error).toBeInstanceOf(TransactionAborted)
     expect(error).toMatchObject({ reason, recorded: true })
     expect([...peers.calls, ...peers.commits]).toEqual([])
@@ -72,7 +72,7 @@ describe('a run with a kept id', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onLook = () => ({ kind: 'expired' })
-    const error = await peers.runToError(payWithKey)
+    const error = await peers.runToError((verdict) => payWithKey(verdict))
     expect(error).toBeInstanceOf(InDoubt)
     expect(error).toMatchObject({ expired: true, retryable: false })
     expect([...peers.calls, ...peers.commits]).toEqual([])
@@ -82,7 +82,10 @@ describe('a run with a kept id', () => {
     const peers = new ScriptedPeers()
     const hazards = [{ participant: 'payments' as never, kind: 'effects-lost' as const, note: 'lost' }]
     peers.onLook = () => recorded('committed', { hazards })
-    expect(await peers.runToError(payWithKey)).toMatchObject({ code: 'committed-with-hazards', hazards })
+    expect(await peers.runToError((verdict) => payWithKey(verdict))).toMatchObject({
+      code: 'committed-with-hazards',
+      hazards,
+    })
   })
 
   test('runs nothing until the record is read', async () => {
@@ -120,7 +123,11 @@ describe('a run with a kept id', () => {
     peers.participant('payments')
     peers.onCommit = () => ({ kind: 'conflict', recorded: 'b'.repeat(26) as never, outcome: 'aborted' })
     peers.onLook = (_, nth) => (nth === 0 ? { kind: 'none' } : recorded('aborted', { reason }))
-    expect(await peers.runToError(payWithKey)).toMatchObject({ code: 'transaction-aborted', reason, recorded: true })
+    expect(await peers.runToError((verdict) => payWithKey(verdict))).toMatchObject({
+      code: 'transaction-aborted',
+      reason,
+      recorded: true,
+    })
   })
 
   test('whose call finds another run reads the record again until that is decided', async () => {
@@ -134,7 +141,7 @@ describe('a run with a kept id', () => {
   test('whose call finds another run that stays undecided is in doubt, and never aborted', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => ({ kind: 'busy' }))
-    const error = await peers.runToError(payWithKey)
+    const error = await peers.runToError((verdict) => payWithKey(verdict))
     expect(error).toBeInstanceOf(InDoubt)
     expect(error).toMatchObject({ retryable: true, expired: false })
     expect(peers.requests.filter(({ type }) => type === 'look').length).toBeLessThan(10)
@@ -185,7 +192,7 @@ describe('a run with a kept id', () => {
   test('that fails by itself names the id to run again', async () => {
     const peers = new ScriptedPeers()
     peers.participant('payments', () => ({ kind: 'refused', reason }))
-    expect(String(await peers.runToError(payWithKey))).toContain('Retry only with the same id')
+    expect(String(await peers.runToError((verdict) => payWithKey(verdict)))).toContain('Retry only with the same id')
     expect(String(await peers.runToError((verdict) => verdict.transaction((tx) => tx.abort())))).not.toContain(
       'same id',
     )

@@ -61,7 +61,7 @@ describe('a transaction of one branch', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onAlone = () => ({ kind: 'aborted', reason: insufficient })
-    const error = await peers.runToError(pay)
+    const error = await peers.runToError((verdict) => pay(verdict))
     expect(error).toBeInstanceOf(TransactionAborted)
     expect(error).toMatchObject({ reason: { ...insufficient, participant: 'payments' }, recorded: true })
   })
@@ -167,7 +167,7 @@ describe('a transaction of one branch', () => {
     const peers = new ScriptedPeers()
     peers.participant('payments')
     peers.onAlone = () => answer
-    expect(await peers.runToError(pay)).toMatchObject(expected)
+    expect(await peers.runToError((verdict) => pay(verdict))).toMatchObject(expected)
   })
 
   test('ignores replies for another branch list, and of a group', async () => {

@@ -1,5 +1,5 @@
 // GraphQL reports a resolver that has thrown with the status 200, and an error that has a path (rule H2). A server
-// may remove the path, so an error beside results counts too. Without either, nothing has run.
+// may remove the path, so any error beside the field `data` counts. Without that field, nothing has run.
 import { jsonTextOf } from '@verdict/context'
 
 /** Whether the response to a POST request reports that a resolver of a GraphQL mutation has failed. */
@@ -10,11 +10,9 @@ export function hasFailedMutation(request: Buffer, response: Buffer): boolean {
     const { data, errors } = Object(result)
     const { query, operationName } = Object(operations[index])
     if (data === undefined || !Array.isArray(errors)) return false
-    const ofResolvers = errors.filter((error) => Array.isArray(error?.path))
-    const hasFailed = ofResolvers.length > 0 || (data !== null && errors.length > 0)
-    if (typeof query === 'string') return hasFailed && isMutation(query, operationName)
+    if (typeof query === 'string') return errors.length > 0 && isMutation(query, operationName)
     // A stored query or an upload may be a mutation. The errors of validation libraries have a path too.
-    return ofResolvers.some((error) => 'locations' in error || 'extensions' in error)
+    return errors.some((error) => Array.isArray(error?.path) && ('locations' in error || 'extensions' in error))
   })
 }
 

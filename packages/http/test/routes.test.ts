@@ -308,6 +308,7 @@ describe('an error in a response of GraphQL (H2)', () => {
     ['a response in zstd', { query: 'mutation { pay }' }, thrown, 'zstd'],
     ['a response after early hints', { query: 'mutation { pay }' }, thrown, 'hints'],
     ['an error without its path', { query: 'mutation { pay }' }, { ...thrown, errors: [{ message: 'Sold out.' }] }],
+    ['an error without its path and results', { query: 'mutation { pay }' }, { data: null, errors: [{}] }],
     ['a mutation after a comment', { query: '# query\nmutation { pay }' }, thrown],
     ['a mutation after a fragment', { query: 'fragment F on Mutation { pay } mutation { ...F }' }, thrown],
     ['a stored query', { id: 'one' }, thrown],
@@ -320,7 +321,7 @@ describe('an error in a response of GraphQL (H2)', () => {
   test.each<[string, unknown, unknown]>([
     ['a query', { query: '{ pay(note: "} mutation") }' }, thrown],
     ['a query beside a mutation', { query: 'mutation A { pay } query B { pay }', operationName: 'B' }, thrown],
-    ['a mutation that has not run', { query: 'mutation { pya }' }, { data: null, errors: [{ message: 'No field.' }] }],
+    ['a mutation that has not run', { query: 'mutation { pya }' }, { errors: [{ message: 'No field.' }] }],
     ['a search', { query: 'mutation testing' }, { hits: [], errors: ['One shard is slow.'] }],
     ['a search with data', { query: 'mutation testing' }, { data: [], errors: ['One shard is slow.'] }],
     ['an empty list of errors', { query: 'mutation { pay }' }, { data: { pay: true }, errors: [] }],

@@ -64,7 +64,7 @@ test('a pool names the database unless an address is given beside it', async () 
 
 test('an object with an address is a list of options, though it has a database under another name', () => {
   const options = { connectionString: 'postgres://127.0.0.1:1/shop', orders: new pg.Pool() }
-  expect(() => postgres(options as PostgresOptions)).not.toThrow()
+  expect(() => postgres(options as PostgresOptions)).toThrow('postgres has no option orders')
 })
 
 test.each([

@@ -155,7 +155,7 @@ describe('afterCommit in a timer that a callback has started, long after the tra
   async function runsAfter(outcome: 'commit' | 'abort', start: <T>(work: () => T) => T): Promise<boolean> {
     let inTimer = AsyncLocalStorage.snapshot()
     const work = (tx: Transaction): void => {
-      inTimer = start(AsyncLocalStorage.snapshot)
+      inTimer = start(() => AsyncLocalStorage.snapshot())
       if (outcome === 'abort') tx.abort()
     }
     await verdict.transaction(work, { budgetMs: 10_000 }).catch(() => undefined)

@@ -43,7 +43,10 @@ class Routes {
   }
 
   @Post('passthrough')
-  pass(@Res({ passthrough: true }) _: unknown) {
+  pass(
+    @Res({ passthrough: true }) response: { status(code: number): unknown },
+  ) {
+    response.status(201)
     return [inTransaction()]
   }
 }

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type RunningService, type ServiceOptions, startService } from 'verdict'
 
@@ -7,9 +7,9 @@ import { type RunningService, type ServiceOptions, startService } from 'verdict'
 export interface CalledRoute {
   readonly service: RunningService
   /** Runs the code in a request without a transaction, and returns its value. */
-  plainly(code: () => PromiseLike<unknown>): Promise<unknown>
+  readonly plainly: (code: () => PromiseLike<unknown>) => Promise<unknown>
   /** The same in a transaction, which has been applied when the promise resolves. */
-  inTransaction(code: () => PromiseLike<unknown>): Promise<unknown>
+  readonly inTransaction: (code: () => PromiseLike<unknown>) => Promise<unknown>
 }
 
 /** Starts both services. `startInProcess` must be running. */
@@ -18,13 +18,14 @@ export async function startCalledRoute(
   options: Pick<ServiceOptions, 'database' | 'around'>,
 ): Promise<CalledRoute> {
   let route = (): PromiseLike<unknown> => Promise.resolve()
-  const http = createServer(async (_, response) => {
+  const respond = async (response: ServerResponse): Promise<void> => {
     try {
       response.end(JSON.stringify((await route()) ?? null))
     } catch (error) {
       response.writeHead(500).end(JSON.stringify(String(error)))
     }
-  })
+  }
+  const http = createServer((_, response) => void respond(response))
   await once(running.use(http).listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(http.address() as AddressInfo).port}`
   const quiet = { signals: [], onEvent() {} }

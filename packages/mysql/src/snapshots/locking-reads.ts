@@ -42,7 +42,8 @@ function locksRows(text: string): boolean {
  */
 function hasKeywords(text: string, first: RegExp, second: RegExp): boolean {
   const reached = new Set(Array.from(text.matchAll(first), ({ 0: word, index }) => index + word.length))
-  let [lineEnd, blockEnd] = [0, 0]
+  let lineEnd = 0
+  let blockEnd = 0
   for (let at = 0; at < text.length && reached.size > 0; at += 1) {
     if (!reached.delete(at)) continue
     if (lengthAt(second, text, at) > 0) return true
