@@ -666,7 +666,7 @@ describe.each([
   test('a statement is not repeated if its trigger changes a variable or a table without transactions', async () => {
     const bodies = {
       stamped: 'set new.n = @user',
-      audited: `insert into entry values (new.n, 'changed')`,
+      audited: 'insert into stamped values (new.n)',
       counted: 'set @changes = @changes + 1',
       logged: 'insert into plain_log values (new.n)',
     }

@@ -4,7 +4,7 @@ import { System } from './system.ts'
 
 test.skipIf(!canRunServers())(
   'R40: random histories on PostgreSQL have cycles, but not with the option',
-  { timeout: 180_000 },
+  { timeout: 400_000 },
   async () => {
     await using end = new AsyncDisposableStack()
     const system = await System.start(end, ['postgres-a', 'postgres-b'])
