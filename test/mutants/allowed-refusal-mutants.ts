@@ -110,7 +110,28 @@ export const allowedRefusalMutants: readonly Mutant[] = [
     package: 'postgres',
     code: 'return !(state instanceof Error || state.written || state.effects)',
     replacement: 'return true',
-    caughtBy: [ofDatabases('has written through a function')],
+    caughtBy: [test('postgres/branch-pool', 'has written through a function (C8)')],
+  },
+  {
+    fault: 'C8: the late query of a delegated call stays',
+    package: 'participant',
+    code: 'if (holdsLateQueries(this.#context.resource)) return false',
+    replacement: '',
+    caughtBy: [ofOperations('may write after its reply')],
+  },
+  {
+    fault: 'C8: a refused GET without a savepoint stays',
+    package: 'http',
+    code: 'if (!isUndone)',
+    replacement: 'if (false)',
+    caughtBy: [ofRoutes('cannot undo a GET')],
+  },
+  {
+    fault: 'C8: the change of a refused call in a shared EntityManager stays',
+    package: 'postgres',
+    code: 'if (!isForking) forgetUndoneCall(used)',
+    replacement: '',
+    caughtBy: [inFile('test/processes/libraries/retries', 'forgets the changes of an undone call (C8)')],
   },
   {
     fault: 'C8: a route writes through its session after its 402',
@@ -220,7 +241,7 @@ export const allowedRefusalMutants: readonly Mutant[] = [
   {
     fault: 'C8: a write that was redirected to a refusal stays',
     package: 'http',
-    code: '    checkRefusal(request, response)\n',
+    code: '    checkRefusal(request, response, isUndone)\n',
     replacement: '',
     caughtBy: [ofRoutes('follows a redirect of a write with 303')],
   },

@@ -36,6 +36,20 @@ export const frameworkMutants: readonly Mutant[] = [
     caughtBy: [test('nestjs/startup', 'and calls wait until the providers are initialized')],
   },
   {
+    fault: 'frameworks: a participant factory gets providers before their hooks',
+    package: 'nestjs',
+    code: ' || this.#factory.hasProviders',
+    replacement: '',
+    caughtBy: [test('nestjs/startup', 'which any hook may fill')],
+  },
+  {
+    fault: 'frameworks: an allowed refusal that is not caught gives 500',
+    package: 'nestjs',
+    code: ' && !(cause instanceof AllowedRefusal)',
+    replacement: '',
+    caughtBy: [test('nestjs/interceptor', 'an allowed refusal that is not caught')],
+  },
+  {
     fault: 'frameworks: a blocked event loop makes a start slow',
     package: 'nestjs',
     code: 'this.#isUnblocked ? 0 : stepMs',

@@ -59,13 +59,20 @@ const redirected = new WeakSet<Allowance>()
 
 /**
  * Forbids the commit if an allowed refusal follows a redirect of a write. A client that follows redirects shows only
- * the refusal, but the request before it was accepted, and is not undone (rule C8).
+ * the refusal, but the request before it was accepted, and is not undone (rule C8). So is a refused GET, if its service
+ * has set no savepoint.
  */
-export function checkRefusal({ calls, participant, head, allowance }: SentRequest, response: Buffer): void {
+export function checkRefusal(request: SentRequest, response: Buffer, isUndone: boolean): void {
+  const { calls, participant, head, allowance } = request
   if (allowance === undefined) return
   const [, status = ''] = /^HTTP\/1\.1 (\d{3})/.exec(finalHeadOf(response)) ?? []
   if (/^30[12378]/.test(status) && !readingMethods.includes(head.method)) redirected.add(allowance)
-  else if (redirected.has(allowance) && allowance.codes.includes(`http-${status}`))
+  if (!allowance.codes.includes(`http-${status}`)) return
+  if (!isUndone)
+    calls.forbidCommit(
+      `${participant} responded to ${head.method} with ${status}, but has not undone the request for allowRefusal. Make the request outside allowRefusal, because that status does not abort the transaction after a read.`,
+    )
+  else if (redirected.has(allowance))
     calls.forbidCommit(
       `${participant} responded with ${status} after a redirect, and allowRefusal cannot undo the redirected request. Send the request to the final URL, or pass redirect: 'manual'.`,
     )

@@ -3,7 +3,7 @@ import { AsyncResource } from 'node:async_hooks'
 import http, { type IncomingMessage, type ServerResponse } from 'node:http'
 import { setImmediate } from 'node:timers/promises'
 import { allowRefusal, connect } from '@verdict/client'
-import { currentContext } from '@verdict/context'
+import { currentCallbacks, currentContext } from '@verdict/context'
 import { currentSession, defineParticipant, ResourceRefusal } from '@verdict/participant'
 import { memoryResource, rehearse, startInProcess } from '@verdict/testing'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -129,6 +129,16 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
     })
     const reason = await abortOf(() => post('/other').then(() => post('/other', { method: 'PUT' })))
     expect([reason?.code, await written()]).toEqual(['operation-failed', 0])
+  })
+
+  test('if the service cannot undo a GET', async () => {
+    await serve((_, response) => {
+      currentCallbacks()?.openSavepoint(() => () => true)
+      response.end()
+    })
+    const read = () => allowRefusal(402, () => fetch(`${url}/402`))
+    const reason = await reasonOf(verdict.transaction(() => post('/other').then(read)))
+    expect([reason?.message, await written()]).toEqual([expect.stringMatching('has not undone'), 0])
   })
 
   test('if the route has lost its context', async () => {

@@ -10,7 +10,7 @@ import {
   Post,
 } from '@nestjs/common'
 import { APP_GUARD, APP_INTERCEPTOR, ApplicationConfig, ExternalContextCreator, NestFactory } from '@nestjs/core'
-import type { Verdict } from '@verdict/client'
+import { allowRefusal, type Verdict } from '@verdict/client'
 import { defineParticipant, refuse } from '@verdict/participant'
 import { memoryResource, startInProcess } from '@verdict/testing'
 import { from, lastValueFrom } from 'rxjs'
@@ -34,8 +34,11 @@ let verdict: Verdict<{ stock: typeof stock }>
 
 /** Like a handler that ignores an error response, it leaves the failure to the end of the transaction. */
 let isIgnored = false
+let allowed = 'nothing'
 const work = () =>
-  verdict.join((tx) => tx.on('stock').reserve()).catch((error) => (isIgnored ? undefined : Promise.reject(error)))
+  verdict
+    .join((tx) => allowRefusal(allowed, () => tx.on('stock').reserve()))
+    .catch((error) => (isIgnored ? undefined : Promise.reject(error)))
 const beginIn = async (here: Place): Promise<unknown> => here === place && verdict.transaction(work)
 
 @Controller('orders')
@@ -81,6 +84,7 @@ beforeEach(() => {
   log.mockClear()
   reserve.mockReset()
   isIgnored = true
+  allowed = 'nothing'
 })
 afterAll(() => stack.disposeAsync())
 
@@ -103,6 +107,13 @@ describe.each(['interceptor', 'guard', 'middleware'] as const)('a transaction th
   })
 
   test('responds with the status of a refusal', async () => {
+    reserve.mockImplementation(failWith(refuse('sold-out', 'Sold out.')))
+    expect(await post()).toEqual([409, '{"statusCode":409,"code":"sold-out","message":"Sold out."}'])
+  })
+
+  test('responds with the status of an allowed refusal that is not caught', async () => {
+    isIgnored = false
+    allowed = 'sold-out'
     reserve.mockImplementation(failWith(refuse('sold-out', 'Sold out.')))
     expect(await post()).toEqual([409, '{"statusCode":409,"code":"sold-out","message":"Sold out."}'])
   })

@@ -251,11 +251,14 @@ describe('the option migrate', () => {
     expect([steps, database.alone, database.store.value('seed')]).toEqual([['migrate'], [], 1])
   })
 
-  test('waits for the hooks of the providers of a participant factory', async () => {
+  test('waits for all hooks if a participant factory has providers, which any hook may fill', async () => {
     const participant = { inject: ['config'], useFactory: () => database.join() }
     await using _ = await startApplication({
       imports: [VerdictModule.forRootAsync({ useFactory: () => ({ name: 'orders', migrate }), participant })],
-      providers: [{ provide: 'config', useValue: { onModuleInit: () => void steps.push('init') } }],
+      providers: [
+        { provide: 'config', useValue: {} },
+        { provide: 'loader', useValue: { onModuleInit: () => void steps.push('init') } },
+      ],
     })
     expect(steps).toEqual(['init', 'migrate'])
   })

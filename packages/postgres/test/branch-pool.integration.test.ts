@@ -362,3 +362,14 @@ test('a branch gets a new db after a call was undone (C8)', async () => {
   await branch.savepoint?.().rollBack()
   expect(branch.session.db).not.toBe(db)
 })
+
+test('a branch is not unchanged after it has written through a function (C8)', async () => {
+  await testDb.sql('create table booking (n int)')
+  await testDb.sql(
+    'create function book() returns int language sql as $$ insert into booking values (1) returning n $$',
+  )
+  await pool.query('select n from booking')
+  expect(await branch.confirmUnchanged?.()).toBe(true)
+  await pool.query('select book()')
+  expect(await branch.confirmUnchanged?.()).toBe(false)
+})

@@ -87,6 +87,7 @@ export class AmbientStore {
       commit: (note) => end(() => branch.commit(note)),
       rollback: () => branch.rollback(),
       ...(branch.savepoint && { savepoint: branch.savepoint.bind(branch) }),
+      ...(branch.confirmUnchanged && { confirmUnchanged: branch.confirmUnchanged.bind(branch) }),
     }
   }
 }

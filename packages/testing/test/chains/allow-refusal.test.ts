@@ -234,6 +234,20 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
     expect(await abortOf((tx) => attempt(tx, 'stock', refusing))).toMatchObject({ code: 'declined' })
   })
 
+  test('if the refused call has called a service that may write after its reply', async () => {
+    const store = new AmbientStore()
+    const { client, rows } = await start({ ...three, ledger: { ...open, store } })
+    let late = (): Promise<unknown> => Promise.resolve()
+    const leaveCode = (): void => {
+      late = AsyncResource.bind(() => store.add('n').catch(() => undefined))
+    }
+    const refusing = declineAfter((stock) => call(stock, 'ledger', leaveCode))
+    const transaction = client.transaction((tx) => call(tx, 'orders', write).then(() => attempt(tx, 'stock', refusing)))
+    const outcome = await transaction.catch((error) => error.reason.code)
+    await late()
+    expect([await rows(), store.alone, outcome]).toEqual([none, [], 'declined'])
+  })
+
   test('if the refused call leaves its own call running', async () => {
     const { client, rows } = await start(three)
     const undone = Promise.withResolvers<void>()
