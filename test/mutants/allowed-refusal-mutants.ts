@@ -115,9 +115,16 @@ export const allowedRefusalMutants: readonly Mutant[] = [
   {
     fault: 'C8: the late query of a delegated call stays',
     package: 'participant',
-    code: 'if (holdsLateQueries(this.#context.resource)) return false',
-    replacement: '',
-    caughtBy: [ofOperations('may write after its reply')],
+    code: "if (isUnchanged) this.unit.end('aborted')",
+    replacement: 'if (isUnchanged) void 0',
+    caughtBy: [ofOperations('without the late work of a service that the refused call has called')],
+  },
+  {
+    fault: 'C8: the callback of a delegated call that has only read is lost',
+    package: 'participant',
+    code: 'undoable?.callbacks.isEmpty === true',
+    replacement: 'undoable !== undefined',
+    caughtBy: [ofOperations('with the callback of a delegated call, if its caller is accepted')],
   },
   {
     fault: 'C8: a refused GET without a savepoint stays',

@@ -69,6 +69,30 @@ describe('a transaction survives an allowed refusal (C8)', () => {
     expect(called).toEqual(accepted)
   })
 
+  test('without the late work of a service that the refused call has called', async () => {
+    const store = new AmbientStore()
+    const { client, rows } = await start({ ...three, ledger: { ...open, store } })
+    const called: string[] = []
+    let late = (): Promise<unknown> => Promise.resolve()
+    const leaveCode = (): void => {
+      late = AsyncResource.bind(() => {
+        afterCommit(() => called.push('late'))
+        return store.add('n').catch(() => 'rejected')
+      })
+    }
+    const refusing = declineAfter((stock) => call(stock, 'ledger', leaveCode))
+    await client.transaction((tx) => call(tx, 'orders', write).then(() => attempt(tx, 'stock', refusing)))
+    expect([await late(), await rows(), store.alone, called]).toEqual(['rejected', { ...none, orders: 1 }, [], []])
+  })
+
+  test('with the callback of a delegated call, if its caller is accepted', async () => {
+    const { client } = await start(three)
+    const called: string[] = []
+    const register = (): void => afterCommit(() => called.push('ledger'))
+    await client.transaction((tx) => attempt(tx, 'stock', (stock) => call(stock, 'ledger', register)))
+    await expect.poll(() => called).toEqual(['ledger'])
+  })
+
   test('and may then use the same database directly', async () => {
     const store = new AmbientStore()
     const { client, rows } = await start({ shop: { ...open, store }, stock: open })
@@ -232,20 +256,6 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
   ])('if the refused call has called a service that has %s', async (_, work) => {
     const refusing = declineAfter((stock) => call(stock, 'ledger', work))
     expect(await abortOf((tx) => attempt(tx, 'stock', refusing))).toMatchObject({ code: 'declined' })
-  })
-
-  test('if the refused call has called a service that may write after its reply', async () => {
-    const store = new AmbientStore()
-    const { client, rows } = await start({ ...three, ledger: { ...open, store } })
-    let late = (): Promise<unknown> => Promise.resolve()
-    const leaveCode = (): void => {
-      late = AsyncResource.bind(() => store.add('n').catch(() => undefined))
-    }
-    const refusing = declineAfter((stock) => call(stock, 'ledger', leaveCode))
-    const transaction = client.transaction((tx) => call(tx, 'orders', write).then(() => attempt(tx, 'stock', refusing)))
-    const outcome = await transaction.catch((error) => error.reason.code)
-    await late()
-    expect([await rows(), store.alone, outcome]).toEqual([none, [], 'declined'])
   })
 
   test('if the refused call leaves its own call running', async () => {

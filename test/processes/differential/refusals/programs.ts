@@ -70,10 +70,13 @@ export function mayAbort({ calls, isSerializable }: Program, isPostgres: boolean
   const all = allSteps(calls).filter((step) => step.kind === 'call')
   const has = (call: Call, kinds: readonly Step['kind'][]): boolean =>
     allSteps(call.steps).some(({ kind }) => kinds.includes(kind))
+  const bankWrites = all.some(
+    (call) => call.to === 'bank' && has(call, ['note', 'add', 'book', 'duplicate', 'afterCommit']),
+  )
   return all.some(
     (call) =>
       call.refuses &&
-      (call.steps.some((step) => step.kind === 'call' && !step.refuses) ||
+      ((bankWrites && call.steps.some((step) => step.kind === 'call' && !step.refuses)) ||
         (isPostgres && isSerializable && has(call, ['duplicate', 'book']))),
   )
 }

@@ -59,9 +59,9 @@ function defineFixedTests(services: () => RefusalServices, isPostgres: boolean):
   const run = (call: Call, isSerializable = false) =>
     services().acrossServices({ calls: [call, accepted('wallet', step('note'))], isSerializable })
 
-  test('a refusal aborts after a delegated call to a service with a joined pool', async () => {
-    for (const kind of ['book', 'read'] as const)
-      expect(await run(refused(accepted('bank', step(kind))))).toMatchObject(aborted)
+  test('a refusal aborts after a delegated call that has written through a function', async () => {
+    expect(await run(refused(accepted('bank', step('book'))))).toMatchObject(aborted)
+    expect(await run(refused(accepted('bank', step('read'))))).toMatchObject({ outcome: 'committed' })
   })
 
   test('a refusal is survived after a duplicate key', async () => {
