@@ -324,6 +324,15 @@ describe('verdict doctor', () => {
     ])
   })
 
+  test('passes no check and blames no replica if the connection is lost after the group was found', async () => {
+    const { code, out } = await new FakeGroup({ trouble: 'The connection is lost.' }).run('doctor', '--json')
+    expect(code).toBe(4)
+    expect(JSON.parse(out)).toMatchObject({
+      findings: [{ key: 'unseen', cure: expect.stringContaining('The connection is lost.') }],
+      passed: [],
+    })
+  })
+
   test('adds up the connections of the instances on each database server, and still exits with 0', async () => {
     const on = (name: string, server: string) =>
       instance(name, '0.7.0', { condition: { findings: [], connections: { server, limit: 100, peak: 81 } } })

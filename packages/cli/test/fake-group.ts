@@ -95,6 +95,8 @@ export interface FakeGroupOptions {
   readonly refusals?: readonly Required<Reconfigured>['refused'][]
   /** Whether the leader does not reply to operator commands. */
   readonly ignoresOrders?: boolean
+  /** What the command's connection reports as the reason for lost messages. */
+  readonly trouble?: string
 }
 
 /** A group with scripted replicas, and the command line, on a simulated network. */
@@ -134,6 +136,8 @@ export class FakeGroup {
       paint: (_: string, text: string) => text,
     }
     const main = async (world: World): Promise<void> => {
+      const { trouble } = this.options
+      if (trouble !== undefined) world.bus.trouble = () => trouble
       const withGroupClient: CommandContext['withGroupClient'] = ({ timeout }, use) =>
         use(new GroupClient(world, namespace(), ownerName('cli'), timeout * 1000))
       code = await runProgram(args, '1.2.3', { terminal, wallMs: () => nowMs, random: world.random, withGroupClient })
