@@ -45,6 +45,20 @@ export const primaryMutants: readonly Mutant[] = [
     caughtBy: [attack('primaries', 'joins once that is gone')],
   },
   {
+    fault: 'nothing is reported when the primary comes back that a copy has outwaited',
+    package: 'participant',
+    code: "if (found === 'alone') this.#watchOthers(false)",
+    replacement: '',
+    caughtBy: [attack('primaries', 'comes back, but not for a restart')],
+  },
+  {
+    fault: 'a restart is reported as a second primary',
+    package: 'participant',
+    code: 'hasDiffered && own',
+    replacement: 'own',
+    caughtBy: [attack('primaries', 'comes back, but not for a restart')],
+  },
+  {
     fault: 'a copy counts an outage of NATS as the end of the other primary',
     package: 'participant',
     code: ' && world.bus.trouble?.(sinceMs) === undefined',

@@ -1,9 +1,11 @@
 // Restarts, failovers and physical copies, which all have the same store on another running server.
 import type { StoreIdentity } from '@verdict/participant'
+import { ownerName } from '@verdict/protocol'
 import { expect, test } from 'vitest'
 import { collectWarnings } from '../../../infra/test-runner/warnings.ts'
 import type { Retention } from './group.ts'
 import { Stage } from './stage.ts'
+import { under } from './wire.ts'
 
 const on = (server: string): StoreIdentity => ({
   place: 'shop',
@@ -145,6 +147,37 @@ test('R9: a refused instance outwaits restarts of the original, and joins once t
   stage.beta.crash(1)
   await stage.until(() => isReady(2) === true, 70_000)
   expect(await workers(stage)).toEqual(['beta-2'])
+})
+
+test('R9: an instance that has taken over reports it if the other primary comes back, but not for a restart', async () => {
+  const { stage, reached, restart, isReady } = await setUp([blue, blue])
+  /** Watches the status for a while, and returns all urgent findings so far. */
+  async function findings(): Promise<string[]> {
+    const subject = under.status(stage.group.id, stage.group.leader.name, ownerName('ops'))
+    for (let second = 0; second < 21; second += 1) {
+      stage.wire.request('ops', subject, { type: 'status', instances: true, fresh: true })
+      await stage.pass(1_000)
+    }
+    return stage.wire
+      .all('instanceReport from beta')
+      .flatMap(({ message }) => (message.type === 'instanceReport' && message.condition?.findings) || [])
+      .flatMap(({ what, isUrgent }) => (isUrgent ? [what] : []))
+  }
+  await restart(2, green)
+  reached[0] = 'refuses'
+  await stage.until(() => isReady(2) === true, 70_000)
+  const restarted = on('green again')
+  for (const now of [
+    [green, green],
+    [restarted, restarted],
+    [restarted, 'refuses'],
+  ] as const) {
+    reached.splice(0, 2, ...now)
+    expect(await findings()).toEqual([])
+  }
+  reached.splice(0, 2, blue, green)
+  expect((await findings())[0]).toMatch(/two separate copies.*the shop at green.*the shop at blue/)
+  expect([isReady(1), isReady(2)]).toEqual([true, true])
 })
 
 test('R9: a refused instance does not join because it has lost NATS', async () => {

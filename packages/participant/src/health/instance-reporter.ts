@@ -5,6 +5,7 @@ import {
   maxLabelLength,
   maxStoreFindings,
   type StoreCondition,
+  type StoreFinding,
 } from '@verdict/protocol'
 import { maxCountedCalls, type OtherCalls, reachField, version } from '@verdict/protocol/internal'
 import { withTimeLimit } from '@verdict/runtime/internal'
@@ -31,6 +32,8 @@ export interface InstanceState {
   readonly open: number
   readonly calls: OutboxBacklog | undefined
   readonly orphansBeside: (group: GroupId) => InstanceFacts['orphans']
+  /** A finding about the store that only the instance can make. */
+  readonly finding?: StoreFinding | undefined
 }
 
 /** Describes an instance and its store to the leaders that request it, so that operators can see them. */
@@ -158,8 +161,11 @@ export class InstanceReporter {
   async #examine(): Promise<Examined> {
     const { world, resource, emit } = this.#context
     // A store that cannot examine itself shows at least that it answers.
-    const examine = async (): Promise<StoreCondition> =>
-      resource.examine ? await resource.examine() : await resource.floors().then(() => ({ findings: [] }))
+    const examine = async (): Promise<StoreCondition> => {
+      const condition = await (resource.examine?.() ?? resource.floors().then(() => ({ findings: [] })))
+      const { finding } = this.#readState()
+      return finding === undefined ? condition : { ...condition, findings: [finding, ...condition.findings] }
+    }
     this.#examining ??= Promise.all([examine(), this.#checkJobs()])
       .then(([condition]) => {
         this.#previous = { examined: { condition: fitting(condition) }, atMs: world.clock.nowMs() }

@@ -1,9 +1,9 @@
-import { cutText, type InstanceId, type ParticipantName, type Standing } from '@verdict/protocol'
+import { cutText, type InstanceId, type ParticipantName, type Standing, type StoreFinding } from '@verdict/protocol'
 import type { Timer, World } from '@verdict/runtime'
 import { withTimeLimit } from '@verdict/runtime/internal'
 import type { Resource } from '../contract/resource.ts'
 import type { StoreIdentity } from '../core/row.ts'
-import { differenceFromCopy, type StoreDifference } from '../core/store-differences.ts'
+import { differenceFromCopy, findingOfCopies, type StoreDifference } from '../core/store-differences.ts'
 
 /** A server that takes longer to identify itself counts as gone. */
 const readMs = 4_000
@@ -45,6 +45,8 @@ export class CopyCheck {
   #timer: Timer | undefined
   /** Set while the instance is refused. */
   difference: StoreDifference | undefined
+  /** Set while the instance works although the primary that it has outwaited is back. */
+  finding: StoreFinding | undefined
 
   constructor(ports: CopyCheckPorts) {
     this.#ports = ports
@@ -68,7 +70,6 @@ export class CopyCheck {
     const own = this.#ports.store.server
     if (own === undefined) return
     if (serverCheck === 'requested') void this.#reply(instance)
-    if (this.#phase === 'running') return
     if (serverCheck === 'done') {
       this.#replies.set(instance, message)
       if ([...this.#suspects].every((suspect) => this.#replies.has(suspect))) this.#allReplied.resolve()
@@ -119,6 +120,27 @@ export class CopyCheck {
     this.#phase = 'running'
     this.difference = undefined
     changed()
+    if (found === 'alone') this.#watchOthers(false)
+  }
+
+  /**
+   * Keeps asking after a takeover, because the other primary may come back. Only an operator knows which one is right
+   * then. A restart within a round looks the same, so it takes two rounds.
+   */
+  #watchOthers(hasDiffered: boolean): void {
+    const { world, send } = this.#ports
+    send({ serverCheck: 'requested' })
+    this.#timer = world.clock.after(roundMs, () => void this.#endWatch(hasDiffered))
+  }
+
+  async #endWatch(hasDiffered: boolean): Promise<void> {
+    const own = await this.#read()
+    if (this.#phase === 'stopped') return
+    const primary = own?.isReadOnly ? undefined : own?.server
+    const other = [...this.#replies.values()].find(({ server }) => primary && server && server !== cutText(primary))
+    this.#replies.clear()
+    this.finding = hasDiffered && own && other ? findingOfCopies(own, other) : undefined
+    this.#watchOthers(other !== undefined)
   }
 
   /** What a new connection reaches now. Undefined if that is not this instance's store. Never rejects. */
