@@ -99,11 +99,11 @@ export const allowedRefusalMutants: readonly Mutant[] = [
     caughtBy: [ofRoutes('if the refused route has got a response that hides a lock conflict')],
   },
   {
-    fault: 'C8: the callback of a delegated call stays',
+    fault: 'C8: the deferred call of a delegated call stays',
     package: 'participant',
     code: '=== true && !this.awaitsCommit',
     replacement: '=== true',
-    caughtBy: [ofOperations('registered a callback')],
+    caughtBy: [ofOperations('deferred a call')],
   },
   {
     fault: 'C8: a delegated call that has written through a function stays',
@@ -206,7 +206,7 @@ export const allowedRefusalMutants: readonly Mutant[] = [
   {
     fault: 'C8: a call is undone inside the savepoint of an earlier one',
     package: 'participant',
-    code: 'branch.callbacks.hasSavepoints ? undefined : ',
+    code: 'if (branch.callbacks.hasSavepoints) return undefined',
     replacement: '',
     caughtBy: [ofOperations('if an earlier call has left a savepoint open')],
   },

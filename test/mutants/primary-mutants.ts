@@ -3,6 +3,13 @@ import { attack, inFile, type Mutant, test } from './mutant.ts'
 /** The rules for copies and failovers of a database, and for migrations beside prepared branches. */
 export const primaryMutants: readonly Mutant[] = [
   {
+    fault: 'R9: a copy takes over while the database of the original is down',
+    package: 'participant',
+    code: "hasRival ? 'outage' : 'alone'",
+    replacement: "'alone'",
+    caughtBy: [attack('primaries', 'outwaits restarts of the original, and joins once that is gone')],
+  },
+  {
     fault: 'an instance on a copy takes calls',
     package: 'participant',
     code: 'await check.#copies.start()',

@@ -136,7 +136,8 @@ test('R9: a refused instance outwaits restarts of the original, and joins once t
   const { stage, reached, restart, isReady } = await setUp([blue, blue])
   await restart(2, green)
   reached[0] = 'refuses'
-  await stage.pass(45_000)
+  await stage.pass(120_000)
+  expect(isReady(2)).toBe(false)
   reached[0] = on('blue again')
   await stage.pass(11_000)
   stage.beta.crash(1)
@@ -165,7 +166,9 @@ test('R9: an instance that has taken over reports it if the other primary comes 
   }
   await restart(2, green)
   reached[0] = 'refuses'
+  const hearAgain = stage.wire.lose('standing from beta')
   await stage.until(() => isReady(2) === true, 70_000)
+  hearAgain()
   const restarted = on('green again')
   for (const now of [
     [green, green],

@@ -12,8 +12,8 @@ const readMs = 4_000
 const roundMs = 5_000
 
 /**
- * A refused instance joins after this many rounds without another primary, which is a minute. Otherwise a preview would
- * take over whenever production or its database restarts.
+ * A refused instance joins after this many rounds without a reply of the other primary's instances, which is a minute.
+ * Otherwise a preview would take over whenever production restarts.
  */
 const quietRounds = 12
 
@@ -37,6 +37,8 @@ export class CopyCheck {
   readonly #ports: CopyCheckPorts
   /** The instances that have named another server while this one was starting. */
   readonly #suspects = new Set<InstanceId>()
+  /** The instances that have last been found on another primary. */
+  #rivals: readonly InstanceId[] = []
   /** The replies of the present round. */
   readonly #replies = new Map<InstanceId, Standing>()
   readonly #allReplied = Promise.withResolvers<void>()
@@ -91,18 +93,23 @@ export class CopyCheck {
       this.#ports.send({ serverCheck: 'done', ...(server !== undefined && { server: cutText(server) }) }, to)
   }
 
-  /** Ends a round. Without a difference, it returns whether any other instance works on this instance's server. */
-  async #compare(): Promise<StoreDifference | 'shared' | 'alone'> {
+  /**
+   * Ends a round. Without a difference, it returns whether another instance works on this instance's server, or still
+   * runs while its own server is down.
+   */
+  async #compare(): Promise<StoreDifference | 'shared' | 'outage' | 'alone'> {
     const { participant, store } = this.#ports
     const primaries = [...this.#replies.values()].filter(({ server }) => server !== undefined)
+    const hasRival = this.#rivals.some((rival) => this.#replies.has(rival))
     this.#replies.clear()
-    if (primaries.length === 0) return 'alone'
+    if (primaries.length === 0) return hasRival ? 'outage' : 'alone'
     const own = (await this.#read()) ?? store
-    const other = primaries.find(({ server }) => server !== cutText(own.server ?? ''))
-    return other === undefined ? 'shared' : differenceFromCopy(participant, own, other)
+    const others = primaries.filter(({ server }) => server !== cutText(own.server ?? ''))
+    this.#rivals = others.map(({ instance }) => instance)
+    return others[0] === undefined ? 'shared' : differenceFromCopy(participant, own, others[0])
   }
 
-  /** @param quiet the number of rounds in a row in which no other instance has reached a primary */
+  /** @param quiet the number of rounds in a row in which no instance of another primary has replied */
   #askAgain(quiet: number): void {
     const { world, send } = this.#ports
     const sinceMs = world.clock.nowMs()

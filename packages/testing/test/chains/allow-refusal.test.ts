@@ -252,6 +252,7 @@ describe('a transaction aborts in spite of allowRefusal (C8)', () => {
     ['written', write],
     ['had an effect that it does not report as a write', ({ table }) => table.notify('sent')],
     ['registered a callback', () => afterCommit(() => undefined)],
+    ['deferred a call', (ledger) => ledger.after<Service>('orders').run(step(write))],
     ['called a third one that has written', (ledger) => call(ledger, 'orders', write)],
   ])('if the refused call has called a service that has %s', async (_, work) => {
     const refusing = declineAfter((stock) => call(stock, 'ledger', work))
