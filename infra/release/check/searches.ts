@@ -144,8 +144,8 @@ const searches: readonly Search[] = [
     [manyBatches, ['snapshots', 1]],
   ]),
   simulator('mixes', 2, [[['paxos', 1]], ...Object.values(biases).map(({ given }) => given)]),
-  ...Object.entries({ chains: 500, http: 250, deadlocks: 250, snapshots: 500, visibility: 250 }).map(([kind, seeds]) =>
-    simulator(kind, seeds, [[[kind, 1]]]),
+  ...Object.entries({ chains: 500, http: 250, deadlocks: 250, snapshots: 500, visibility: 250, refusals: 250 }).map(
+    ([kind, seeds]) => simulator(kind, seeds, [[[kind, 1]]]),
   ),
   ...Object.entries({ bursts: 30, keys: 100 }).map(([kind, seeds]) =>
     simulator(kind, seeds, [[[kind, 1]], [[kind, 1], hooks]]),

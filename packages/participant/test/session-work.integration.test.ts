@@ -184,7 +184,10 @@ test('a request without a running operation of the transaction is not run, and t
   const work = new SessionWork(id)
   const put = (): Promise<string> => work.ask('a put', async () => 'done')
   expect(await run(put)).toBe('done')
-  await expect(put()).rejects.toMatchObject({ code: 'no-session', message: expect.stringContaining('no operation') })
+  await expect(put()).rejects.toMatchObject({
+    code: 'no-session',
+    message: expect.stringContaining('no running operation'),
+  })
   expect(work.left?.message).toMatch(/a put had failed without being awaited/)
 })
 
