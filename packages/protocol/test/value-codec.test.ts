@@ -82,6 +82,14 @@ describe('data', () => {
       { numRuns: 500 },
     )
   })
+
+  test.each(['', '\x7f', '\x80', 'café', 'x'.repeat(31), 'x'.repeat(32), `${'x'.repeat(30)}é`])(
+    'with the short text %j is written as 0.1.0 writes it',
+    (text) => {
+      const value = Array.from({ length: 20 }, () => ({ [text]: text }))
+      expect(Buffer.from(bytesOf(value))).toEqual(Buffer.from(released.pack(value)))
+    },
+  )
 })
 
 function containsMinusZero(value: unknown): boolean {

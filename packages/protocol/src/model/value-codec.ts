@@ -84,9 +84,9 @@ class Writer {
    *   results.
    */
   write(value: unknown, inInstance: boolean): void {
-    if (value === undefined || (inInstance && typeof value === 'function')) this.#put([0xd4, 0, 0])
-    else if (value === null) this.#put([0xc0])
-    else if (typeof value === 'boolean') this.#put([value ? 0xc3 : 0xc2])
+    if (value === undefined || (inInstance && typeof value === 'function')) this.#word(0xd4, 0, 2)
+    else if (value === null) this.#put(0xc0)
+    else if (typeof value === 'boolean') this.#put(value ? 0xc3 : 0xc2)
     else if (typeof value === 'number') this.#number(value)
     else if (typeof value === 'bigint') this.#bigint(value)
     else if (typeof value === 'string') this.#string(value)
@@ -124,13 +124,12 @@ class Writer {
 
   #fields(value: object, inInstance: boolean): void {
     this.#assertNot(whyUnsendable(value))
-    const fields = Object.entries(value)
+    const fields = Object.keys(value)
     if (fields.length === 0) this.#assertNot(whyNotEmpty(value))
     const isInstance = inInstance || !isPlain(value)
     this.#header(fields.length, [undefined, undefined, 0xde, longMap])
-    this.#inside(() => {
-      for (const [key, field] of fields) this.#entry(key, key, field, isInstance)
-    })
+    this.#checkDepth()
+    for (const key of fields) this.#entry(key, key, (value as Record<string, unknown>)[key], isInstance)
   }
 
   #assertNot(unsendable: Unsendable | undefined): void {
@@ -138,13 +137,12 @@ class Writer {
   }
 
   #entries(entries: readonly (readonly [unknown, unknown])[], inInstance: boolean): void {
-    this.#inside(() => {
-      for (const [index, [key, value]] of entries.entries()) {
-        if (typeof key !== 'string') throw this.#refusal('a Map with keys that are not strings')
-        // The path has the index of an entry: the keys of a Map are data, which errors do not contain.
-        this.#entry(key, index, value, inInstance)
-      }
-    })
+    this.#checkDepth()
+    for (const [index, [key, value]] of entries.entries()) {
+      if (typeof key !== 'string') throw this.#refusal('a Map with keys that are not strings')
+      // The path has the index of an entry: the keys of a Map are data, which errors do not contain.
+      this.#entry(key, index, value, inInstance)
+    }
   }
 
   #entry(key: string, pathPart: string | number, value: unknown, inInstance: boolean): void {
@@ -157,18 +155,16 @@ class Writer {
   }
 
   #items(items: readonly unknown[], inInstance: boolean): void {
-    this.#inside(() => {
-      for (let index = 0; index < items.length; index += 1) {
-        this.#path.push(index)
-        this.write(items[index], inInstance)
-        this.#path.pop()
-      }
-    })
+    this.#checkDepth()
+    for (let index = 0; index < items.length; index += 1) {
+      this.#path.push(index)
+      this.write(items[index], inInstance)
+      this.#path.pop()
+    }
   }
 
-  #inside(write: () => void): void {
+  #checkDepth(): void {
     if (this.#path.length >= this.#deepest) throw this.#refusal(`nested deeper than ${this.#deepest} levels`)
-    write()
   }
 
   #date(date: Date): void {
@@ -177,13 +173,13 @@ class Writer {
     const seconds = Math.floor(ms / 1000)
     const nanoseconds = (ms - seconds * 1000) * nanosecondsPerMs
     if (nanoseconds === 0 && seconds >= 0 && seconds < 2 ** 32) {
-      this.#put([0xd6, 0xff])
+      this.#word(0xd6, 0xff, 1)
       this.#at = this.#room(4).writeUInt32BE(seconds, this.#at)
     } else if (seconds >= 0 && seconds < 2 ** 34) {
-      this.#put([0xd7, 0xff])
+      this.#word(0xd7, 0xff, 1)
       this.#at = this.#room(8).writeBigUInt64BE((BigInt(nanoseconds) << 34n) | BigInt(seconds), this.#at)
     } else {
-      this.#put([0xc7, 12, 0xff])
+      this.#word(0xc7, (12 << 8) | 0xff, 2)
       this.#at = this.#room(12).writeUInt32BE(nanoseconds, this.#at)
       this.#at = this.#bytes.writeBigInt64BE(BigInt(seconds), this.#at)
     }
@@ -197,40 +193,54 @@ class Writer {
   }
 
   #string(text: string): void {
+    if (text.length < 0x20 && this.#shortAscii(text)) return
     const length = Buffer.byteLength(text)
-    if (length < 0x20) this.#put([0xa0 | length])
+    if (length < 0x20) this.#put(0xa0 | length)
     else this.#header(length, [undefined, 0xd9, 0xda, 0xdb])
     this.#at += this.#room(length).write(text, this.#at)
+  }
+
+  /** Writes a short text, unless it is not ASCII. This loop is faster than the two native calls of `#string`. */
+  #shortAscii(text: string): boolean {
+    const room = this.#room(1 + text.length)
+    for (let index = 0; index < text.length; index += 1) {
+      const code = text.charCodeAt(index)
+      if (code > 0x7f) return false
+      room[this.#at + 1 + index] = code
+    }
+    this.#put(0xa0 | text.length)
+    this.#at += text.length
+    return true
   }
 
   #number(value: number): void {
     const isWhole = Number.isInteger(value) && !Object.is(value, -0)
     if (!isWhole || value < -(2 ** 31) || value >= 2 ** 32) {
-      this.#put([0xcb])
+      this.#put(0xcb)
       this.#at = this.#room(8).writeDoubleBE(value, this.#at)
     } else if (value >= 0) {
-      if (value < 0x80) this.#put([value])
-      else if (value < 0x100) this.#put([0xcc, value])
-      else if (value < 0x1_0000) this.#put([0xcd, value >> 8, value & 0xff])
+      if (value < 0x80) this.#put(value)
+      else if (value < 0x100) this.#word(0xcc, value, 1)
+      else if (value < 0x1_0000) this.#word(0xcd, value, 2)
       else this.#word(0xce, value)
-    } else if (value >= -0x20) this.#put([value & 0xff])
-    else if (value >= -0x80) this.#put([0xd0, value & 0xff])
-    else if (value >= -0x8000) this.#put([0xd1, (value >> 8) & 0xff, value & 0xff])
+    } else if (value >= -0x20) this.#put(value & 0xff)
+    else if (value >= -0x80) this.#word(0xd0, value & 0xff, 1)
+    else if (value >= -0x8000) this.#word(0xd1, value & 0xffff, 2)
     else this.#word(0xd2, value >>> 0)
   }
 
   #bigint(value: bigint): void {
     if (value < minInt64 || value > maxUint64)
       throw this.#refusal('a bigint of more than 64 bits', 'send it as a string')
-    this.#put([value > maxInt64 ? 0xcf : 0xd3])
+    this.#put(value > maxInt64 ? 0xcf : 0xd3)
     this.#at = this.#room(8).writeBigUInt64BE(BigInt.asUintN(64, value), this.#at)
   }
 
   /** Writes the shortest header for a length. Below 16 elements the length is in the token. */
   #header(length: number, [tiny, byte, short, long]: Headers): void {
-    if (tiny !== undefined && length < 0x10) this.#put([tiny | length])
-    else if (byte !== undefined && length < 0x100) this.#put([byte, length])
-    else if (short !== undefined && length < longLength) this.#put([short, length >> 8, length & 0xff])
+    if (tiny !== undefined && length < 0x10) this.#put(tiny | length)
+    else if (byte !== undefined && length < 0x100) this.#word(byte, length, 1)
+    else if (short !== undefined && length < longLength) this.#word(short, length, 2)
     else this.#word(long, length)
   }
 
@@ -240,17 +250,14 @@ class Writer {
     this.#word(long, length)
   }
 
-  #word(token: number, word: number): void {
-    this.#put([token])
-    this.#at = this.#room(4).writeUInt32BE(word, this.#at)
+  #word(token: number, word: number, width: 1 | 2 | 4 = 4): void {
+    this.#put(token)
+    this.#at = this.#room(width).writeUIntBE(word, this.#at, width)
   }
 
-  #put(bytes: readonly number[]): void {
-    const room = this.#room(bytes.length)
-    for (const byte of bytes) {
-      room[this.#at] = byte
-      this.#at += 1
-    }
+  #put(byte: number): void {
+    this.#room(1)[this.#at] = byte
+    this.#at += 1
   }
 
   #room(bytes: number): Buffer {
@@ -387,7 +394,9 @@ class Reader {
   }
 
   #list(length: number): unknown[] {
-    return Array.from({ length }, () => this.read())
+    const list: unknown[] = []
+    while (list.length < length) list.push(this.read())
+    return list
   }
 
   #fields(length: number): Record<string, unknown> {
