@@ -106,7 +106,7 @@ export const escapeMutants: readonly Mutant[] = [
   {
     fault: 'the checks for escapes ignore an error in the body of a response',
     package: 'http',
-    code: 'this.#checkResponse?.(this.#buffer.subarray(0, this.#length), response)',
+    code: 'this.#checkResponse?.(this.#written.bytes, response)',
     replacement: '',
     caughtBy: checks('a failure is reported only if the transaction commits'),
   },

@@ -37,8 +37,9 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H1: the response keeps a buffer that the route uses again',
     package: 'participant',
-    code: 'chunks.push(Buffer.from(chunk))',
-    replacement: 'chunks.push(chunk)',
+    code: 'written.append(chunk)',
+    replacement: `const kept = [...(Reflect.get(written, 'kept') ?? []), chunk]
+      Object.defineProperty(Object.assign(written, { kept }), 'bytes', { get: () => Buffer.concat(kept), configurable: true })`,
     caughtBy: routes('a route can use its buffer again once it is written'),
   },
   {
@@ -114,9 +115,9 @@ export const httpMutants: readonly Mutant[] = [
   },
   {
     fault: 'H2: an interim response counts as the status',
-    package: 'participant',
-    code: '(?:HTTP\\/1\\.1 1.*?\\r\\n\\r\\n)*',
-    replacement: '',
+    package: 'context',
+    code: 'isInterim ? splitMessage(body) : { head, body }',
+    replacement: '{ head, body }',
     caughtBy: routes('is the one that was sent, even if the route sets another afterwards'),
   },
   {
@@ -297,15 +298,15 @@ export const httpMutants: readonly Mutant[] = [
   {
     fault: 'H7: a request has no limit',
     package: 'http',
-    code: 'this.#length + chunk.length > maxHttpBytes',
+    code: 'this.#written.bytes.length + chunk.length > maxHttpBytes',
     replacement: 'false',
     caughtBy: requests('over the limit aborts the transaction (H7): in the callback'),
   },
   {
     fault: 'H7: a response has no limit',
     package: 'participant',
-    code: '      length += chunk.length\n',
-    replacement: '',
+    code: 'written.bytes.length > maxHttpBytes',
+    replacement: 'false',
     caughtBy: requests('over the limit aborts the transaction (H7): in the callback'),
   },
   {

@@ -36,6 +36,13 @@ export const valueMutants: readonly Mutant[] = [
     caughtBy: [sharesNothing, staysInStore],
   },
   {
+    fault: 'the packed list of a prepare is a view of the memory that the next packet uses',
+    package: 'protocol',
+    code: 'new Uint8Array(pack(list))',
+    replacement: 'pack(list)',
+    caughtBy: [test('protocol/codec', 'with a prepare keeps its long list when other packets were encoded in between')],
+  },
+  {
     fault: 'what keeps its data elsewhere arrives empty',
     package: 'protocol',
     code: 'if (fields.length === 0) this.#assertNot(whyNotEmpty(value))',

@@ -1,6 +1,6 @@
 // GraphQL reports a resolver that has thrown with the status 200, and an error that has a path (rule H2). A server
 // may remove the path, so any error beside the field `data` counts. Without that field, nothing has run.
-import { jsonTextOf } from '@verdict/context'
+import { jsonBodyOf } from '@verdict/context'
 
 /** Whether the response to a POST request reports that a resolver of a GraphQL mutation has failed. */
 export function hasFailedMutation(request: Buffer, response: Buffer): boolean {
@@ -19,8 +19,8 @@ export function hasFailedMutation(request: Buffer, response: Buffer): boolean {
 /** Returns the parts of a JSON body, which is one object or a batch, if its text has this field. */
 function batchOf(message: Buffer, field: string): readonly unknown[] {
   try {
-    const text = jsonTextOf(message)
-    return text?.includes(field) ? [JSON.parse(text)].flat() : []
+    const body = jsonBodyOf(message)
+    return body?.includes(field) ? [JSON.parse(body.toString())].flat() : []
   } catch {
     return [] // its reader reports a broken body
   }

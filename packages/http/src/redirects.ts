@@ -1,6 +1,6 @@
 // A redirect in reply to a write usually means that the route has not run, as when a service enforces HTTPS (rule H2).
 // Only 303 reports a result.
-import { type Allowance, type RequestHead, serviceAt } from '@verdict/context'
+import { type Allowance, type RequestHead, serviceAt, splitMessage } from '@verdict/context'
 import type { ParticipantName } from '@verdict/protocol'
 import type { OutgoingCalls } from '@verdict/protocol/internal'
 
@@ -35,7 +35,7 @@ export function noteRequest({ calls, url, head }: SentRequest): void {
 /** Forbids the commit after a redirect of a write, unless the client sends the same write to a declared service. */
 export function checkRedirect({ calls, participant, url, head }: SentRequest, response: Buffer): void {
   if (readingMethods.includes(head.method)) return
-  const text = finalHeadOf(response)
+  const text = splitMessage(response).head
   const [, status] = /^HTTP\/1\.1 (30[1278])/.exec(text) ?? []
   if (status === undefined) return
   const what = `${participant} redirected ${head.method} ${url.pathname} with ${status}`
@@ -65,7 +65,7 @@ const redirected = new WeakSet<Allowance>()
 export function checkRefusal(request: SentRequest, response: Buffer, isUndone: boolean): void {
   const { calls, participant, head, allowance } = request
   if (allowance === undefined) return
-  const [, status = ''] = /^HTTP\/1\.1 (\d{3})/.exec(finalHeadOf(response)) ?? []
+  const [, status = ''] = /^HTTP\/1\.1 (\d{3})/.exec(splitMessage(response).head) ?? []
   if (/^30[12378]/.test(status) && !readingMethods.includes(head.method)) redirected.add(allowance)
   if (!allowance.codes.includes(`http-${status}`)) return
   if (!isUndone)
@@ -76,11 +76,4 @@ export function checkRefusal(request: SentRequest, response: Buffer, isUndone: b
     calls.forbidCommit(
       `${participant} responded with ${status} after a redirect, and allowRefusal cannot undo the redirected request. Send the request to the final URL, or pass redirect: 'manual'.`,
     )
-}
-
-/** Returns the status line and the headers, after any interim responses. */
-function finalHeadOf(response: Buffer): string {
-  const end = response.indexOf('\r\n\r\n')
-  const head = response.toString('latin1', 0, end)
-  return end > 0 && head.startsWith('HTTP/1.1 1') ? finalHeadOf(response.subarray(end + 4)) : head
 }

@@ -1,7 +1,7 @@
 // GraphQL, JSON-RPC and batches of tRPC report a failure with a status of success, so the half-done work commits.
 
 import { currentUnit, runsInSnapshot } from '../current.ts'
-import { jsonTextOf } from '../http/json-body.ts'
+import { jsonBodyOf } from '../http/json-body.ts'
 import { callSiteOf } from './call-sites.ts'
 import { callsOnlyReads, soundsLikeRead } from './protocols.ts'
 import { checkAtEnd, reportEscape } from './report.ts'
@@ -13,7 +13,7 @@ export function watchResponse(participant: string): (request: Buffer, response: 
   const trail = currentTrail()
   return (request, response) => {
     if (unit === undefined || !mayWrite(request.toString('latin1'))) return
-    if (![JSON.parse(jsonTextOf(Buffer.from(response)) ?? 'null')].flat().some(hasFailure)) return
+    if (![JSON.parse(jsonBodyOf(Buffer.from(response))?.toString() ?? 'null')].flat().some(hasFailure)) return
     checkAtEnd(unit, () => {
       if (unit.outcome !== 'committed') return
       const { lines, packages } = callSiteOf(trail)
