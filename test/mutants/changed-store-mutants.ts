@@ -1,6 +1,7 @@
 import { conformance, type Mutant, test } from './mutant.ts'
 
 const refusesWrites = 'a read-only store refuses writing branches with a retryable reason, and still serves readers'
+const claimsNothing = 'a read-only store lets no deferred call be claimed, and counts no attempt'
 const hiddenWrite = test(
   'postgres/read-only-database',
   'a read-only database refuses a write that a function hides, and closes the sessions of branches',
@@ -94,11 +95,25 @@ export const changedStoreMutants: readonly Mutant[] = [
     caughtBy: [hiddenWrite],
   },
   {
-    fault: 'a job is claimed in a read-only database',
+    fault: 'a new job is claimed in a read-only MySQL database',
     package: 'sql',
     code: '(await find()) === undefined',
     replacement: 'true',
-    caughtBy: [conformance('postgres', 'a read-only store lets no deferred call be claimed, and counts no attempt')],
+    caughtBy: [conformance('mariadb', claimsNothing)],
+  },
+  {
+    fault: 'a due job is claimed in a read-only MySQL database',
+    package: 'mysql',
+    code: 'hasQueueIndex, isWritable(connection.kind)',
+    replacement: 'hasQueueIndex',
+    caughtBy: [conformance('mariadb', claimsNothing)],
+  },
+  {
+    fault: 'a job is claimed in a read-only PostgreSQL database',
+    package: 'postgres',
+    code: 'where (select not ',
+    replacement: 'where (select true or ',
+    caughtBy: [conformance('postgres', claimsNothing)],
   },
   {
     fault: 'an instance uses another store to which its address has moved',

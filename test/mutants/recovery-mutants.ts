@@ -83,8 +83,8 @@ export const recoveryMutants: readonly Mutant[] = [
   mutant(
     'postgres',
     'R13: an attempt is done after a cancelled wait',
-    "this.#connection.unconfirmed ? 'busy' : 'committed'",
-    "'committed'",
+    "connection.unconfirmed ? 'busy' : 'committed'",
+    "false ? 'busy' : 'committed'",
     cancelled('whatever its operation has set'),
   ),
   mutant(

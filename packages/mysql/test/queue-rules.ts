@@ -151,6 +151,25 @@ export function describeQueues(kind: 'MySQL' | 'MariaDB', start: () => Promise<T
       await open?.rollback()
     })
 
+    test('concurrent claims share a transaction, and skip a locked call', async () => {
+      await using own = await start()
+      const calls = callsOf(own)
+      const [a, locked, b, c] = [await keepOne(own), await keepOne(own), await keepOne(own), await keepOne(own)]
+      await keepOne(own)
+      const locker = await lockRow(own, locked)
+      const countUpdates = async (): Promise<number> =>
+        Number((await select(own, `show global status like 'Com_update_multi'`))[0]?.['Value'])
+      const before = await countUpdates()
+      const claims = await Promise.all([1, 2, 3].map(() => claimed(calls.claim(claiming))))
+      expect((await countUpdates()) - before).toBe(1)
+      await locker.query('rollback')
+      locker.release()
+      expect(new Set(claims.map(({ key, tries }) => `${key} ${tries}`))).toEqual(
+        new Set([`${a} 1`, `${b} 1`, `${c} 1`]),
+      )
+      expect(await select(own, 'select 1 from verdict_call where begun and tries = 1')).toHaveLength(3)
+    })
+
     test('a poll finds its own operations behind more other operations than it reports', async () => {
       await using own = await start()
       const note = makeNote()

@@ -1,5 +1,5 @@
 import type { BranchNote, CallTry, DeferredCallStore, NewCall, OpenCall, Resource } from '@verdict/participant'
-import { encodePayload, type GroupId, groupOf, parseId } from '@verdict/protocol'
+import { type CallKey, encodePayload, type GroupId, groupOf, parseId } from '@verdict/protocol'
 import { callKey } from '@verdict/protocol/internal'
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { until } from '../../../infra/servers/until.ts'
@@ -87,6 +87,11 @@ describe('R13: after a cancelled wait for the synchronous standby', () => {
     expect(await cancelled(() => call.commit())).toEqual({ kind: 'busy' })
   })
 
+  test('an attempt without statements does not count as done', async () => {
+    const open = await taken((await deferred()).first)
+    expect(await cancelled(() => open.commit())).toEqual({ kind: 'busy' })
+  })
+
   test('a floor does not count as raised', async () => {
     const { id } = makeNote()
     const raise = () => resource.raiseFloor('other_ct7ikp4z5ebxm' as GroupId, parseId(id).epoch)
@@ -160,7 +165,67 @@ test('a call costs no round trip: it is written with the row of its branch', asy
   expect(await commit(deferring())).toBe(await commit(makeNote()))
 })
 
+test('concurrent claims take one round trip, and each gets another call', async () => {
+  await using wire = await Wire.to(testDb.server.port)
+  const other = (await testDb.startWithFacts({ connectionString: wire.url })).facts.calls as DeferredCallStore
+  const [a, b, c, d, e] = [await deferred(), await deferred(), await deferred(), await deferred(), await deferred()]
+  const before = wire.turns
+  const due = await Promise.all([other.claim(a.claiming), other.claim(a.claiming)])
+  const fresh = await Promise.all([e, a, c].map(({ key }) => other.claimNew?.(key, 0)))
+  expect(wire.turns - before).toBe(2)
+  expect(new Set(due.map((of) => of?.key))).toEqual(new Set([a.key, b.key]))
+  expect(fresh.map((of) => of?.key)).toEqual([e.key, undefined, c.key])
+  expect(await testDb.sql('select key from verdict.call where tries <> 1')).toEqual([{ key: d.key }])
+})
+
 describe('a call that runs', () => {
+  const sqlOf = ({ session }: OpenCall) => (session as PostgresSession).sql
+
+  test('commits in one round trip, and resets its session only after a statement', async () => {
+    await using wire = await Wire.to(testDb.server.port)
+    const { facts } = await testDb.startWithFacts({ connectionString: wire.url, capacity: 1 })
+    const open = async () => (await facts.calls?.open((await deferred()).first, options)) as OpenCall
+    const readSession = "select pg_backend_pid() as pid, current_setting('app.tenant') as tenant"
+    const first = await open()
+    await sqlOf(first).query("select set_config('app.tenant', 'one', false)")
+    const [session] = (await sqlOf(first).query(readSession)).rows
+    expect(await first.commit()).toEqual({ kind: 'committed' })
+    const unused = await open()
+    wire.spoil('reset all') // a reset would fail, and end the session
+    expect(await unused.commit()).toEqual({ kind: 'committed' })
+    const last = await open()
+    expect((await sqlOf(last).query(readSession)).rows).toEqual([{ ...session, tenant: '' }])
+    const before = wire.turns
+    expect(await last.commit()).toEqual({ kind: 'committed' })
+    expect(wire.turns - before).toBe(1)
+  })
+
+  test('is not committed after its operation has reset all settings', async () => {
+    const open = await taken((await deferred()).first)
+    await sqlOf(open).query("update account set cents = 1 where id = 'a7'")
+    await sqlOf(open).query('reset all')
+    expect(await open.commit()).toMatchObject({ kind: 'refused', reason: { retryable: false } })
+    expect([await rows(), await testDb.cents('a7')]).toMatchObject([[{ state: 'waiting' }], 100])
+  })
+
+  test.each([0, 1])('is refused if its transaction has ended unnoticed, and stores none of %i calls', async (count) => {
+    await using wire = await Wire.to(testDb.server.port)
+    const { facts } = await testDb.startWithFacts({ connectionString: wire.url })
+    const open = (await facts.calls?.open((await deferred()).first, options)) as OpenCall
+    wire.spoil('select 1234', 'rollback')
+    await sqlOf(open).query('select 1234')
+    const why = { message: expect.stringContaining('ended the local transaction') }
+    expect(await open.commit(deferring().calls.slice(0, count))).toMatchObject({ kind: 'refused', reason: why })
+    expect(await rows()).toHaveLength(1)
+  })
+
+  test('may have quotes and backslashes in its key', async () => {
+    const key = `${makeNote().id}.'\\'` as CallKey
+    await deferred({ key })
+    expect(await (await taken(await calls.claimNew?.(key, 0))).commit()).toEqual({ kind: 'committed' })
+    expect(await rows()).toEqual([])
+  })
+
   test('is deleted with what its operation did, in one step', async () => {
     const { first } = await deferred()
     const open = await taken(first)

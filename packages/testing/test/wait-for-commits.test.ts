@@ -148,6 +148,25 @@ test.for([true, 'after-calls', 'after-locks'])('the value %s is refused', async 
   await expect(client.submit(calls, bad)).rejects.toThrow(message)
 })
 
+test('jobs that are claimed together share one list of the prepared branches', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { world } = stack.use(await startInProcess())
+  const client = stack.use(await connect({ world, owner: 'shop' }))
+  const resource = memoryResource()
+  const send = vi.fn((_: number) => undefined)
+  const mailer = defineParticipant({ name: 'mailer', resource, operations: { send: (n: number) => send(n) } })
+  stack.use(await mailer.serve({ world }))
+  const inDoubt = vi.spyOn(resource, 'inDoubt')
+  await client.transaction(
+    (tx) => {
+      for (const n of [1, 2, 3, 4]) tx.after<typeof mailer>('mailer').send(n)
+    },
+    { waitForCommits: 'never' },
+  )
+  await expect.poll(() => send).toHaveBeenCalledTimes(4)
+  expect(inDoubt.mock.calls.filter(([minAgeMs]) => minAgeMs === 0)).toHaveLength(1)
+})
+
 test('a misspelled option is not taken for `wait`', async () => {
   await using verdict = await startInProcess()
   await using client = await connect({ world: verdict.world, owner: 'shop' })

@@ -101,6 +101,14 @@ export const heldJobMutants: readonly ProtocolMutant[] = [
   },
   {
     rule: 'R39',
+    fault: 'held jobs: a job shares a wait for earlier commits that has already begun',
+    package: 'participant',
+    code: 'this.#nextWait = undefined',
+    replacement: '',
+    caughtBy: [attack('held-jobs', 'and is not claimed meanwhile')],
+  },
+  {
+    rule: 'R39',
     fault: 'held jobs: a job is claimed beside a stuck commit',
     package: 'participant',
     code: 'this.#isBehind && !this.#isInTest',

@@ -2,6 +2,7 @@ import type { CallState, CallTry, ClaimOptions, NewCall } from '@verdict/partici
 import type { CallKey, GroupId, ParticipantName, TraceContext } from '@verdict/protocol'
 import {
   type CallOrigin,
+  type ClaimedRow,
   type DeletedCall,
   type StoreRequest,
   shownTry,
@@ -12,6 +13,7 @@ import {
 import type { Connection, InternalValue } from '../connection/connection.ts'
 import { errorNumber, errorNumbers } from '../connection/server-error.ts'
 import { rowsByKey, type SqlPart } from '../journal/rows-by-key.ts'
+import { isWritable } from '../server/read-only.ts'
 import { type GapGuard, insertGapGuard } from './gap-guard.ts'
 import { findDueCalls, withoutRunningCalls } from './polling.ts'
 import { now, timestamp } from './time.ts'
@@ -65,35 +67,37 @@ function storableTrace(trace: TraceContext | null | undefined): Buffer | null {
   return trace ? bytes(JSON.stringify(trace)) : null
 }
 
-/** How many due calls a claim considers, because other instances may take the first ones at the same time. */
-const candidates = 64
+/** How many further due calls a claim considers, because other instances may take the first ones at the same time. */
+const spareCandidates = 63
 
-export async function claimCall(
+/** Claims up to `count` calls, the earliest first, unless the database is read-only. */
+export async function claimCalls(
   connection: Connection,
   participant: ParticipantName,
   { isInterrupted, leaseMs, ...of }: ClaimOptions,
+  count: number,
   hasQueueIndex: boolean,
-): Promise<CallTry | undefined> {
-  const search = { ...of, isBegun: isInterrupted, limit: candidates }
-  const find = (): Promise<readonly { key: CallKey }[]> => findDueCalls(connection, participant, search, hasQueueIndex)
-  const found = await (isInterrupted ? withoutRunningCalls(connection, find) : find())
-  if (found.length === 0) return undefined
+): Promise<readonly ClaimedRow[]> {
+  const search = { ...of, isBegun: isInterrupted, limit: count + spareCandidates }
+  const find = (): Promise<readonly { key: CallKey }[]> =>
+    findDueCalls(connection, participant, search, hasQueueIndex, isWritable(connection.kind))
+  const candidates = keysOf(await (isInterrupted ? withoutRunningCalls(connection, find) : find()))
+  if (candidates.length === 0) return []
+  const isDue = { text: `state = 'waiting' and begun = ? and due <= ${now}`, values: [isInterrupted] }
   return await connection.transaction(async () => {
-    for (const { key } of found) {
-      const [call] = await connection.query<Pick<CallTry, 'tries' | 'forgiven'>>(
-        `select tries, forgiven from verdict_call force index (primary)
-          where participant = ? and call_key = ? and state = 'waiting' and begun = ? and due <= ${now} for update skip locked`,
-        [participant, key, isInterrupted],
-      )
-      if (call === undefined) continue // another instance has it
-      await connection.query(
-        `update verdict_call force index (primary) set tries = tries + 1, begun = true, due = ${now} + interval ? microsecond where participant = ? and call_key = ?`,
-        [microseconds(leaseMs), participant, key],
-      )
-      return { key, tries: call.tries + 1, forgiven: call.forgiven, isCounted: true }
-    }
-    return undefined
+    const locked: ClaimedRow[] = []
+    while (locked.length < count && candidates.length > 0)
+      locked.push(...(await lockFreeRows(connection, participant, candidates.splice(0, count - locked.length), isDue)))
+    if (locked.length === 0) return []
+    const { text, values } = rowsByKey('verdict_call', participant, keysOf(locked))
+    const change = `tries = tries + 1, begun = true, due = ${now} + interval ? microsecond`
+    await connection.query(`update ${text} set ${change}`, [...values, microseconds(leaseMs)])
+    return locked.map((row) => ({ ...row, tries: row.tries + 1 }))
   })
+}
+
+function keysOf(rows: readonly { readonly key: CallKey }[]): CallKey[] {
+  return rows.map(({ key }) => key)
 }
 
 /** Claims the first attempt of a call with a single statement, because this runs before almost every call. */
@@ -118,19 +122,22 @@ function ignoreLockTimeout(error: unknown): undefined {
  * keys. It works at READ COMMITTED, where a row that is gone leaves no locked gap.
  * @param condition the condition of the search, which is checked again because the rows may have changed since
  */
-export async function lockFreeCalls(
+export async function lockFreeCalls(...args: Parameters<typeof lockFreeRows>): Promise<readonly CallKey[]> {
+  return keysOf(await lockFreeRows(...args))
+}
+
+async function lockFreeRows(
   connection: Connection,
   participant: ParticipantName,
   keys: readonly CallKey[],
   condition: SqlPart,
-): Promise<readonly CallKey[]> {
+): Promise<readonly ClaimedRow[]> {
   if (keys.length === 0) return []
   const { text, values } = rowsByKey('verdict_call', participant, keys)
-  const rows = await connection.query<{ key: CallKey }>(
-    `select call_key as \`key\` from ${text} where ${condition.text} for update skip locked`,
+  return await connection.query<ClaimedRow>(
+    `select call_key as \`key\`, tries, forgiven from ${text} where ${condition.text} for update skip locked`,
     [...values, ...condition.values],
   )
-  return rows.map(({ key }) => key)
 }
 
 /** SQL that selects the row of a call, unless another attempt has begun. */
@@ -265,7 +272,7 @@ export async function changeCalls(
         where participant = ? and call_key > ? and ${condition.text} order by call_key limit ${changedAtOnce}`,
       [participant, after, ...condition.values],
     )
-    const found = rows.map(({ key }) => key)
+    const found = keysOf(rows)
     count += await connection.transaction(async () => {
       const free = await lockFreeCalls(connection, participant, found, condition)
       if (free.length === 0) return 0

@@ -141,12 +141,13 @@ async function queryAll<Row extends object>(connection: Connection, parts: reado
   return await connection.query<Row>(text, values)
 }
 
-/** Returns the earliest due calls, up to the limit. */
+/** Returns the earliest due calls, up to the limit, or none unless the SQL `condition` holds. */
 export async function findDueCalls(
   connection: Connection,
   participant: ParticipantName,
   { groups, ...search }: DueSearch,
   hasQueueIndex: boolean,
+  condition = 'true',
 ): Promise<readonly { readonly key: CallKey }[]> {
   if (groups.length === 0 || search.operations.length === 0) return []
   const { text, values } = unionOf(
@@ -156,7 +157,8 @@ export async function findDueCalls(
         : [selectDue(participant, group, search, dueIndex)],
     ),
   )
-  return await connection.query(`select \`key\` from (${text}) found order by due limit ?`, [...values, search.limit])
+  const select = `select \`key\` from (${text}) found where ${condition} order by due limit ?`
+  return await connection.query(select, [...values, search.limit])
 }
 
 /** The earliest call of an operation in a group. */
