@@ -1,4 +1,5 @@
 import { reasonCodes, startStackAtCaller } from '@verdict/protocol'
+import { TransientMap } from '@verdict/runtime/internal'
 import { pause } from './abort-signal.ts'
 import { SessionManager } from './coordination/session-manager.ts'
 import { ClientError, isLeaseLost, isTransactionAborted } from './core/errors.ts'
@@ -41,7 +42,7 @@ export class Lifetime {
   readonly #context: ClientContext
   readonly #group: Group
   readonly #connection: Connection
-  readonly #running = new Set<Promise<unknown>>()
+  readonly #running = new TransientMap<Promise<unknown>, true>()
   /** How many tasks keep the process alive. */
   #keepAliveCount = 0
   #closing: Promise<void> | undefined
@@ -135,7 +136,7 @@ export class Lifetime {
     }
     const release = this.keepAlive()
     const running = begin()
-    this.#running.add(running)
+    this.#running.set(running, true)
     try {
       return await running
     } finally {
@@ -145,7 +146,7 @@ export class Lifetime {
   }
 
   async #drain(): Promise<void> {
-    await Promise.allSettled(this.#running)
+    await Promise.allSettled(this.#running.keys())
     // Otherwise the process could exit while the caller awaits `close` on an idle client.
     this.keepAlive()
     await this.sessions.close(new ClientError('closed', closedMessage))

@@ -1,6 +1,17 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Call, type CallResult, decodePacket, encodePacket, type Message } from '../src/index.ts'
+import {
+  type Call,
+  type CallResult,
+  decodePacket,
+  digestOf,
+  encodePacket,
+  type ListedBranch,
+  type Message,
+  maxParticipantNameLength,
+  sealList,
+  type TransactionId,
+} from '../src/index.ts'
 import { encodeLocalPacket, localOperation, localPacketBytes } from '../src/internal.ts'
 import { LocalPacket } from '../src/wire/local-packet.ts'
 import { ids, tokens } from './arbitrary.ts'
@@ -26,7 +37,34 @@ function objectsIn(value: unknown): unknown[] {
   return typeof value === 'object' && value !== null ? [value, ...Object.values(value).flatMap(objectsIn)] : []
 }
 
-const small: readonly Message[] = [call(), call({ strictHttp: { allow: [] } }), result(bytes)]
+function onePhase(fields?: object): Message {
+  const once = `${id?.slice(0, -21)}o${id?.slice(-20)}` as TransactionId
+  const branch: object = { kind: 'called', participant: 'p'.repeat(maxParticipantNameLength), instance: token, token }
+  const list = sealList([{ ...branch, calls: 1 } as ListedBranch])
+  return {
+    type: 'alone',
+    id: once,
+    list,
+    digest: digestOf(once, list),
+    leftMs: 1,
+    again: false,
+    trace,
+    ...fields,
+  } as Message
+}
+
+function decided(answer: object): Message {
+  const fields: object = { id, digest: digestOf(id as TransactionId, []), instance: token, answer }
+  return { type: 'loneDecided', ...fields } as Message
+}
+
+const small: readonly Message[] = [
+  call(),
+  call({ strictHttp: { allow: [] } }),
+  result(bytes),
+  onePhase(),
+  decided({ kind: 'committed', took: { runMs: 0, commitMs: 1 } }),
+]
 
 test.each(small)('a copied $type equals a decoded one, and shares no object', (message) => {
   const local = encodeLocalPacket({ request: 7, message })
@@ -40,7 +78,12 @@ test.each(small)('a copied $type equals a decoded one, and shares no object', (m
 
 test('a local message that may be large is encoded, so that size limits apply', () => {
   const calls = [{ args: large }, { metadata: large }, { strictHttp: { allow: ['http://localhost'] } }].map(call)
-  for (const message of [...calls, result(large)])
+  const commits = [
+    onePhase({ lastCall: { name: 'send', args: large } }),
+    decided({ kind: 'committed', results: [large] }),
+    decided({ kind: 'aborted', reason: { code: 'no', message: '€'.repeat(1_000), retryable: false } }),
+  ]
+  for (const message of [...calls, result(large), ...commits])
     expect(encodeLocalPacket({ request: 1, message })).toEqual(encodePacket({ request: 1, message }))
 })
 

@@ -1,5 +1,6 @@
 import type { LocalInstance } from '@verdict/context'
 import { type ParticipantName, type Reason, reasonCodes } from '@verdict/protocol'
+import { shortLived } from '@verdict/protocol/internal'
 import type { Timer } from '@verdict/runtime'
 import { anySignal } from '../abort-signal.ts'
 import { isTransactionAborted, TransactionAborted } from '../core/errors.ts'
@@ -167,7 +168,7 @@ export class Ticket {
       else stop(this.#refuse(claim))
     }
     let timer = clock.after(Math.max(0, claim.endsAtMs - claim.enteredAtMs) / 2, check)
-    claim.onSlot = () => end(() => this.#waitFor(claim, parent))
+    claim.onSlot = shortLived(() => end(() => this.#waitFor(claim, parent)))
     this.#endWait = end
     cancellation?.signal.addEventListener('abort', () => stop(cancelled))
     if (cancellation?.signal.aborted) stop(cancelled)

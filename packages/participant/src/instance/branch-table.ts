@@ -1,5 +1,5 @@
 import type { Payload, Token, TraceContext, TransactionId } from '@verdict/protocol'
-import { BoundedMap } from '@verdict/runtime/internal'
+import { BoundedMap, TransientMap } from '@verdict/runtime/internal'
 import { type Branch, mayBeDropped, rowOf } from '../core/branch.ts'
 import type { Row } from '../core/row.ts'
 import type { BranchRunner } from './branch-runner.ts'
@@ -19,7 +19,7 @@ export interface BranchRecord {
 /** The branches that one instance knows: live ones, and some that have ended. */
 export class BranchTable {
   /** Branches that hold something in the resource, or will. */
-  readonly #live = new Map<TransactionId, BranchRunner>()
+  readonly #live = new TransientMap<TransactionId, BranchRunner>()
   readonly #retired: BoundedMap<TransactionId, BranchRecord>
   /** Ids whose outcome is known here. No branch with such an id may run again. */
   readonly #ended: BoundedMap<TransactionId, true>

@@ -32,7 +32,7 @@ export class LocalPacket extends Uint8Array {
   }
 }
 
-/** Accepts the three messages that a service sends to itself in most transactions. */
+/** Accepts the messages that a service sends to itself in most transactions. */
 function copyPayloadIfSmall(message: Message): Message | undefined {
   if (message.type === 'call' && message.operation === localOperation) {
     if (message.metadata || message.strictHttp?.allow.length) return undefined
@@ -48,6 +48,9 @@ function copyPayloadIfSmall(message: Message): Message | undefined {
     const value = copyIfSmall(message.result.value)
     return value && { ...message, result: { ...message.result, value } }
   }
+  if (message.type === 'alone') return message.operations || message.lastCall ? undefined : message
+  if (message.type === 'loneDecided')
+    return 'results' in message.answer || 'reason' in message.answer ? undefined : message
   return message.type === 'applied' ? message : undefined
 }
 
