@@ -2,6 +2,8 @@
 import { neededNode, version } from './version.ts'
 
 const args = process.argv.slice(2)
+/** What the program can answer without loading any command. */
+const overviewArguments: ReadonlySet<string | undefined> = new Set(['--help', '-h', 'help', '--version', '-V'])
 
 // Without top-level await: the program is packed as CommonJS, which has none.
 if (!('withResolvers' in Promise)) {
@@ -18,6 +20,12 @@ async function runCommand(): Promise<void> {
     if (error.code !== 'EPIPE') throw error
     process.exit()
   })
+  if (args.length === 1 && overviewArguments.has(args[0])) {
+    const [{ Command }, { listCommands }] = await Promise.all([import('commander'), import('./command-list.ts')])
+    const program = new Command()
+    listCommands(program, version)
+    return void program.parse(args, { from: 'user' })
+  }
   const [{ systemRandom }, { withGroupClient }, { runProgram }, { processTerminal }, { withFileOf }] =
     await Promise.all([
       import('@verdict/runtime'),

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { withoutLogins } from '@verdict/runtime'
 import { nameInToken } from '@verdict/runtime/internal'
-import { Command } from 'commander'
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { readAccess } from '../../runtime/src/nats/access.ts'
 import { authorityCertificate } from '../../server/src/server/access/certificates.ts'
@@ -14,7 +13,7 @@ import { mayFound, readSecrets } from '../../server/src/server/access/secret.ts'
 import { makeToken } from '../../server/src/server/access/tokens.ts'
 import { readPeers } from '../../server/src/server/peers.ts'
 import type { CommandContext } from '../src/command-context.ts'
-import { addServerCommands } from '../src/commands/server.ts'
+import { makeProgram } from '../src/program.ts'
 import recorded from './recorded-tokens.json' with { type: 'json' }
 import { verdictUnder } from './replica/replica.ts'
 
@@ -184,8 +183,7 @@ describe('the options of a server', () => {
   const read = (variables: Readonly<Record<string, string>>, ...flags: string[]) => {
     onTestFinished(() => void vi.unstubAllEnvs())
     for (const [name, value] of Object.entries(variables)) vi.stubEnv(`VERDICT_${name}`, value)
-    const program = new Command().exitOverride().configureOutput({ writeErr() {} })
-    addServerCommands(program, {} as CommandContext)
+    const program = makeProgram([], '', { terminal: { out() {}, err() {} } } as unknown as CommandContext)
     const server = program.commands.find((command) => command.name() === 'server')?.action(() => {})
     program.parse(['server', '--peers', 'a', ...flags], { from: 'user' })
     return server?.opts()

@@ -55,9 +55,8 @@ interface RetryOptions extends GroupOptions, FilterOptions {
   readonly yes?: true
 }
 
-/** Adds `verdict call list`, `show`, `retry`, `stop`, `undo` and `discard`. */
-export function addCallCommand(commands: Command, context: CommandContext): void {
-  const calls = commands.command('call').description('inspect and manage deferred calls (tx.after)')
+/** Defines `verdict call list`, `show`, `retry`, `stop`, `undo` and `discard`. */
+export function defineCallCommand(calls: Command, context: CommandContext): void {
   withFilterOptions(withGroupOptions(calls.command('list <participant>')), [
     'waiting',
     'started',

@@ -19,10 +19,9 @@ interface ConsoleOptions extends GroupOptions {
 /** Pause before another attempt to connect to NATS, if the first one has failed. */
 const reconnectMs = 1_000
 
-/** Adds `verdict console`. */
-export function addConsoleCommand(commands: Command, context: CommandContext, runProgram: RunProgram): void {
-  withGroupOptions(commands.command('console'))
-    .description("start a web console that shows the group's problems and how to fix them, and print its link")
+/** Defines `verdict console`. */
+export function defineConsoleCommand(command: Command, context: CommandContext, runProgram: RunProgram): void {
+  withGroupOptions(command)
     .option('--port <n>', 'port on 127.0.0.1 (default: 7070, or a free port if 7070 is in use)', port)
     .option(
       '--services <names>',

@@ -19,6 +19,7 @@ import { findTransaction, findUndecided, readRecord, type TransactionView } from
 import { typedId } from '../requests/typed-ids.ts'
 import { type DecisionOptions, type RequestOptions, withDecisionOptions, withRequestOptions } from './options.ts'
 import {
+  addInspectionCommands,
   describeNothing,
   describeTransaction,
   type RecordedTransaction,
@@ -40,8 +41,9 @@ interface ResolveOptions extends DecisionOptions {
   readonly gone?: true
 }
 
-/** Adds `verdict txn abort`, `commit`, `resolve` and `retry`. */
-export function addDecisionCommands(transactions: Command, context: CommandContext): void {
+/** Defines `verdict txn`: the commands that inspect, and `abort`, `commit`, `resolve` and `retry`. */
+export function defineTransactionCommand(transactions: Command, context: CommandContext): void {
+  addInspectionCommands(transactions, context)
   withOutcomeOptions(transactions.command('abort <id>'))
     .description('abort an undecided transaction; a recorded outcome is never changed')
     .addHelpText('after', '\nExample:\n  verdict txn abort ID --by alice --because "orders is permanently down" --yes')

@@ -5,11 +5,9 @@ import type { RunProgram } from '../console/start-console.ts'
 import type { DevOptions } from '../dev/run.ts'
 import { groupOption, jsonOption, namespaceOption, port } from './options.ts'
 
-/** Adds `verdict dev`. */
-export function addDevCommand(program: Command, context: CommandContext, runProgram: RunProgram): void {
-  program
-    .command('dev')
-    .description('run a message broker and a coordinator group on this machine, for development')
+/** Defines `verdict dev`. */
+export function defineDevCommand(command: Command, context: CommandContext, runProgram: RunProgram): void {
+  command
     .addOption(
       new Option('--servers <urls>', 'use these running NATS servers instead of starting a broker').conflicts([
         'broker',

@@ -19,9 +19,8 @@ export interface ElectionList {
   }[]
 }
 
-/** Adds `verdict election show` and `end`. */
-export function addElectionCommand(program: Command, context: CommandContext): void {
-  const elections = program.command('election').description('inspect and end leader elections')
+/** Defines `verdict election show` and `end`. */
+export function defineElectionCommand(elections: Command, context: CommandContext): void {
   withGroupOptions(elections.command('show [name]'))
     .description('show the leader of each election and the number of processes on standby')
     .action((name: string | undefined, options: GroupOptions) => show(context, name, options))

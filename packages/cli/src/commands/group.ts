@@ -51,9 +51,8 @@ Examples:
   verdict group permissions --participants stock,ledger,mail --clients orders --calls orders=stock,ledger
   verdict group permissions --server-login --participants payments,stock --clients checkout --operators ops`
 
-/** Adds `verdict group` with its subcommands. */
-export function addGroupCommand(program: Command, context: CommandContext): void {
-  const group = program.command('group').description('create, change, back up and restore coordinator groups')
+/** Defines `verdict group` with its subcommands. */
+export function defineGroupCommand(group: Command, context: CommandContext): void {
   group
     .command('init')
     .description("create a group: a manifest, and one store per replica that you then move to the replica's machine")

@@ -15,17 +15,15 @@ import { type GroupOptions, withGroupOptions } from './options.ts'
 import { program } from './start-command.ts'
 import { describeId, tooLarge } from './transaction-list.ts'
 
-/** Adds `verdict hazards`. */
-export function addHazardsCommand(commands: Command, context: CommandContext): void {
-  withGroupOptions(commands.command('hazards'))
-    .description('list open hazards and stuck transactions, which need an operator')
-    .action(async (options: GroupOptions) => {
-      const name = groupName(options.group)
-      const report = await context.withGroupClient(options, (client) => leaderStatus(client, name))
-      const listed = hazardList(report, context.wallMs())
-      print(context, options.json, listed, (found) => describeHazards(found, context.terminal.paint))
-      if (!options.json) context.terminal.err(adviseOn(listed))
-    })
+/** Defines `verdict hazards`. */
+export function defineHazardsCommand(command: Command, context: CommandContext): void {
+  withGroupOptions(command).action(async (options: GroupOptions) => {
+    const name = groupName(options.group)
+    const report = await context.withGroupClient(options, (client) => leaderStatus(client, name))
+    const listed = hazardList(report, context.wallMs())
+    print(context, options.json, listed, (found) => describeHazards(found, context.terminal.paint))
+    if (!options.json) context.terminal.err(adviseOn(listed))
+  })
 }
 
 /** What `verdict hazards --json` prints. */

@@ -21,9 +21,8 @@ interface EndOptions extends DecisionOptions {
   readonly token?: Revision
 }
 
-/** Adds `verdict lock list` and `end`. */
-export function addLockCommand(program: Command, context: CommandContext): void {
-  const locks = program.command('lock').description('inspect and release distributed locks')
+/** Defines `verdict lock list` and `end`. */
+export function defineLockCommand(locks: Command, context: CommandContext): void {
   withGroupOptions(locks.command('list [name]'))
     .description('show the holders of each lock and the number of waiting processes')
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))

@@ -9,11 +9,9 @@ interface SchemaOptions {
   readonly role?: string
 }
 
-/** Adds `verdict postgres schema`. */
-export function addPostgresCommand(program: Command, { terminal }: CommandContext): void {
-  program
-    .command('postgres')
-    .description('set up PostgreSQL for Verdict')
+/** Defines `verdict postgres schema`. */
+export function definePostgresCommand(command: Command, { terminal }: CommandContext): void {
+  command
     .command('schema')
     .description("print the SQL that creates Verdict's tables, for services whose role may not create tables")
     .option('--from <version>', 'schema version of the existing tables; 0 if there are none', versionNumber, 0)
@@ -33,11 +31,9 @@ export function addPostgresCommand(program: Command, { terminal }: CommandContex
     })
 }
 
-/** Adds `verdict mysql schema`. */
-export function addMysqlCommand(program: Command, { terminal }: CommandContext): void {
-  program
-    .command('mysql')
-    .description('set up MySQL or MariaDB for Verdict')
+/** Defines `verdict mysql schema`. */
+export function defineMysqlCommand(command: Command, { terminal }: CommandContext): void {
+  command
     .command('schema')
     .description("print the SQL that creates Verdict's tables, for services whose user may not create tables")
     .option('--user <name>', 'also grant the required privileges to this user (a name, with or without a host)')

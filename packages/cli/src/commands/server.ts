@@ -1,11 +1,9 @@
 import { resolve } from 'node:path'
 import { CommandError, typedName } from '@verdict/admin'
 import { ownerName, participantName } from '@verdict/protocol'
-import { envOf, natsVariables } from '@verdict/runtime'
 import {
   addressOf,
   type ConfigurationOptions,
-  emptyVariableOfMachine,
   findSelf,
   formatSecret,
   type Holder,
@@ -58,17 +56,9 @@ function peersOption(): Option {
     .makeOptionMandatory()
 }
 
-/** Adds `verdict server`, `verdict secret` and `verdict token`. */
-export function addServerCommands(program: Command, context: CommandContext): void {
-  program.hook('preSubcommand', () => {
-    const empty = emptyVariableOfMachine(process.env)
-    if (empty !== undefined) program.configureOutput().writeErr?.(`verdict: ${empty} is empty, so it is ignored.\n`)
-    cleanVariables(process.env)
-  })
-  addServerCommand(program)
-  program
-    .command('secret')
-    .description('print a new secret for the servers of one installation')
+/** Defines `verdict secret`. */
+export function defineSecretCommand(command: Command, context: CommandContext): void {
+  command
     .option('--renew', `print the secret in ${secretVariable} with the present time, so that it may found a group`)
     .addOption(new Option('--rotate', `print a successor of the secret in ${secretVariable}`).conflicts('renew'))
     .addHelpText('after', `\nExample:\n  export ${secretVariable}=$(verdict secret)`)
@@ -78,11 +68,12 @@ export function addServerCommands(program: Command, context: CommandContext): vo
       const made = current === undefined ? newSecret(random, 1, wallMs()) : newSecret(random, current.generation + 1, 0)
       terminal.out(`${formatSecret(current && renew ? { ...current, madeMs: wallMs() } : made)}\n`)
     })
-  program
-    .command('token <name>')
-    .description(
-      `print the value of ${natsVariables.servers} for a service or a person; it needs ${secretVariable}, but no running server`,
-    )
+}
+
+/** Defines `verdict token`. */
+export function defineTokenCommand(command: Command, context: CommandContext): void {
+  command
+    .argument('<name>')
     .addOption(peersOption())
     .addOption(new Option('--role <role>', 'what the holder may do').choices(tokenRoles).default(tokenRoles[0]))
     .option('--calls <names>', 'the only services that it may call', addNames)
@@ -114,11 +105,10 @@ function holderOf(name: string, { role, calls }: TokenOptions): Holder {
   }
 }
 
-function addServerCommand(program: Command): void {
+/** Defines `verdict server`. */
+export function defineServerCommand(command: Command): void {
   const variables = serverVariables
-  const command = program
-    .command('server')
-    .description('run NATS and one replica; the servers form their group, and replace lost volumes, by themselves')
+  command
     .addOption(peersOption())
     .addOption(
       new Option('--data <dir>', 'folder on a local disk for the state of this server')
@@ -215,19 +205,6 @@ function addServerCommand(program: Command): void {
         ),
     )
   })
-}
-
-/**
- * Removes the quotes and white space that files of variables leave around the settings of a server, and unsets the
- * empty ones. Commander reads them as they are, so `VERDICT_DATA="/data"` would name a folder in the working directory
- * instead of the volume.
- */
-function cleanVariables(environment: NodeJS.ProcessEnv): void {
-  const cleaned = envOf(environment)
-  for (const name of Object.values(serverVariables)) {
-    if (cleaned[name] === undefined) delete environment[name]
-    else environment[name] = cleaned[name]
-  }
 }
 
 /**

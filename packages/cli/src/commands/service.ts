@@ -34,9 +34,8 @@ export interface ServiceRetirement {
   readonly retired: boolean
 }
 
-/** Adds `verdict service list`, `recover`, `retire` and `restore`. */
-export function addServiceCommand(program: Command, context: CommandContext): void {
-  const services = program.command('service').description('show instance lists, and recover or retire services')
+/** Defines `verdict service list`, `recover`, `retire` and `restore`. */
+export function defineServiceCommand(services: Command, context: CommandContext): void {
   withGroupOptions(services.command('list [name]'))
     .description('show the instance lists of service discovery; `verdict status` lists the participants')
     .action((name: string | undefined, options: GroupOptions) => list(context, name, options))

@@ -46,9 +46,8 @@ export interface ShownSetting {
 /** How long one long poll for the next change takes, until it is repeated. */
 const watchingMs = 30_000
 
-/** Adds `verdict setting list`, `get`, `set`, `delete` and `watch`. */
-export function addSettingCommand(program: Command, context: CommandContext): void {
-  const settings = program.command('setting').description('read and change settings that all processes share')
+/** Defines `verdict setting list`, `get`, `set`, `delete` and `watch`. */
+export function defineSettingCommand(settings: Command, context: CommandContext): void {
   withGroupOptions(settings.command('list'))
     .description('show all settings')
     .option('--limit <count>', 'show only this many settings', positiveInteger)

@@ -34,9 +34,8 @@ const repeatMs = 3_600_000
 const cutOffWarning =
   "An instance with duringOutage: 'local' keeps writing to the database that is left while it is cut off from the servers. Stop every instance, or make that database read-only."
 
-/** Adds `verdict store moved` and `verdict store back`. */
-export function addStoreCommand(program: Command, context: CommandContext): void {
-  const store = program.command('store').description('manage which database (store) each participant uses')
+/** Defines `verdict store moved` and `verdict store back`. */
+export function defineStoreCommand(store: Command, context: CommandContext): void {
   withDecisionOptions(store.command('moved <participant>'))
     .description('record that a participant has moved, so that it may start on a different database')
     .option('--again', 'record a further move, although it looks like a repeat of the last one')

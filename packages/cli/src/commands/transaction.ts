@@ -35,9 +35,8 @@ interface ListOptions extends GroupOptions {
   readonly underWay?: true
 }
 
-/** Adds `verdict txn show`, `list` and `search`. Returns `verdict txn`, to which other commands are added. */
-export function addTransactionCommand(program: Command, context: CommandContext): Command {
-  const transactions = program.command('txn').description('inspect transactions, and decide them manually')
+/** Adds `verdict txn show`, `list` and `search`. */
+export function addInspectionCommands(transactions: Command, context: CommandContext): void {
   withRequestOptions(transactions.command('show <id>'))
     .description('show the record of a transaction; the group is taken from the id')
     .option('--picture', "draw a timeline of the transaction from the leader's notes")
@@ -52,7 +51,6 @@ export function addTransactionCommand(program: Command, context: CommandContext)
     .addHelpText('after', '\nExamples:\n  verdict txn list --in-doubt\n  verdict txn list --under-way')
     .action((options: ListOptions) => list(context, options))
   addSearchCommand(transactions, context)
-  return transactions
 }
 
 async function show(context: CommandContext, id: string, options: RequestOptions): Promise<void> {
