@@ -142,6 +142,12 @@ const consoleFiles = {
   },
 }
 
+/** Stack traces show these names, so a chunk that would be `src8` is named after its package. */
+function chunkFileName({ name, moduleIds }) {
+  const [, owner = name] = /packages[\\/](\w+)[\\/]src[\\/]index\.ts$/.exec(moduleIds.at(-1)) ?? []
+  return `chunks/${owner}.cjs`
+}
+
 export default [
   {
     ...common,
@@ -158,9 +164,8 @@ export default [
       cleanDir: true,
       format: 'cjs',
       entryFileNames: '[name].cjs',
-      chunkFileNames: 'chunks/[name].cjs',
-      sourcemap: true,
-      // Node keeps the text of each file in memory. The source maps and declarations have the comments.
+      chunkFileNames: chunkFileName,
+      // Node keeps the text of each file in memory. The declarations have the comments of public names.
       comments: { jsdoc: false },
       charset: 'ascii', // one character outside ASCII can double the size of that text
       banner: before,

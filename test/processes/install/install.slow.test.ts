@@ -78,12 +78,16 @@ test('only the code and the types of `verdict/http` refer to undici', () => {
 
 test('the bundle contains only the libraries for which infra/release/README.md gives a reason', () => {
   const dist = user.path('node_modules/verdict/dist')
-  const bundled = globSync('**/*.cjs.map', { cwd: dist }).flatMap((file) => {
-    const { sources } = JSON.parse(readFileSync(join(dist, file), 'utf8')) as { readonly sources: readonly string[] }
-    return sources.flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? [])
+  const bundled = globSync('**/*.cjs', { cwd: dist }).flatMap((file) => {
+    // A comment with its path precedes the code of each source file.
+    const paths = readFileSync(join(dist, file), 'utf8').matchAll(/^\/\/ \S*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)
+    return [...paths].map(([, name]) => name)
   })
   const ofLmdb = ['lmdb', '@harperfast/extended-iterable', 'ordered-binary', 'weak-lru-cache']
-  expect(new Set(bundled)).toEqual(new Set(['commander', 'msgpackr', 'zod', ...ofLmdb]))
+  const ofMarkdownIt = ['markdown-it', 'entities', 'linkify-it', 'mdurl', 'punycode.js', 'uc.micro']
+  expect(new Set(bundled)).toEqual(new Set(['commander', 'msgpackr', 'zod', ...ofLmdb, ...ofMarkdownIt]))
+  const licences = readFileSync(join(dist, 'LICENSES.txt'), 'utf8')
+  for (const name of new Set(bundled)) expect(licences).toMatch(new RegExp(`^${name} \\d`, 'm'))
 })
 
 test('extensions that a service registers in msgpackr do not change what Verdict stores and sends', async () => {

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import manifest from 'verdict/package.json' with { type: 'json' }
 import { expect, test } from 'vitest'
@@ -28,6 +28,16 @@ const optionalTypes: Readonly<Record<string, readonly string[]>> = {
   './nestjs': ['@nestjs/common'],
 }
 
+/** Returns what a Node process with these arguments has loaded when it exits. */
+async function loadedBy(user: ReturnType<typeof newProject>, ...args: string[]) {
+  await user.run('node', '--require', './loaded.cjs', ...args)
+  return JSON.parse(readFileSync(user.path('loaded.json'), 'utf8')) as Record<'packages' | 'sources', string[]>
+}
+
+function mebibytesIn(folder: string): number {
+  return globSync('**', { cwd: folder }).reduce((sum, file) => sum + statSync(join(folder, file)).size, 0) / 2 ** 20
+}
+
 // install.slow.test.ts tries other installers, test runners and missing packages.
 test('the packed file installs with npm, loads little, commits a transaction and starts a replica', async () => {
   using packed = packVerdict()
@@ -38,11 +48,17 @@ test('the packed file installs with npm, loads little, commits a transaction and
     const missing = missingTypes(user.path(join('node_modules/verdict', target.default)))
     expect(missing, `the types of ${entry}`).toEqual(optionalTypes[entry] ?? [])
   }
-  const loaded = JSON.parse(await user.run('node', 'loaded.cjs')) as Record<'packages' | 'sources', string[]>
+  const loaded = await loadedBy(user, '-e', "require('verdict')")
   expect(new Set(loaded.packages)).toEqual(new Set(['verdict', '@nats-io', '@opentelemetry', 'croner', 'tweetnacl']))
   expect(loaded.sources.filter((file) => file.includes('/locales/'))).toEqual([expect.stringContaining('/en.js')])
   const unused = /packages\/(admin|broker|cli|coordinator|http|lmdb|mysql|nestjs|postgres|raft|server|testing)\//
   expect(loaded.sources.filter((file) => unused.test(file))).toEqual([])
+  const help = await loadedBy(user, 'node_modules/verdict/dist/bin.cjs', '--help')
+  expect(new Set(help.packages)).toEqual(new Set(['verdict']))
+  expect(help.sources.filter((file) => !file.includes('/commander/')).toSorted()).toEqual(
+    ['command-list', 'main', 'version'].map((name) => `packages/cli/src/${name}.ts`),
+  )
+  expect(mebibytesIn(user.path('node_modules/verdict'))).toBeLessThan(8)
   expect(await user.run('node', 'first.mts')).toBe('[ 30, 70 ]\n')
   const status = await statusOfNewReplica(user, process.execPath)
   expect(status).toMatchObject({ group: expect.stringContaining('main'), leader: 'n1' })
