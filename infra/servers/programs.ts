@@ -135,7 +135,8 @@ export function actionlintProgram(): string | undefined {
   return installedOrFetched('actionlint', 'actionlint')
 }
 
-function installedOrFetched(program: string, condaPackage: string): string | undefined {
+/** The path of a program from `PATH`, or else from its package in conda-forge. */
+export function installedOrFetched(program: string, condaPackage: string): string | undefined {
   const installed = installedProgram(program)
   if (installed !== undefined) return installed
   const commands = condaForgeCommands(condaPackage)

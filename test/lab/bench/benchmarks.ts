@@ -38,12 +38,16 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
       run: () => import('./chain/chain.ts'),
     },
     coordination: {
-      what: 'measures locks and settings, and how soon a lock is handed over after kill -9',
+      what: 'measures settings, and how soon a lock is handed over, also after kill -9',
       run: () => import('./coordination/coordination.ts'),
     },
     failover: {
       what: 'measures how soon a new leader is elected after kill -9',
       run: () => import('./failover/failover.ts'),
+    },
+    features: {
+      what: 'compares locks, deferred calls, local transactions, HTTP calls and the start with their alternatives',
+      run: () => import('./features/features.ts'),
     },
     growth: {
       what: "measures a transaction's cost as branches, in-doubt transactions, journals and values grow, and the outbox beside a backlog",
@@ -71,7 +75,6 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map(
       what: "measures what isolationLevel: 'serializable' costs, with TPC-C and unfavourable cases",
       run: () => import('./serializable/serializable.ts'),
     },
-    start: { what: 'measures what Verdict adds to the start of a service', run: () => import('./start/start.ts') },
     statements: {
       what: 'measures what a PostgreSQL branch adds to one statement',
       run: () => import('./statements/statements.ts'),

@@ -5,7 +5,6 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { freePort } from '../../../../infra/servers/port.ts'
 import { ended, Guard } from '../../../../infra/servers/process.ts'
 
-const memberNames = ['e1', 'e2', 'e3'] as const
 const readyTimeoutMs = 60_000
 const pollMs = 50
 
@@ -21,7 +20,7 @@ export function etcdProgram(): string | undefined {
   return folders.map((folder) => join(folder, 'etcd')).find((file) => existsSync(file))
 }
 
-/** Three members of etcd on 127.0.0.1, as it comes: nothing that bears on speed or durability is set. */
+/** Members of etcd on 127.0.0.1, as it comes: nothing that bears on speed or durability is set. */
 export class Etcd {
   readonly pids: readonly number[]
   readonly #children: readonly ChildProcess[]
@@ -35,7 +34,8 @@ export class Etcd {
     this.pids = children.flatMap(({ pid }) => (pid === undefined ? [] : [pid]))
   }
 
-  static async start(program: string, folder: string): Promise<Etcd> {
+  static async start(program: string, folder: string, members = 3): Promise<Etcd> {
+    const memberNames = Array.from({ length: members }, (_, index) => `e${index + 1}`)
     const ports = await Promise.all(Array.from({ length: 2 * memberNames.length }, freePort))
     const addresses = memberNames.map((name, index) => ({
       name,

@@ -135,6 +135,25 @@ export function ranOf(
 }
 
 /**
+ * Returns a function that reports the CPU time in ms that some processes have used since this call. Unlike `CpuTimes`,
+ * it is precise enough for short periods, but it misses the threads that end meanwhile.
+ */
+export function startCpuMeter(listPids: () => readonly number[]): () => number {
+  const readThreads = (pid: number): (readonly [string, number])[] => {
+    try {
+      return readdirSync(`/proc/${pid}/task`).map((thread) => [thread, ranOf(pid, [thread]).ns])
+    } catch {
+      return existsSync(`/proc/${pid}`) ? readThreads(pid) : [] // a thread or the process ended while we looked
+    }
+  }
+  const before = new Map(listPids().flatMap(readThreads))
+  return () =>
+    listPids()
+      .flatMap(readThreads)
+      .reduce((sum, [thread, ns]) => sum + (ns - (before.get(thread) ?? 0)) / 1e6, 0)
+}
+
+/**
  * Median time of one 4 KiB write with its flush, in microseconds. It depends on the disk, and on other programs that
  * use it.
  */

@@ -8,7 +8,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { Verdict } from '@verdict/client'
-import { Etcd3 } from 'etcd3'
 import { ended, Guard, lineOf } from '../../../../infra/servers/process.ts'
 import { startClient } from '../common/client.ts'
 import { startCoordinators } from '../common/coordinators.ts'
@@ -17,10 +16,9 @@ import { connectEtcd } from '../common/etcd-client.ts'
 
 const usage = `npm run bench -- coordination [--json] [--seconds 3] [--kills 20] [--plain-nats]
 
-Prints how long one change of a setting takes, and how many a second get through with 64 in flight; how long it takes to get a free lock,
-and to release it; to hand one over with 100 waiting; and until the next one has it after its holder was killed as \`kill -9\` does, with
-releaseWhen: 'disconnected'. Where etcd is on PATH, its puts by grpc-js stand beside the settings,
-and the lock of the package etcd3 beside the lock.
+Prints how long one change of a setting takes, and how many a second get through with 64 in flight; how long it takes
+to hand a lock over with 100 waiting; and until the next one has it after its holder was killed as \`kill -9\` does, with
+releaseWhen: 'disconnected'. Where etcd is on PATH, its puts by grpc-js stand beside the settings.
 Verdict runs as three processes of verdict server.
 --plain-nats runs three replicas on one NATS server without TLS instead, which is also the set-up with NATS_URL and without nats-server.
 --json prints one JSON object a line instead.
@@ -53,9 +51,7 @@ async function bench(measureMs: number, kills: number): Promise<void> {
   await repeat(set, inFlight, warmUpMs)
   printTimes('set, one in flight', await repeat(set, 1, measureMs))
   printRate(`set, ${inFlight} in flight`, await repeat(set, inFlight, measureMs), measureMs)
-  const lock = async (): Promise<void> => await (await verdict.lock('free')).release()
-  await repeat(lock, 1, warmUpMs)
-  printTimes('lock and release, without contention', await repeat(lock, 1, measureMs))
+  await repeat(async () => (await verdict.lock('warm-up')).release(), 1, warmUpMs)
   printTimes(`hand-over, ${waiting} waiting`, await handOver(verdict))
   printTimes("next holder after kill -9, 'disconnected'", await killHolders(verdict, servers, kills))
   await besideEtcd(folder, measureMs)
@@ -131,20 +127,14 @@ async function besideEtcd(folder: string, measureMs: number): Promise<void> {
     return
   }
   const etcd = await Etcd.start(program, folder)
-  const leaderUrl = await etcd.leaderUrl()
-  const client = new Etcd3({ hosts: leaderUrl })
   try {
-    const put = await connectEtcd('grpc-js', leaderUrl, 16)
+    const put = await connectEtcd('grpc-js', await etcd.leaderUrl(), 16)
     const write = (nth: number): Promise<boolean> =>
       new Promise((resolve) => put(Buffer.from(`s${nth % inFlight}`), Buffer.from(String(nth)), resolve))
     await repeat(write, inFlight, warmUpMs)
     printTimes('etcd: put, one in flight', await repeat(write, 1, measureMs))
     printRate(`etcd: put, ${inFlight} in flight`, await repeat(write, inFlight, measureMs), measureMs)
-    const lock = async (): Promise<void> => await (await client.lock('free').acquire()).release()
-    await repeat(lock, 1, warmUpMs)
-    printTimes('etcd3: lock and release, without contention', await repeat(lock, 1, measureMs))
   } finally {
-    client.close()
     await etcd.stop()
   }
 }
