@@ -34,32 +34,52 @@ export async function sendCase(url: string, one: Case): Promise<Received> {
     ...(one.expect !== undefined && { expect: one.expect }),
   }
   const body = bodyOf(one)
-  const read = async (status: number | undefined, all: object, stream: AsyncIterable<Uint8Array> | null) => {
+  const controller = new AbortController()
+  const options = { method, ...(one.discard === 'abort' && { signal: controller.signal }) }
+  const read = async (status: number | undefined, all: object, stream: Readable | ReadableStream | null) => {
     if (one.readsLate) await setImmediate()
+    if (one.discard !== undefined) {
+      await discardBody(stream, one.discard, controller)
+      return { status, headers: { ...all }, body: 'discarded' }
+    }
     return { status, headers: { ...all }, body: digest(await buffer(stream ?? Readable.from([]))) }
   }
   if (client === 'fetch') {
     const list = Object.entries(headers).flatMap(([name, values]) => [values].flat().map((value) => [name, value]))
-    const response = await fetch(url, { method, headers: list, body, duplex: 'half' } as RequestInit)
+    const response = await fetch(url, { ...options, headers: list, body, duplex: 'half' } as RequestInit)
     const all = { ...Object.fromEntries(response.headers), cookies: response.headers.getSetCookie() }
     return read(response.status, all, response.body)
   }
   if (client === 'undici') {
-    const response = await undici.request(url, { method, headers, body: body as Readable | null })
+    const response = await undici.request(url, { ...options, headers, body: body as Readable | null })
     return read(response.statusCode, response.headers, response.body)
   }
   if (client === 'axios') {
-    const options = { responseType: 'stream', validateStatus: null, proxy: false } as const
-    const response = await axios.request<Readable>({ url, method, headers, data: body ?? undefined, ...options })
+    const raw = { responseType: 'stream', validateStatus: null, proxy: false } as const
+    const response = await axios.request<Readable>({ url, ...options, headers, data: body ?? undefined, ...raw })
     return read(response.status, response.headers, response.data)
   }
-  const request = (one.isSecure ? https : http).request(url, { method, headers })
+  const request = (one.isSecure ? https : http).request(url, { ...options, headers })
+  if (one.discard === 'abort') request.on('error', () => undefined)
   const responded = once(request, 'response')
   const write = (): unknown => (body instanceof Readable ? body.pipe(request) : request.end(body))
   if (one.expect === undefined) write()
   else request.once('continue', write)
   const response: IncomingMessage = (await responded)[0]
   return read(response.statusCode, { ...response.headers, message: response.statusMessage }, response)
+}
+
+/** Only undici's bodies have `dump`, so the other clients cancel instead. */
+async function discardBody(
+  body: Readable | ReadableStream | null,
+  way: Case['discard'],
+  controller: AbortController,
+): Promise<void> {
+  if (body instanceof Readable) body.on('error', () => undefined)
+  if (way === 'abort') controller.abort()
+  else if (!(body instanceof Readable)) await body?.cancel()
+  else if (way === 'dump' && 'dump' in body) await (body as undici.Dispatcher.ResponseData['body']).dump()
+  else body.destroy()
 }
 
 function bodyOf({ body, bodyBytes, client }: Case): Buffer | string | Readable | object | null {

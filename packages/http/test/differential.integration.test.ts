@@ -19,7 +19,7 @@ import { afterAll, expect, test } from 'vitest'
 import { joinHttp } from '../src/index.ts'
 import { digest, sendCase, slowly } from './clients.ts'
 import { checkRun, type Exchange, type Visit } from './differential-check.ts'
-import { bytesOf, type Case, frameworks, generateCase, piecesOf } from './generated-requests.ts'
+import { bytesOf, type Case, frameworks, generateCase, generateDiscardingCase, piecesOf } from './generated-requests.ts'
 import { isFromNetwork, listen, reasonOf, trustedCertificate } from './network.ts'
 
 const count = Number(process.env['HTTP_CASES'] ?? 200)
@@ -47,6 +47,7 @@ let current = generateCase(0)
 let visits: Visit[] = []
 
 const serviceOf = ({ framework, isSecure }: Case): string => (isSecure ? `${framework}-tls` : framework)
+const rowOf = ({ seed, discard }: Case): string => `${seed}/${discard ?? 'read'}`
 const comparable = (headers: object): object =>
   Object.entries(headers).filter(([name]) => !differingHeaders.includes(name.toLowerCase()))
 
@@ -56,7 +57,7 @@ async function route(service: string, request: IncomingMessage, response: Server
   const visit: Visit = { service, isFromNetwork: isFromNetwork(request), saw: await read(request), status: 500 }
   visits.push(visit)
   const resource = resources.get(service)
-  if (resource !== undefined && !visit.isFromNetwork) await currentSession(resource).table.add(`${seed}`, 1)
+  if (resource !== undefined && !visit.isFromNetwork) await currentSession(resource).table.add(rowOf(current), 1)
   if (redirect !== undefined && request.url?.startsWith('/first')) {
     const other = names[(names.indexOf(service) + 1 + (seed % 5)) % names.length] ?? ''
     const origin = { same: '', other: origins.get(other), undeclared: origins.get('undeclared') }[redirect.to]
@@ -170,7 +171,7 @@ async function check(one: Case): Promise<string> {
   const reason = await reasonOf(verdict.transaction(() => (observing = observe(one))))
   const exchange = await observing
   await inProcess.idle()
-  const writes = new Map([...resources].map(([name, resource]) => [name, Number(resource.value(`${one.seed}`) ?? 0)]))
+  const writes = new Map([...resources].map(([name, resource]) => [name, Number(resource.value(rowOf(one)) ?? 0)]))
   return checkRun(one, expected, { exchange, reason, writes }, about)
 }
 
@@ -184,6 +185,17 @@ test(
     }
     if ('HTTP_CASES' in process.env) console.log(outcomes)
     else expect(Object.keys(outcomes)).toHaveLength(8)
+  },
+  180_000 + 200 * count,
+)
+
+test(
+  'a generated request has the same result in a transaction as on the network if its large response is discarded',
+  async () => {
+    const outcomes: string[] = []
+    for (let seed = firstSeed; seed < firstSeed + count / 4; seed++)
+      outcomes.push(await check(generateDiscardingCase(seed)))
+    if (!('HTTP_CASES' in process.env)) expect(outcomes).toContain('committed')
   },
   180_000 + 200 * count,
 )

@@ -5,6 +5,7 @@ export const frameworks = ['express', 'fastify', 'plain'] as const
 const bodies = ['empty', 'json', 'binary', 'chunked', 'streamed', 'form', 'gzip'] as const
 const replies = ['json', 'binary', 'chunked', 'gzip', 'keep-alive', 'hints', 'empty'] as const
 const failures = ['throw', 'destroy', 'destroy-later'] as const
+const discards = ['cancel', 'abort', 'dump'] as const
 
 /** A request, and what its route does. */
 export interface Case {
@@ -24,6 +25,8 @@ export interface Case {
   readonly replyBytes: number
   /** Whether the caller lets the response wait before it reads the body. */
   readonly readsLate: boolean
+  /** How the caller gets rid of the body, instead of reading it. */
+  readonly discard?: (typeof discards)[number]
 }
 
 const headers: readonly (readonly [string, string | string[]])[] = [
@@ -42,6 +45,9 @@ const headers: readonly (readonly [string, string | string[]])[] = [
 ]
 
 const queries = ['', '?', '?a=1&a=2', '?q=%20%2F%00&b[]=1', '?url=http://x/y?z', '?gr%C3%BC%C3%9Fe=+', '?a;b']
+
+/** More than the clients buffer, so that the response is still being parsed when the caller discards it. */
+const minDiscardedBytes = 200_000
 
 /** Returns the same case for the same seed. */
 export function generateCase(seed: number): Case {
@@ -77,6 +83,18 @@ export function generateCase(seed: number): Case {
     reply: below(10) === 0 ? pick(failures) : pick(replies),
     replyBytes: size(),
     readsLate: below(4) === 0,
+  }
+}
+
+/** Returns the case of this seed with a large response, which the caller discards. */
+export function generateDiscardingCase(seed: number): Case {
+  const one = generateCase(seed)
+  return {
+    ...one,
+    // A caller that does not read the body cannot notice that it is incomplete.
+    reply: one.reply === 'destroy-later' ? 'chunked' : one.reply,
+    replyBytes: minDiscardedBytes + (one.replyBytes % (maxHttpBytes - minDiscardedBytes)),
+    discard: discards[seed % discards.length] ?? 'cancel',
   }
 }
 
