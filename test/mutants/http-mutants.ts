@@ -1,4 +1,4 @@
-import { type Mutant, test } from './mutant.ts'
+import { inFile, type Mutant, test } from './mutant.ts'
 
 const requests = (name: string): Mutant['caughtBy'] => [test('http/requests', name)]
 const held = (name: string): Mutant['caughtBy'] => [test('http/held-requests', name)]
@@ -364,6 +364,13 @@ export const httpMutants: readonly Mutant[] = [
     code: 'if (this.readableFlowing) this.push(null)',
     replacement: 'if (true) this.push(null)',
     caughtBy: requests('does not end while its client has paused, which some versions of undici do not survive'),
+  },
+  {
+    fault: 'H1: undici connects endlessly after a large response is discarded',
+    package: 'http',
+    code: 'cause === null || isRetried ?',
+    replacement: 'cause === null ?',
+    caughtBy: [inFile('test/processes/libraries/old-undici', 'does not block the process with undici 7.29')],
   },
   {
     fault: 'H4: a Host header with an allowed origin lets a request pass',

@@ -1,5 +1,5 @@
 // Discards a large response in a transaction in each usual way, and prints the ways that made undici connect endlessly.
-// `http.test.ts` runs it in a user's project.
+// `http.test.ts` runs it in a user's project, and `old-undici.test.ts` on the sources.
 const { subscribe } = require('node:diagnostics_channel')
 const events = require('node:events')
 const { createServer } = require('node:http')
@@ -37,7 +37,7 @@ async function main() {
   await defineParticipant({
     name: 'stock',
     resource: memoryResource({}),
-    http: { server: http, routes: ['* /*'] },
+    http,
     callers: ['shop'],
   }).serve()
   joinHttp({ stock })

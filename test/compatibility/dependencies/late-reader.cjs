@@ -1,5 +1,5 @@
 // Requests responses of the given lengths in a transaction, reads each one late, and prints the lengths that arrived.
-// `http.test.ts` runs it in a user's project.
+// `http.test.ts` runs it in a user's project, and `old-undici.test.ts` on the sources.
 const events = require('node:events')
 const { createServer } = require('node:http')
 const { text } = require('node:stream/consumers')
@@ -20,7 +20,7 @@ async function main() {
   await defineParticipant({
     name: 'stock',
     resource: memoryResource({}),
-    http: { server: http, routes: ['* /*'] },
+    http,
     callers: ['shop'],
   }).serve()
   joinHttp({ stock })
