@@ -4,7 +4,7 @@ import { stripTypeScriptTypes } from 'node:module'
 import { dirname, join } from 'node:path'
 import { root } from '../common/checkout.ts'
 
-/** What the programs import beside Verdict. They are linked from the workspace, so the lockfile fixes their versions. */
+/** What the programs import beside Verdict. They are links to the workspace, whose lockfile has their versions. */
 const libraries = ['@dbos-inc/dbos-sdk', 'etcd3', 'express', 'graphile-worker', 'mysql2', 'pg', 'undici']
 
 /** A user's project, with one installed package and the files of `programs/`. */
