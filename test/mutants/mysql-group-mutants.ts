@@ -8,6 +8,9 @@ function mutant(fault: string, code: string, replacement: string, title: string)
 const noVote = (statement: string, fault: string): string =>
   `a branch does not vote to commit if "${statement}" ${fault}`
 
+const noWrongOutcome = (statement: string, fault: string): string =>
+  `a one-phase commit reports no wrong outcome if "${statement}" ${fault}`
+
 /** How MySQL and MariaDB send several statements in one write. */
 export const mysqlGroupMutants: readonly Mutant[] = [
   mutant(
@@ -33,6 +36,24 @@ export const mysqlGroupMutants: readonly Mutant[] = [
     'this.#undoLast(failure, !(prepared instanceof Error))',
     'this.#undoLast(failure, false)',
     'a rollback after XA PREPARE is flushed before the branch is refused',
+  ),
+  mutant(
+    'commits although XA END has reported an error',
+    'if (idle instanceof Error) return this.#refuse(idle)',
+    '',
+    noWrongOutcome('xa end', 'takes effect, but reports an error'),
+  ),
+  mutant(
+    'is refused although its XA COMMIT may have arrived',
+    'if (ended instanceof Error) return this.#leaveInDoubt()',
+    'if (ended instanceof Error) return this.#refuseWith(connectionLost)',
+    noWrongOutcome('xa commit', 'loses its reply'),
+  ),
+  mutant(
+    'resets a session of MariaDB before XA COMMIT has succeeded',
+    'connection.sendTogether(sendBothPhases)',
+    'connection.resetAfter(sendBothPhases)',
+    'a one-phase commit needs four round trips, and only MariaDB needs another for its reset',
   ),
   mutant(
     'keeps a session whose reset has failed',

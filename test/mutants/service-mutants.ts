@@ -215,7 +215,7 @@ export const serviceMutants: readonly Mutant[] = [
     caughtBy: [
       test(
         'mysql/branches',
-        'a one-phase commit whose last command fails is refused only if it can never be committed',
+        'a one-phase commit whose last command fails is left to the journal',
       ),
     ],
   },

@@ -626,7 +626,7 @@ describe.each([
     await resource.stop()
   })
 
-  test('a one-phase commit whose last command fails is refused only if it can never be committed', async () => {
+  test('a one-phase commit whose last command fails is left to the journal', async () => {
     await using own = await Started.on()
     await using wire = await Wire.to(Number(new URL(server.url).port))
     const resource = mysql({
@@ -639,11 +639,11 @@ describe.each([
     const branch = await resource.open({ lockTimeoutMs })
     await branch.session.sql.query(insert)
     wire.spoil('xa commit')
-    const isRefused = kind === 'MySQL' // MariaDB has prepared it by then, and may forget a rollback in a crash
-    expect((await branch.commit({ ...note, rowAlways: false })).kind).toBe(isRefused ? 'refused' : 'busy')
+    expect((await branch.commit({ ...note, rowAlways: false })).kind).toBe('busy')
+    const isRolledBack = kind === 'MySQL' // MariaDB has prepared it by then, and may forget a rollback in a crash
     const state = async (): Promise<string> => (await resource.look(note.id)).state
-    await expect.poll(state).toBe(isRefused ? 'nothing' : 'committed')
-    expect(await own.value('a')).toBe(isRefused ? undefined : 'once')
+    await expect.poll(state).toBe(isRolledBack ? 'nothing' : 'committed')
+    expect(await own.value('a')).toBe(isRolledBack ? undefined : 'once')
     await resource.stop()
   })
 

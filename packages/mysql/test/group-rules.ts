@@ -25,9 +25,12 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
     kind === 'MariaDB' ? ['select 1 from dual', 'xa end', 'xa prepare', 'set statement'] : ['xa end', 'xa prepare'],
   ]
   const ofReset = ['reset', 'set character_set_client', 'set role', 'use `grouped`', readCommitted]
+  const untilCommit = [...untilVote.slice(0, 2), [...(untilVote[2] ?? []), 'xa end']]
+  const ofCommit = kind === 'MariaDB' ? ['xa prepare', 'xa commit'] : ['xa commit']
   const inEachWay = (statements: readonly string[]) =>
     statements.flatMap((statement) => faults.map((fault) => [statement, fault] as const))
   const startingWith = (text: string): RegExp => new RegExp(`^${text.replace('(', '\\(')}`)
+  const beginnings = (texts: readonly string[]) => texts.map((text) => expect.stringMatching(startingWith(text)))
 
   describe('groups of statements', () => {
     let admin: Connection
@@ -74,7 +77,14 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
         await voted.connection.query('do 0') // waits for the reset
         return voted.connection
       }
-      return { sockets, pool, resource, vote, commit }
+      async function commitAlone() {
+        const note = makeNote()
+        const branch = await resource.open({ lockTimeoutMs })
+        const { connection } = branch.session.sql as BranchSession
+        await branch.session.sql.query(write)
+        return { note, connection, kind: (await branch.commit({ ...note, rowAlways: false })).kind }
+      }
+      return { sockets, pool, resource, vote, commit, commitAlone }
     }
 
     /** Waits for the lock of any branch that is still open. */
@@ -93,7 +103,6 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
       await commit()
       sockets.trips.length = 0
       await commit()
-      const beginnings = (texts: readonly string[]) => texts.map((text) => expect.stringMatching(startingWith(text)))
       expect(sockets.trips.slice(0, untilVote.length)).toEqual(untilVote.map(beginnings))
       const others = sockets.trips.slice(untilVote.length).filter(([text]) => text !== 'do 0')
       expect(others).toHaveLength(2)
@@ -127,6 +136,47 @@ export function describeGroups(kind: 'MySQL' | 'MariaDB', server: () => MysqlSer
         expect([await value(), await prepared()]).toEqual([isWhole ? 2 : 1, []])
       },
     )
+
+    test('a one-phase commit needs four round trips, and only MariaDB needs another for its reset', async () => {
+      const { sockets, commit, commitAlone } = await start()
+      await commit()
+      sockets.trips.length = 0
+      const { kind: result, connection } = await commitAlone()
+      await connection.query('do 0') // waits for the reset
+      const last = kind === 'MariaDB' ? [ofCommit, ofReset] : [[...ofCommit, ...ofReset]]
+      expect(sockets.trips).toEqual([...untilCommit, ...last, ['do 0']].map(beginnings))
+      expect([result, await value()]).toEqual(['committed', 2])
+    })
+
+    test.each(inEachWay([...(untilCommit[2] ?? []), ...ofCommit]))(
+      'a one-phase commit reports no wrong outcome if %j %s',
+      async (statement, fault) => {
+        const { sockets, resource, commitAlone } = await start()
+        sockets.arm(startingWith(statement), fault)
+        const { note, kind: result } = await commitAlone()
+        expect(sockets.isArmed).toBe(false)
+        const hasReply = fault === 'gets the last reply'
+        const isCommitSent = ofCommit.includes(statement) || (statement === 'xa end' && hasReply)
+        expect(result).toBe(statement === 'xa commit' && hasReply ? 'committed' : isCommitSent ? 'busy' : 'refused')
+
+        // A branch in doubt is either whole or gone. MariaDB completes one that is prepared.
+        const state = async (): Promise<string> => (await resource.look(note.id)).state
+        await expect.poll(state).toMatch(/^(committed|nothing)$/)
+        const isWhole = (await state()) === 'committed'
+        if (result !== 'busy') expect(isWhole).toBe(result === 'committed')
+        if (statement === 'xa commit' && kind === 'MariaDB') expect(isWhole).toBe(true)
+        expect([await value(), await prepared()]).toEqual([isWhole ? 1 : 0, []])
+      },
+    )
+
+    test('a one-phase commit takes effect although the reset after it fails', async () => {
+      const { sockets, commit, commitAlone } = await start()
+      await commit()
+      sockets.arm(/^reset/, 'fails')
+      const { kind: result, connection } = await commitAlone()
+      await expect.poll(() => connection.lost).toBe(true)
+      expect([result, await value()]).toEqual(['committed', 2])
+    })
 
     test('a rollback after XA PREPARE is flushed before the branch is refused', async () => {
       const { sockets, vote } = await start()
