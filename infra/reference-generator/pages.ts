@@ -1,11 +1,11 @@
 import { globSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { writeCommands, writeExits, writeFlags } from './commands.ts'
 import { writeComparison } from './comparison.ts'
 import { writeContents } from './contents.ts'
 import type { Context } from './context.ts'
 import { Declarations } from './declarations.ts'
 import { writeCodes, writeErrors } from './errors.ts'
+import { writeExits } from './exits.ts'
 import { writeFaults } from './faults.ts'
 import { writeFunction } from './functions.ts'
 import { writeGuarantees } from './guarantees.ts'
@@ -13,7 +13,7 @@ import { writeLimits } from './limits.ts'
 import { anchorOf, wrapProse } from './markdown.ts'
 import { writeDifferences, writeEntries, writeFields, writeMethods, writeNames, writeOptions } from './names.ts'
 import { runCommands, writeOutput } from './outputs.ts'
-import { drawPictures, writePicture } from './pictures.ts'
+import { drawPictures } from './pictures.ts'
 import { writeSettings } from './settings.ts'
 import { writeMetrics, writeSpans, writeTelemetryData } from './telemetry.ts'
 import { writeWireMessages } from './wire.ts'
@@ -37,8 +37,6 @@ const writers: Readonly<Record<string, (subjects: readonly string[], context: Co
   codes: writeCodes,
   faults: writeFaults,
   guarantees: writeGuarantees,
-  commands: writeCommands,
-  flags: writeFlags,
   exits: writeExits,
   settings: writeSettings,
   limits: writeLimits,
@@ -46,7 +44,6 @@ const writers: Readonly<Record<string, (subjects: readonly string[], context: Co
   spans: writeSpans,
   metrics: writeMetrics,
   comparison: writeComparison,
-  picture: writePicture,
 }
 
 /** A generated part, between `<!-- reference: options ServeOptions -->` and `<!-- end -->`. */

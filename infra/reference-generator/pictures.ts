@@ -1,5 +1,4 @@
 import { drawSvgFile } from '../../packages/cli/src/picture/svg.ts'
-import { drawText } from '../../packages/cli/src/picture/text.ts'
 import { readTranscript } from '../../test/protocol/transcript-picture.ts'
 
 /** Scenarios that pages show as an SVG. */
@@ -8,9 +7,4 @@ const drawn: Readonly<Record<string, string>> = { 'docs/pictures/leader-dies.svg
 /** The SVG files, by their paths. */
 export function drawPictures(): [path: string, svg: string][] {
   return Object.entries(drawn).map(([path, name]) => [path, drawSvgFile(readTranscript(name))])
-}
-
-/** A scenario of test/protocol/transcripts as text. */
-export function writePicture([name = '']: readonly string[]): string {
-  return `\`\`\`\n${drawText(readTranscript(name)).trimEnd()}\n\`\`\``
 }

@@ -2,7 +2,6 @@
 // into the page.
 import type { EventEmitter } from 'node:events'
 import http from 'node:http'
-import { Injectable } from '@nestjs/common'
 import type { Express } from 'express'
 import type { Pool as MysqlPool } from 'mysql2/promise'
 import type { Pool } from 'pg'
@@ -12,27 +11,21 @@ import {
   afterCommit,
   type Contract,
   emitAfterCommit,
-  explain,
   type InDoubt,
   inTransaction,
-  isInDoubt,
-  isTransactionAborted,
   logEvents,
   outside,
   type RunningService,
   refuse,
   startService,
   type Transaction,
-  type Verdict,
 } from 'verdict'
 import { bindHttp, joinAgent, joinDispatcher } from 'verdict/http'
 import { lmdb } from 'verdict/lmdb'
 import { mysql } from 'verdict/mysql'
-import { InjectVerdict, VerdictModule } from 'verdict/nestjs'
+import { VerdictModule } from 'verdict/nestjs'
 import { postgres } from 'verdict/postgres'
-import { createLog, startTelemetry } from 'verdict/telemetry'
-import { crashTest, rehearse, startInProcess, type TestedParticipant } from 'verdict/testing'
-import { expect } from 'vitest'
+import { startInProcess } from 'verdict/testing'
 import { z } from 'zod'
 
 interface Services {
@@ -49,15 +42,10 @@ declare const mysqlPool: MysqlPool
 declare const events: EventEmitter
 declare const queue: { add<T>(work: () => Promise<T>): Promise<T> }
 declare const cache: Map<string, number>
-declare const error: unknown
 declare const inDoubt: InDoubt
 declare const sku: string
 declare const orderId: string
 declare const left: number
-declare function placeOrder(customer: number): Promise<void>
-declare function deleteOrders(): Promise<void>
-declare function customersWithOrders(): Promise<number[]>
-declare function defineStock(): TestedParticipant
 
 export const examples = {
   async startService() {
@@ -116,22 +104,12 @@ export const examples = {
   async outside() {
     await outside(() => pool.query('insert into attempts (sku) values ($1)', [sku]))
   },
-  isTransactionAborted() {
-    if (isTransactionAborted(error)) console.log(error.reason.code)
-  },
-  async isInDoubt() {
-    if (isInDoubt(error)) await verdict.outcome(error.doubt)
-  },
   emitAfterCommit() {
     emitAfterCommit(events)
   },
   inTransaction() {
     const cached = inTransaction() ? undefined : cache.get(sku)
     return cached
-  },
-  async explain() {
-    const { receipt } = await verdict.transaction((tx) => tx.on('stock').reserve({ sku }))
-    console.log(explain(receipt))
   },
   async logEvents() {
     await startService({ name: 'orders', database: pool, onEvent: logEvents(console) })
@@ -180,37 +158,10 @@ export const examples = {
       useFactory: (source) => ({ name: 'orders', database: source }),
     })
   },
-  InjectVerdict() {
-    @Injectable()
-    class OrdersService {
-      @InjectVerdict() readonly verdict!: Verdict<Services>
-    }
-    return OrdersService
-  },
   async startInProcess() {
     await using verdict = await startInProcess({ participants: {} })
     await using orders = await startService({ name: 'orders', database: pool })
     await orders.transaction(() => pool.query('delete from orders'))
     await verdict.idle()
-  },
-  async rehearse() {
-    const report = await rehearse({
-      reset: deleteOrders,
-      run: placeOrder,
-      check: async ({ committed }) => expect(await customersWithOrders()).toEqual(committed),
-    })
-    report.assert()
-  },
-  async crashTest() {
-    const report = await crashTest({
-      define: defineStock,
-      call: { operation: 'reserve', input: { sku } },
-      reset: () => pool.query('delete from reservations'),
-      state: async () => (await pool.query('select sku from reservations')).rows,
-    })
-    report.assert()
-  },
-  async startTelemetry() {
-    await startTelemetry({ service: 'orders', version: '1.4.0', log: createLog({ name: 'orders', level: 'info' }) })
   },
 }
