@@ -20,7 +20,7 @@ export const exitCodes = {
    * change, or the setting was changed concurrently.
    */
   unsafe: 5,
-  /** An operator command timed out and may have taken effect. It is safe to repeat the command. */
+  /** An operator command timed out and may have taken effect. It is safe to repeat, except for `call retry`. */
   unknown: 6,
 } as const
 
